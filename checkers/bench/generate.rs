@@ -290,7 +290,8 @@ impl Sample {
         for &event in &self.events {
             let index = event & !COMPLETION;
             let o = &self.operations[index as usize];
-            let (a, b) = (token(o.a), token(o.b));
+            let a = token(o.a);
+            let b = token(o.b);
             if event & COMPLETION == 0 {
                 let read = o.kind == Kind::Read;
                 builder.invoke(o.key, (!read).then_some(o.kind), if read { NIL } else { a }, b);
@@ -346,7 +347,8 @@ impl Sample {
                 _ => "cas",
             };
             let p = &mut process[o.client as usize];
-            let (key, nothing) = (o.key, if dialect == Dialect::Edn { "nil" } else { "null" });
+            let key = o.key;
+            let nothing = if dialect == Dialect::Edn { "nil" } else { "null" };
             match dialect {
                 Dialect::Edn => {
                     write!(out, "{{:process {p}, :type :{kind}, :f :{f}, :key \"{key}\", :value ")?;

@@ -420,7 +420,8 @@ pub fn compare(flavour: Flavour, seed: u64, count: u64) -> Result<Tally, Box<(Sm
     let mut tally = Tally::default();
     let options = Options::default();
     let verdict = |holds: bool| if holds { Overall::Holds } else { Overall::Violated };
-    let (mut before, mut before_holds) = (Small::new(), true);
+    let mut before = Small::new();
+    let mut before_holds = true;
     for _ in 0..count {
         let history = draw(&mut rng, flavour);
         let expected = naive(&history);
@@ -434,7 +435,8 @@ pub fn compare(flavour: Flavour, seed: u64, count: u64) -> Result<Tally, Box<(Sm
                 return Err(Box::new((history, found)));
             }
         }
-        (before, before_holds) = (history, expected);
+        before = history;
+        before_holds = expected;
         if expected {
             tally.holds += 1;
         } else {

@@ -36,7 +36,9 @@ pub fn kv_log(clients: usize, operations: usize, keys: usize, stale: bool, seed:
     let mut open = vec![Open::default(); clients];
     let mut store = vec![String::new(); keys];
     let mut shown = vec![String::new(); keys];
-    let (mut log, mut asked, mut stale) = (String::new(), 0, stale);
+    let mut log = String::new();
+    let mut asked = 0;
+    let mut stale = stale;
     let mut turn = 0_u64;
     let mut at = |queue: &mut BinaryHeap<_>, time: u64, what, client: usize| {
         turn += 1;

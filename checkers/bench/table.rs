@@ -397,7 +397,8 @@ impl<'a> Table<'a> {
             return writeln!(self.out, "  memory: not measured, as that takes a fresh process on Linux");
         };
         // The text is part of what the process holds, so less than that is an error of the measurement.
-        let (beyond, allowed) = (grown - bytes, 64.0 * operations + 16e6);
+        let beyond = grown - bytes;
+        let allowed = 64.0 * operations + 16e6;
         let met = (0.0..=allowed).contains(&beyond);
         self.right &= met;
         writeln!(
@@ -487,7 +488,8 @@ fn time(mut work: impl FnMut()) -> f64 {
     };
     let first = sample(1);
     let runs = (SAMPLE_MS / first).ceil().clamp(1.0, 1e4) as u32;
-    let (mut best, mut total) = (first, first);
+    let mut best = first;
+    let mut total = first;
     for taken in 1..15 {
         if total > 5_000.0 || (taken >= 5 && total > 300.0) {
             break;

@@ -198,8 +198,11 @@ mod tests {
     fn a_fault_that_ended_without_a_failover_is_not_being_detected() {
         let mut records = Records::default();
         for (kind, began, healed) in [("terminate", 1, Some(2)), ("command", 20, None), ("crash", 40, None)] {
-            let (began, healed) = (at(began * 1_000_000), healed.map(|s| at(s * 1_000_000)));
-            let (kind, label, targets) = (kind.to_owned(), String::new(), Vec::new());
+            let began = at(began * 1_000_000);
+            let healed = healed.map(|s| at(s * 1_000_000));
+            let kind = kind.to_owned();
+            let label = String::new();
+            let targets = Vec::new();
             let fault = FaultRecord { kind, label, targets, began, healed, effects: 1, planned: true };
             records.journal.faults.push(fault);
         }
@@ -214,7 +217,9 @@ mod tests {
     fn a_fault_without_an_effect_is_told_from_one_that_acted() {
         let mut records = Records::default();
         for effects in [0, 1] {
-            let (kind, label, targets) = ("cut".into(), String::new(), Vec::new());
+            let kind = "cut".into();
+            let label = String::new();
+            let targets = Vec::new();
             let began = at(effects);
             let fault = FaultRecord { kind, label, targets, began, healed: None, effects, planned: false };
             records.journal.faults.push(fault);

@@ -54,7 +54,9 @@ fn events(history: &History) -> Vec<(Instant, Event)> {
     for (at, operation) in history.operations.iter().enumerate() {
         if operation.purpose == Purpose::Workload {
             events.push((operation.invoked, Event::Asked(at)));
-            if let Some(completed) = operation.completed.filter(|_| operation.outcome.is_ok()) {
+            if let Some(completed) = operation.completed
+                && operation.outcome.is_ok()
+            {
                 events.push((completed, Event::Answered(at)));
             }
         }
@@ -128,8 +130,8 @@ impl<'a> Judge<'a> {
 
     fn answered(&mut self, operation: usize) {
         let client = self.client(operation);
-        let (action, key) =
-            (self.history.operations[operation].action, self.history.operations[operation].key.0);
+        let action = self.history.operations[operation].action;
+        let key = self.history.operations[operation].key.0;
         match action {
             Action::Append(value) => {
                 let number = self.writes[&value].number;

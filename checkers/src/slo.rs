@@ -254,7 +254,8 @@ pub fn worst_share(requests: WithCalmTraffic<'_>, window: SimTime) -> f64 {
     let mut sliding = Sliding::new(requests, window);
     let run = requests.run.iter().map(|request| requests.asked(request));
     // Behind the run one calm request enters for each that leaves, so nothing changes until the run itself leaves.
-    let (first, last) = (requests.run_end().0 + requests.gap, requests.end().0);
+    let first = requests.run_end().0 + requests.gap;
+    let last = requests.end().0;
     let leaves = (requests.before.0 + window.0).saturating_sub(2 * requests.gap).max(first);
     let leaves = leaves + (requests.gap - (leaves - first) % requests.gap) % requests.gap;
     let gone = (requests.run_end().0 + window.0).min(last);
@@ -277,7 +278,8 @@ const HOUR: SimTime = SimTime(3_600_000_000);
 impl Service {
     /// Of a run and its requests in order of time; `None`: none was bad.
     pub fn of(records: &Records, run: &[Request]) -> Option<Service> {
-        let (first, bad) = (run.first()?.at, run.iter().find(|request| !request.good)?.at);
+        let first = run.first()?.at;
+        let bad = run.iter().find(|request| !request.good)?.at;
         let all = WithCalmTraffic::new(run, HOUR, HOUR)?;
         let begins = SimTime(bad.0 - first.0 + HOUR.0);
         let after = |rule: AlertRule| {

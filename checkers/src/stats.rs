@@ -135,7 +135,8 @@ pub fn samples_needed(per_mille: u32) -> usize {
         return usize::MAX;
     }
     let share = f64::from(per_mille) / 1000.0;
-    let (mut n, mut all_below) = (0, 1.0);
+    let mut n = 0;
+    let mut all_below = 1.0;
     while all_below > 0.05 {
         all_below *= share;
         n += 1;
@@ -237,7 +238,8 @@ impl Rate {
         let centre = share + Z * Z / (2.0 * n);
         let spread = Z * (share * (1.0 - share) / n + Z * Z / (4.0 * n * n)).sqrt();
         let scale = 1.0 + Z * Z / n;
-        let (low, high) = ((centre - spread) / scale, (centre + spread) / scale);
+        let low = (centre - spread) / scale;
+        let high = (centre + spread) / scale;
         Rate { events, trials, low: low.max(0.0), high: high.min(1.0) }
     }
 

@@ -165,7 +165,8 @@ fn agrees(dialect: Dialect, flavours: &[Flavour]) {
     for seed in 0..1_500 {
         let mut rng = Rng::new(seed);
         let flavour = flavours[seed as usize % flavours.len()];
-        let (one, two) = (draw(&mut rng, flavour), draw(&mut rng, flavour));
+        let one = draw(&mut rng, flavour);
+        let two = draw(&mut rng, flavour);
         let both = [("7", &one), ("\"k 8\"", &two)];
         let keys = if dialect == Dialect::Log || seed % 3 == 0 { &both[..1] } else { &both[..] };
         let text = Writer { rng: &mut rng, dialect, flavour }.write(keys);

@@ -446,7 +446,9 @@ fn judged(text: &str) -> firedrill_checkers::transactions::Report {
 
 #[test]
 fn etcd_robustness_operations() {
-    let (a, b, x) = (put("a", 1), put("b", 2), put("a", 3));
+    let a = put("a", 1);
+    let b = put("b", 2);
+    let x = put("a", 3);
     let base = |last: (i64, u64, u64, &str, &str)| {
         etcd(&[(1, 10, 20, &a, &done(2)), (2, 30, 40, &b, &done(3)), (1, 50, 60, &x, &done(4)), last])
     };
@@ -480,7 +482,8 @@ fn etcd_robustness_operations() {
 
 #[test]
 fn etcd_writes_of_unknown_outcome_and_missing_clients() {
-    let (a, x) = (put("a", 1), put("a", 3));
+    let a = put("a", 1);
+    let x = put("a", 3);
     let lost = etcd(&[(1, 10, 20, &a, ERROR), (2, 30, 40, &get("a"), &nothing(1))]);
     assert_eq!(judged(&lost).verdict, Overall::Holds);
     let late = etcd(&[
@@ -534,7 +537,8 @@ fn etcd_transactions_compare_and_ranges_are_whole() {
         r#"{"Range":{"KVs":[{"Key":"a","Value":{"Value":"1"},"ModRevision":2}],"Count":2},"Revision":3}"#;
     let last =
         r#"{"Range":{"KVs":[{"Key":"b","Value":{"Value":"2"},"ModRevision":3}],"Count":2},"Revision":3}"#;
-    let (b, limited) = (put("b", 2), list.replace("\"Limit\":0", "\"Limit\":1"));
+    let b = put("b", 2);
+    let limited = list.replace("\"Limit\":0", "\"Limit\":1");
     let swapped = r#"{"Range":{"KVs":[{"Key":"b","Value":{"Value":"2"},"ModRevision":3},{"Key":"a","Value":{"Value":"1"},"ModRevision":2}],"Count":2},"Revision":3}"#;
     for (list, answer, expected) in [
         (list, both, Overall::Holds),
@@ -589,7 +593,8 @@ fn etcd_watches_settle_writes_of_unknown_outcome() {
 fn etcd_files_are_read_by_folder_and_errors_say_where() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let folder = temporary.path();
-    let (a, b) = (put("a", 1), get("a"));
+    let a = put("a", 1);
+    let b = get("a");
     let first = etcd(&[(1, 10, 20, &a, &done(2))]);
     // The newer form: indented, with what Porcupine adds.
     let second = etcd(&[(2, 30, 40, &b, &found(2, "a", 1, 2))])
@@ -628,7 +633,8 @@ fn any_order_of_fields_and_any_blanks_read_the_same() {
     for _ in 0..300 {
         let mut texts = [String::new(), String::new(), String::new()];
         for line in 0..40 {
-            let (process, value) = (rng.below(3) + 3 * line, 10_u64.pow(rng.below(12) as u32));
+            let process = rng.below(3) + 3 * line;
+            let value = 10_u64.pow(rng.below(12) as u32);
             let f = ["read", "write"][rng.below(2) as usize];
             for kind in ["invoke", ["ok", "info", "fail"][rng.below(3) as usize]] {
                 let value = if f == "read" && kind != "ok" { "null".into() } else { value.to_string() };
@@ -706,7 +712,8 @@ fn values_that_are_nested_too_deep_are_an_error_with_its_line() {
 
 #[test]
 fn any_number_of_values_may_be_discarded() {
-    let (marks, values) = ("#_ ".repeat(100_000), "7 ".repeat(100_000));
+    let marks = "#_ ".repeat(100_000);
+    let values = "7 ".repeat(100_000);
     let text = format!(
         "{{:process 0, :type :invoke, :f :write, {marks}{values}:value [{marks}{values}3]}}\n\
          {marks}{values}{{:process 0, :type :ok, :f :write, :value [3]}}\n\

@@ -194,7 +194,8 @@ fn draw(rng: &mut Rng) -> (Vec<Step>, [Vec<u64>; 2]) {
     let mut steps = Vec::new();
     let mut spines = [Vec::new(), Vec::new()];
     for v in 0..2 + rng.below(5) {
-        let (client, key) = (rng.below(3) as u32, rng.below(2) as u32);
+        let client = rng.below(3) as u32;
+        let key = rng.below(2) as u32;
         let spine: &mut Vec<u64> = &mut spines[key as usize];
         let does = match rng.below(10) {
             0..4 => Read(rng.below(spine.len() as u64 + 1) as u32),
@@ -320,7 +321,8 @@ fn one_order_of_registers_agrees_with_the_definition_on_random_histories() {
         let mut steps: Vec<RegisterStep> = Vec::new();
         let mut written = [vec![0], vec![0]];
         for n in 0..5 + rng.below(4) {
-            let (client, key) = (rng.below(3) as usize, rng.below(2) as usize);
+            let client = rng.below(3) as usize;
+            let key = rng.below(2) as usize;
             // Mostly one of the last two values, so that about half of the histories have an order.
             let from = if rng.percent(75) { written[key].len().saturating_sub(2) } else { 0 };
             let found = written[key][from + rng.below((written[key].len() - from) as u64) as usize];
@@ -361,7 +363,8 @@ fn reads_from_followers_that_lag_are_recognised_as_sequential() {
         let mut applied = vec![0; clients];
         let mut steps = Vec::new();
         for _ in 0..2_000 {
-            let (client, key) = (rng.below(clients as u64) as usize, rng.below(keys));
+            let client = rng.below(clients as u64) as usize;
+            let key = rng.below(keys);
             if rng.percent(40) {
                 log.push((key, log.len() + 1));
                 applied[client] = log.len();

@@ -86,7 +86,10 @@ impl Model for Lock {
 
 /// Operations of three clients at random times, some of unknown outcome.
 fn draw(rng: &mut Rng) -> Vec<Call<Does>> {
-    let (mut calls, mut now, mut free, mut has) = (Vec::new(), 0, [0_u64; 3], [false; 3]);
+    let mut calls = Vec::new();
+    let mut now = 0;
+    let mut free = [0_u64; 3];
+    let mut has = [false; 3];
     for _ in 0..2 + rng.below(6) {
         let client = rng.below(3) as usize;
         now += 1 + rng.below(4);
@@ -125,7 +128,9 @@ fn written(calls: &[Call<Does>]) -> String {
 #[test]
 fn locks_agree_with_a_search_over_a_plain_model() {
     for only_holder_releases in [false, true] {
-        let (lock, mut rng, mut tally) = (Lock { only_holder_releases }, Rng::new(11), [0; 3]);
+        let lock = Lock { only_holder_releases };
+        let mut rng = Rng::new(11);
+        let mut tally = [0; 3];
         for _ in 0..5_000 {
             let calls = draw(&mut rng);
             let text = written(&calls);

@@ -38,8 +38,10 @@ impl Model for Plain {
 
 /// Up to four clients; what reads saw is sometimes one change old or new, or invented.
 fn draw(rng: &mut Rng, plain: &Plain) -> Vec<Call<Does>> {
-    let (mut state, mut calls) = (plain.initial(), Vec::new());
-    let (mut now, mut last) = (0, state.clone());
+    let mut state = plain.initial();
+    let mut calls = Vec::new();
+    let mut now = 0;
+    let mut last = state.clone();
     let mut free = [0_u64; 4];
     for n in 0..3 + rng.below(7) {
         let client = rng.below(4) as usize;
@@ -95,7 +97,8 @@ fn written(calls: &[Call<Does>], plain: &Plain) -> String {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn sets_and_counters_agree_with_a_search_over_a_plain_model() {
     for sums in [false, true] {
-        let (plain, mut rng) = (Plain { sums }, Rng::new(7));
+        let plain = Plain { sums };
+        let mut rng = Rng::new(7);
         let mut tally = [0; 2];
         for _ in 0..6_000 {
             let calls = draw(&mut rng, &plain);

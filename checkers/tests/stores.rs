@@ -23,11 +23,14 @@ struct Simulated {
 fn draw(rng: &mut Rng) -> (Store, Vec<(usize, Answer)>) {
     let mut simulated = Simulated { states: vec![State::new(); 2], leases: BTreeSet::from([1, 2]) };
     let mut store = Store { complete: true, ..Store::default() };
-    let (mut open, mut now, mut older): (Vec<usize>, u32, Vec<_>) = (Vec::new(), 0, Vec::new());
+    let mut open: Vec<usize> = Vec::new();
+    let mut now: u32 = 0;
+    let mut older: Vec<_> = Vec::new();
     for lease in [1, 2] {
         let answer = Some(Answer { revision: 1, ..Answer::default() });
         let request = Request::LeaseGrantOf { lease };
-        let (invoked, completed) = (now + 1, now + 2);
+        let invoked = now + 1;
+        let completed = now + 2;
         store.operations.push(Operation {
             process: 0,
             invoked,
@@ -64,7 +67,8 @@ fn draw(rng: &mut Rng) -> (Store, Vec<(usize, Answer)>) {
             matches!(&request, Request::Transaction { then, .. } if matches!(then[0], Step::Range(_)));
         let last = simulated.states.len() - 1;
         let before = (reads && last >= 2).then(|| {
-            let (states, leases) = (simulated.states[..last].to_vec(), simulated.leases.clone());
+            let states = simulated.states[..last].to_vec();
+            let leases = simulated.leases.clone();
             Simulated { states, leases }.answer(&request)
         });
         match simulated.answer(&request) {
@@ -207,7 +211,8 @@ fn is_doubtful(store: &Store, key: &str) -> bool {
 #[test]
 fn a_correct_store_raises_no_false_alarm_and_old_answers_and_lost_keys_are_found() {
     let mut rng = Rng::new(80);
-    let (mut stale, mut lost) = (0, 0);
+    let mut stale = 0;
+    let mut lost = 0;
     for _ in 0..6_000 {
         let (store, older) = draw(&mut rng);
         let report = store::check(&store);

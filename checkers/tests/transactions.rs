@@ -103,7 +103,9 @@ fn naive(small: &[Small], keep: Keep, placed: u32, lists: &[Vec<u32>; 2]) -> boo
 /// Transactions of three clients that overlap, most of them right.
 fn draw(rng: &mut Rng) -> Vec<Small> {
     let mut small: Vec<Small> = Vec::new();
-    let (mut open, mut now, mut value) = ([None::<usize>; 3], 0, 0);
+    let mut open = [None::<usize>; 3];
+    let mut now = 0;
+    let mut value = 0;
     let mut lists = [Vec::new(), Vec::new()];
     let count = 2 + rng.below(4) as usize;
     let mut process = [0, 1, 2];
@@ -119,7 +121,8 @@ fn draw(rng: &mut Rng) -> Vec<Small> {
                 });
                 let steps = steps.collect();
                 open[client] = Some(small.len());
-                let (process, ending) = (process[client], Ending::Unknown);
+                let process = process[client];
+                let ending = Ending::Unknown;
                 small.push(Small { process, invoked: now, completed: OPEN, ending, steps });
             }
             None => {}
@@ -287,7 +290,8 @@ fn a_register_value_that_no_transaction_wrote_is_named() {
         judge(&lines.collect::<String>())
     };
     let class = |steps: &[(&str, &str)]| run(steps).anomalies.first().map(|a| a.class);
-    let (write, read) = (("ok", "[[:w :x 2]]"), ("ok", "[[:r :x 3]]"));
+    let write = ("ok", "[[:w :x 2]]");
+    let read = ("ok", "[[:r :x 3]]");
     assert_eq!(class(&[write, read]), Some(Class::Phantom));
     assert!(run(&[write, read]).to_human().contains("3 was read from :x, and no transaction wrote it"));
     assert_eq!(class(&[("fail", "[[:w :x 3]]"), write, read]), Some(Class::AbortedRead));
@@ -307,8 +311,11 @@ fn a_register_value_that_no_transaction_wrote_is_named() {
 /// A history of a bank: two clients, three accounts, some operations unknown; now and then a read is falsified.
 fn draw_bank(rng: &mut Rng) -> Bank {
     let mut bank = Bank { accounts: vec!["0".into(), "1".into(), "2".into()], operations: Vec::new() };
-    let (mut open, mut now, mut held) = ([None::<usize>; 3], 0, vec![5_i64, 5, 5]);
-    let (count, pays) = (3 + rng.below(5) as usize, rng.percent(30));
+    let mut open = [None::<usize>; 3];
+    let mut now = 0;
+    let mut held = vec![5_i64, 5, 5];
+    let count = 3 + rng.below(5) as usize;
+    let pays = rng.percent(30);
     while bank.operations.len() < count || open.iter().any(Option::is_some) {
         let client = rng.below(3) as usize;
         now += 1;
@@ -319,7 +326,8 @@ fn draw_bank(rng: &mut Rng) -> Bank {
                 } else if pays && rng.percent(50) {
                     Action::Change { account: rng.below(3) as u32, amount: rng.below(5) as i64 - 2 }
                 } else {
-                    let (from, to) = (rng.below(3) as u32, rng.below(3) as u32);
+                    let from = rng.below(3) as u32;
+                    let to = rng.below(3) as u32;
                     Action::Transfer { from, to, amount: 1 + rng.below(2) as i64 }
                 };
                 open[client] = Some(bank.operations.len());
@@ -337,7 +345,8 @@ fn draw_bank(rng: &mut Rng) -> Bank {
                 let known = rng.percent(80);
                 let operation = &mut bank.operations[i];
                 if known {
-                    (operation.ending, operation.completed) = (Ending::Ok, now);
+                    operation.ending = Ending::Ok;
+                    operation.completed = now;
                 }
                 match &mut operation.action {
                     Action::Read(seen) => seen.clone_from(&held),
@@ -357,7 +366,8 @@ fn draw_bank(rng: &mut Rng) -> Bank {
     if let Action::Read(seen) = &mut bank.operations[at].action
         && rng.percent(50)
     {
-        let (from, to) = (rng.below(3) as usize, rng.below(3) as usize);
+        let from = rng.below(3) as usize;
+        let to = rng.below(3) as usize;
         seen[from] -= 1;
         seen[to] += i64::from(!rng.percent(20));
     }
@@ -375,7 +385,8 @@ fn naive_bank(bank: &Bank, placed: u32, start: &Option<Vec<i64>>, moved: &[i64])
         if (0..all.len()).any(|o| needed(o) && all[o].completed < all[i].invoked) {
             continue;
         }
-        let (mut start, mut moved) = (start.clone(), moved.to_vec());
+        let mut start = start.clone();
+        let mut moved = moved.to_vec();
         match &all[i].action {
             Action::Transfer { from, to, amount } => {
                 moved[*from as usize] -= amount;

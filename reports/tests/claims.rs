@@ -46,7 +46,8 @@ const DEFAULT_WRITES: u64 = 207;
 fn generated(seed: u64) -> Case {
     let rng = &mut Rng::new(seed);
     let run = |rng: &mut Rng| {
-        let (outage, never_recovers) = (1 + rng.below(60), rng.percent(6));
+        let outage = 1 + rng.below(60);
+        let never_recovers = rng.percent(6);
         let lost = if rng.percent(25) { 1 + rng.below(90) } else { 0 };
         Run {
             outage,
@@ -79,13 +80,18 @@ fn measurement(run: &Run) -> Measurement {
         probes_apart: true,
         ..Measurement::default()
     };
-    (m.rto.first, m.rto.outage, m.stuck) = (span(run.outage, run.never_recovers), true, run.never_recovers);
+    m.rto.first = span(run.outage, run.never_recovers);
+    m.rto.outage = true;
+    m.stuck = run.never_recovers;
     // Clients can be answered by a stale primary although the outage never ends.
     m.clients.no_answer = span(run.no_answer, false);
-    (m.load.operations, m.load.ok, m.failover.count) = (100, 90, 1);
+    m.load.operations = 100;
+    m.load.ok = 90;
+    m.failover.count = 1;
     m.rpo.writes = run.lost.map(|seconds| 3 * seconds);
     m.rpo.span_ms = run.lost.map(|seconds| seconds as f64 * 1e3);
-    (m.split_brain.ms, m.split_brain.grade) = (run.split as f64 * 1e3, if run.split > 0 { 3 } else { 0 });
+    m.split_brain.ms = run.split as f64 * 1e3;
+    m.split_brain.grade = if run.split > 0 { 3 } else { 0 };
     m
 }
 

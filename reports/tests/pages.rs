@@ -34,9 +34,11 @@ fn runs(scenario: &str, ms: f64) -> Vec<RunLine> {
 
 #[test]
 fn compare_page_matches_its_snapshot() {
-    let (a, b) = (runs(TEXT, 5_000.0), runs(TEXT, 9_000.0));
+    let a = runs(TEXT, 5_000.0);
+    let b = runs(TEXT, 9_000.0);
     let mut sides = compare::Sides::of((text(), text()), &compare::compare(&a, &b), &a, &b);
-    (sides.settings, sides.notes) = (vec![text()], vec![text()]);
+    sides.settings = vec![text()];
+    sides.notes = vec![text()];
     assert_snapshot!("compare", without_style(&compare::page(&sides, &[text()])));
 }
 

@@ -11,7 +11,8 @@ use std::sync::Arc;
 fn an_imported_history_is_checked_through_a_pointer() {
     let text = "0\t:invoke\t:write\t4\n0\t:ok\t:write\t4\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t3\n";
     let history = import::parse("a history", text.into(), &import::Options::default()).expect("four events");
-    let (boxed, options) = (Box::new(history), Options::default());
+    let boxed = Box::new(history);
+    let options = Options::default();
     assert_eq!(check_imported(&boxed, &options).verdict, Overall::Violated);
     assert_eq!(check_imported(boxed.as_ref(), &options).verdict, Overall::Violated);
     assert_eq!(check_imported::<ImportedHistory>(&boxed, &options).verdict, Overall::Violated);

@@ -132,7 +132,8 @@ fn without_renewals(semantics: &str) -> Vec<f64> {
 /// its leader looks for the next one once a second, and a request that was on its way to the leader is never answered.
 #[test]
 fn renewals_fail_for_two_seconds_when_the_leader_of_etcd_dies_and_for_one_with_zookeeper() {
-    let (etcd, zookeeper) = (without_renewals(r#""etcd""#), without_renewals(r#"{"zoo_keeper": {}}"#));
+    let etcd = without_renewals(r#""etcd""#);
+    let zookeeper = without_renewals(r#"{"zoo_keeper": {}}"#);
     assert!((1.8..2.8).contains(&etcd[3]) && etcd[0] > 1.0, "{etcd:?}");
     assert!((0.4..1.6).contains(&zookeeper[3]) && zookeeper[6] < 3.0, "{zookeeper:?}");
 }

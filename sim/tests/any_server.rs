@@ -77,7 +77,8 @@ fn two_holders_of_an_address_break_an_expectation_and_are_named_in_the_results()
     );
     let job = Job { loaded, seeds: vec![1], own_seeds: false, backend: Backend::Kernel };
     let result = judge(&job, vec![line_from(&job, 1, &outcome, measured)]);
-    let (campaign, mut page) = (Campaign { scenarios: vec![result], ..Campaign::default() }, Vec::new());
+    let campaign = Campaign { scenarios: vec![result], ..Campaign::default() };
+    let mut page = Vec::new();
     assert_eq!(campaign.exit(), 1);
     Html.write(&campaign, &mut page).unwrap();
     let page = String::from_utf8(page).unwrap();

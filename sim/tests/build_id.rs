@@ -26,7 +26,8 @@ fn the_build_id_has_the_sources_of_every_crate_below_the_engine() {
     let expected: BTreeSet<&str> = names.filter(|name| name.starts_with("firedrill")).collect();
     assert!(expected.contains("firedrill-kubelet") && expected.contains("firedrill-images"), "{tree}");
 
-    let (found, files) = (crates(&engine(), VERSION), files(&engine(), VERSION));
+    let found = crates(&engine(), VERSION);
+    let files = files(&engine(), VERSION);
     assert_eq!(found.keys().map(String::as_str).collect::<BTreeSet<_>>(), expected);
     for (name, folder) in found {
         assert!(files.contains(&folder.join("src/lib.rs")), "{name}");

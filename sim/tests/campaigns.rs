@@ -99,7 +99,8 @@ fn a_stopped_campaign_leaves_the_complete_one_in_its_folder() {
 #[test]
 fn a_stopped_campaign_has_its_reports_before_its_records() {
     let folder = fresh("stopped-reports");
-    let (bad, out) = (short(&folder, "bad", "rto.max <= 1ms"), folder.join("out"));
+    let bad = short(&folder, "bad", "rto.max <= 1ms");
+    let out = folder.join("out");
     std::fs::create_dir_all(&out).expect("it can be made");
     std::fs::write(out.join("capsules"), "so that no capsule can be written").expect("there is room");
     let ended = long_campaign_of(&bad, &["--out", text(&out)], |run| send(Signal::INT, run));
@@ -110,7 +111,8 @@ fn a_stopped_campaign_has_its_reports_before_its_records() {
 
 #[test]
 fn a_stopped_campaign_is_resumed_and_takes_the_place_of_the_earlier_one() {
-    let (campaign, whole) = (campaign("taken-scenarios"), fresh("taken-whole"));
+    let campaign = campaign("taken-scenarios");
+    let whole = fresh("taken-whole");
     assert_eq!(run_to(&whole, &campaign, &[]), 3);
     let whole_files = content(&whole);
     let [plan, runs] = ["campaign.json", "runs.jsonl"].map(|name| whole_files[Path::new(name)].clone());
@@ -152,7 +154,8 @@ fn a_campaign_whose_messages_nobody_reads_ends_as_any_other() {
 
 #[test]
 fn histograms_are_written_a_file_a_scenario_into_a_folder() {
-    let (out, plots) = (fresh("histograms"), fresh("plots"));
+    let out = fresh("histograms");
+    let plots = fresh("plots");
     ends(
         &["run", "raft/leader-killed", "sentinel/primary-crash", "--seeds", "1", "--out", text(&out)],
         0,
@@ -203,7 +206,8 @@ pub(crate) fn short(folder: &Path, name: &str, expected: &str) -> String {
 /// Two scenarios of which one fails, with a sampled seed among theirs and not in their order.
 fn campaign(name: &str) -> Vec<String> {
     let folder = fresh(name);
-    let (good, bad) = (short(&folder, "good", "linearizable"), short(&folder, "bad", "rto.max <= 1ms"));
+    let good = short(&folder, "good", "linearizable");
+    let bad = short(&folder, "bad", "rto.max <= 1ms");
     ["run", &good, &bad, "--seeds", "99..101,7,3"].map(str::to_owned).to_vec()
 }
 
@@ -255,7 +259,8 @@ fn merged_parts_are_the_folder_of_one_machine_byte_for_byte() {
     std::fs::write(&runs, bytes.trim_ascii_end()).expect("there is room");
     assert_eq!(run_to(&merged, &campaign[..2], &["--seeds", "1"]), 0);
     ends(&merge(vec!["3", "1", "2"]), 3, &["holds another campaign (other scenarios or seeds)"]);
-    let (merged, whole) = (content(&merged), content(&whole));
+    let merged = content(&merged);
+    let whole = content(&whole);
     assert_eq!(merged.keys().collect::<Vec<_>>(), whole.keys().collect::<Vec<_>>());
     for sort in ["capsules", "records/samples"] {
         assert!(whole.keys().any(|name| name.starts_with(sort)), "there are {sort}");
@@ -281,7 +286,8 @@ fn a_part_without_runs_is_named_and_merged() {
 
 #[test]
 fn a_part_replaces_no_baseline() {
-    let (out, baseline) = (fresh("part-of-baseline"), fresh("whole-baseline.jsonl"));
+    let out = fresh("part-of-baseline");
+    let baseline = fresh("whole-baseline.jsonl");
     std::fs::write(&baseline, "the old one").expect("there is room");
     let run =
         ["run", "raft/leader-killed", "--seeds", "1..4", "--partition", "slice:1/2", "--out", text(&out)];
@@ -331,7 +337,8 @@ fn parts_of_one_earlier_build_are_merged_with_the_runs_that_they_recorded() {
     folder.scenario("a", &serde_json::json!({"expect": ["rpo.writes_max == 0"], "seeds": "1..4"}));
     // An earlier build has another id, and other defaults give its scenarios other digests.
     let age = |part: &str, build: &str, digest: &str| {
-        let (plan, runs) = (format!("{part}/campaign.json"), format!("{part}/runs.jsonl"));
+        let plan = format!("{part}/campaign.json");
+        let runs = format!("{part}/runs.jsonl");
         let mut fields: serde_json::Value = serde_json::from_str(&folder.read(&plan)).expect("a plan");
         fields["engine"] = build.into();
         folder.write(&plan, &fields.to_string());

@@ -185,7 +185,9 @@ fn two_uses_of_the_action_share_the_build_but_no_baseline_and_no_artefact() {
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
     };
-    let (first, again, other) = (names("cache"), names("cache"), names("queue"));
+    let first = names("cache");
+    let again = names("cache");
+    let other = names("queue");
     let equal = |a: &[String], b: &[String]| a.iter().zip(b).map(|(a, b)| a == b).collect::<Vec<_>>();
     assert_eq!(equal(&first, &again), [true, true, false, true], "{first:?}");
     assert_eq!(equal(&first, &other), [true, false, false, false], "{other:?}");

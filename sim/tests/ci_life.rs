@@ -55,8 +55,8 @@ fn life(service: &str, files: &str) {
     let first = files.split(' ').next().unwrap_or_default();
     let home = fresh(&format!("life-{service}-{first}"));
     let run = |script: &str, folder: &Path, [branch, more]: [&str; 2], code: i32| {
-        let (drills, merge) =
-            (format!("{files} {OPTIONS} {more}"), if files == CONTAINERS { "--real" } else { "" });
+        let drills = format!("{files} {OPTIONS} {more}");
+        let merge = if files == CONTAINERS { "--real" } else { "" };
         let environment = [
             ("HOME", text(&home)),
             ("BRANCH", branch),
@@ -83,10 +83,8 @@ fn life(service: &str, files: &str) {
     assert!(result("slower", "annotations.txt").starts_with(&format!("::error file={first},")));
 
     let said = job("too-slow", 21_000, "", 3);
-    let (laptop, out) = (
-        checkout(&home, "laptop", 21_000),
-        if service == "github" { "firedrill-results" } else { "results" },
-    );
+    let laptop = checkout(&home, "laptop", 21_000);
+    let out = if service == "github" { "firedrill-results" } else { "results" };
     fs::rename(home.join("too-slow/results"), laptop.join(out)).expect("the job has an artefact");
     fs::remove_dir_all(home.join("too-slow")).expect("it is ours");
     let replay = said.lines().find_map(|line| line.find("firedrill replay ").map(|at| &line[at..]));

@@ -61,8 +61,8 @@ fn validate_reads_a_compose_file_without_its_images() {
 fn a_mistake_in_the_folder_of_a_server_is_found_before_the_images_are_needed() {
     let folder = Folder::new("compose-folder-mistakes");
     folder.write("compose.yaml", POSTGRES);
-    let (file, new) =
-        ("firedrill-servers/postgresql/product.yaml", "new --from compose.yaml --real --out drills");
+    let file = "firedrill-servers/postgresql/product.yaml";
+    let new = "new --from compose.yaml --real --out drills";
     folder.write(file, "recovery: 9s\nswichover: promote\n");
     for line in ["validate compose.yaml", new] {
         folder.says(line, 65, &["postgresql/product.yaml:2", "did you mean `switchover`"]);

@@ -89,7 +89,8 @@ fn scenarios_of_two_deployments_run_together_if_their_names_begin_differently() 
         assert!(command.output().expect("the program is built").status.success());
         folder.join(out).join("short-stall.json")
     };
-    let (live, other) = (write("live", &[]), write("other", &[]));
+    let live = write("live", &[]);
+    let other = write("other", &[]);
     let staging = write("staging", &["--prefix", "staging/"]);
     let run = |with: &Path| {
         let output = program(&["run", "--runs", "1"]).args([live.as_path(), with]).output();
@@ -596,8 +597,8 @@ fn what_a_data_node_printed_is_not_taken_for_the_sentinel_in_the_same_file() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_order_of_the_files_never_changes_the_result() {
     let replica = |more: &str| format!("{LOCKED}replicaof 10.0.0.1 6379\n{more}\n");
-    let (one, other) =
-        (replica("replica-priority 0\nrepl-timeout 9\nsave 9 1"), replica("repl-timeout 7\nsave 7 1"));
+    let one = replica("replica-priority 0\nrepl-timeout 9\nsave 9 1");
+    let other = replica("repl-timeout 7\nsave 7 1");
     let watcher = format!("{WATCHER}requirepass other\nsentinel auth-pass main hush\n");
     let slower = watcher.replace("5000", "9000");
     let info = |release: &str| format!("redis_version:{release}\nrole:master\nconnected_slaves:1\n");
@@ -609,7 +610,8 @@ fn the_order_of_the_files_never_changes_the_result() {
         &[&nodes, "cluster_size:3\ncluster_known_nodes:6\n", CLUSTER, &CLUSTER.replace("5000", "900")],
     ];
     for set in sets {
-        let (first, mut files) = (system("order", set), set.to_vec());
+        let first = system("order", set);
+        let mut files = set.to_vec();
         // Each file is first once and last once, and each pair comes in both orders.
         for turn in 0..2 * files.len() {
             if turn == files.len() {
@@ -764,7 +766,8 @@ fn drills_of_memgraph_last_until_clients_have_recovered() {
             .expect("the program is built");
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
-    let (frozen, lost) = (run("frozen.json"), run("machine-lost.json"));
+    let frozen = run("frozen.json");
+    let lost = run("machine-lost.json");
     assert!(
         frozen.contains("target missed") && frozen.contains("5 min"),
         "the routing table expires: {frozen}"

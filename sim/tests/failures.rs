@@ -95,7 +95,8 @@ fn a_run_that_branches_is_the_same_until_then() {
     let scenario = load(&three_faults("branch")).expect("it is valid").scenario;
     let trace = |branch| firedrill::run::run(&scenario, 1, &Detail { branch, ..Detail::default() }).trace;
     let at = SimTime(18_000_000);
-    let (whole, branched) = (trace(None), trace(Some(Branch { at, seed: 2, heals: false })));
+    let whole = trace(None);
+    let branched = trace(Some(Branch { at, seed: 2, heals: false }));
     let parts = whole.first_difference(&branched).expect("the rest differs").start;
     assert!(parts > 0 && parts < whole.events, "{parts} of {}", whole.events);
     assert_eq!(

@@ -14,7 +14,8 @@ fn lost_writes_are_the_workloads_however_often_the_probes_write() {
         assert!(m["rpo"]["writes"].as_u64() < m["load"]["operations"].as_u64(), "{m}");
         (m["rpo"]["writes"].as_u64(), m["rpo"]["probe_writes"].as_u64())
     };
-    let ((often, many), (seldom, few)) = (lost("10ms"), lost("500ms"));
+    let (often, many) = lost("10ms");
+    let (seldom, few) = lost("500ms");
     assert!(often > Some(0) && often == seldom && many > few, "{often:?} {seldom:?} {many:?} {few:?}");
 }
 

@@ -46,7 +46,8 @@ fn hunt_names_what_it_changed_in_the_scenario() {
     folder.scenario("cut", &json!({}));
     let printed = folder.run("hunt cut.json --worst rpo --runs 60", 0);
     let worst: serde_json::Value = serde_json::from_str(&folder.read("worst.capsule")).expect("it is JSON");
-    let (load, cut) = (&worst["scenario"]["workload"]["append"], &worst["scenario"]["faults"][0]["cut"]);
+    let load = &worst["scenario"]["workload"]["append"];
+    let cut = &worst["scenario"]["faults"][0]["cut"];
     let values = [
         ("clients", &load["clients"], 2),
         ("keys", &load["keys"], 8),

@@ -128,7 +128,8 @@ fn the_tests_compile_no_crate_of_the_program_with_other_features() {
             .expect("cargo runs");
         String::from_utf8_lossy(&output.stdout).lines().map(|line| line.replace(" (*)", "")).collect()
     };
-    let (program, tests) = (crates(&["--edges", "normal,build"]), crates(&["--workspace"]));
+    let program = crates(&["--edges", "normal,build"]);
+    let tests = crates(&["--workspace"]);
     assert!(program.len() > 100, "{program:?}");
     assert_eq!(Vec::from_iter(program.difference(&tests)), [""; 0]);
 }

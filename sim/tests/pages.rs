@@ -62,7 +62,8 @@ fn shows(shown: &str, printed: &str) -> bool {
 fn abridged(shown: &str, printed: &str) -> String {
     let Some((before, after)) = shown.split_once("...\n") else { return printed.to_owned() };
     let lines: Vec<&str> = printed.lines().collect();
-    let (head, tail) = (before.lines().count(), after.lines().count());
+    let head = before.lines().count();
+    let tail = after.lines().count();
     if head + tail > lines.len() {
         return printed.to_owned();
     }
@@ -120,7 +121,8 @@ fn renewed(page: &str, is_manual: bool, folder: &Path) -> String {
             let printed = printed(&line, folder);
             assert!(!printed.is_empty(), "`{command}` prints nothing");
             if !shows(&shown, &printed) {
-                let (from, to) = (format!("$ {command}\n{shown}"), abridged(&shown, &printed));
+                let from = format!("$ {command}\n{shown}");
+                let to = abridged(&shown, &printed);
                 fresh = fresh.replace(&from, &format!("$ {command}\n{to}"));
             }
         }

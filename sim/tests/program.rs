@@ -136,8 +136,8 @@ fn histories_are_judged_by_exit_codes() {
     };
     let write = line("invoke", "write", "1", 1) + &line("ok", "write", "1", 2);
     let read = |value| line("invoke", "read", "nil", 3) + &line("ok", "read", value, 4);
-    let (good, bad) =
-        (file("good.edn", &(write.clone() + &read("1"))), file("bad.edn", &(write + &read("2"))));
+    let good = file("good.edn", &(write.clone() + &read("1")));
+    let bad = file("bad.edn", &(write + &read("2")));
     ends(&["check", text(&good)], 0, &[]);
     ends(&["check", text(&bad)], 1, &[]);
     let answer = file("answer.edn", &line("ok", "write", "1", 1));
@@ -188,7 +188,8 @@ fn a_folder_has_the_same_bytes_however_many_threads_made_it() {
         program(&options).args(scenarios).output().expect("the program is built");
         folder
     };
-    let (one, three) = (made_by("1"), made_by("3"));
+    let one = made_by("1");
+    let three = made_by("3");
     let names = |folder: &Path| {
         let entries = std::fs::read_dir(folder.join("records")).expect("runs were kept");
         let mut names: Vec<_> = entries.flatten().map(|entry| entry.file_name()).collect();

@@ -44,6 +44,7 @@ fn a_faster_check_finds_the_new_primary_earlier() {
         let rto = measure(&scenario, &run(&scenario, 1, &Detail::default()).records).rto.first;
         rto.filter(|rto| !rto.censored).expect("clients recover").ms
     };
-    let (fast, slow) = (recovery("100ms"), recovery("5s"));
+    let fast = recovery("100ms");
+    let slow = recovery("5s");
     assert!(fast < 4_500.0 && slow > fast + 5_000.0, "{fast} ms, {slow} ms");
 }

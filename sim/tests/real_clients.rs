@@ -78,7 +78,8 @@ fn a_replica_gets_a_copy_larger_than_what_may_wait_for_a_peer_and_what_was_writt
     let connect = |addr| redis::Client::open(format!("redis://{addr}")).expect("valid").get_connection().ok();
     let _primary = Live::data(addresses[0], None);
     let mut primary = eventually("primary", || connect(addresses[0]));
-    let (large, count) = (vec![b'x'; 1 << 20], 24);
+    let large = vec![b'x'; 1 << 20];
+    let count = 24;
     for key in 0..count {
         let _: () = primary.set(format!("large-{key}"), &large).expect("it is a primary");
     }
@@ -164,7 +165,8 @@ fn subscribe(sentinel: std::net::SocketAddrV4) -> Events {
 fn the_scripts_of_a_real_sentinel_are_run_when_the_primary_moves() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let folder = temporary.path().to_owned();
-    let (script, told) = (folder.join("reconfigure"), folder.join("told"));
+    let script = folder.join("reconfigure");
+    let told = folder.join("told");
     std::fs::write(&script, format!("#!/bin/sh\necho \"$@\" >> {}\n", told.display())).expect("a script");
     std::fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).expect("it can be run");
 

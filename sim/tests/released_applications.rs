@@ -19,7 +19,8 @@ fn drills_are_valid_and_keep_their_systems() {
         ("kubernetes", "drills", Some("kubernetes")),
     ] {
         let folder = copy_of(sample, "valid");
-        let (printed, names) = (folder.run(&format!("validate {drills}"), 0), drills_of(&folder, drills));
+        let printed = folder.run(&format!("validate {drills}"), 0);
+        let names = drills_of(&folder, drills);
         for name in &names {
             assert!(printed.contains(&format!("{name}: valid")), "{name}: {printed}");
         }
@@ -61,8 +62,8 @@ fn results_keep_their_figures_and_causes() {
         [("compose", 3, "without its data"), ("application", 4, "had not looked the name up")]
     {
         let folder = copy_of(sample, "results");
-        let (released, now) =
-            (stored(&folder, "results/summary.json"), folder.json("report results --format json"));
+        let released = stored(&folder, "results/summary.json");
+        let now = folder.json("report results --format json");
         for (at, scenario) in released["scenarios"].as_array().expect("it has drills").iter().enumerate() {
             for field in
                 ["name", "programs", "runs", "verdict", "rpo", "faults", "expectations", "trace_hash"]
@@ -88,7 +89,8 @@ fn results_keep_their_figures_and_causes() {
 fn the_folder_of_a_search_is_merged_and_its_finding_is_replayed() {
     let folder = copy_of("search", "findings");
     folder.says("merge findings --out all", 1, &["a sentinel suspects a server", "1 finding in 6 runs"]);
-    let (released, now) = (stored(&folder, "findings/search.state"), stored(&folder, "all/search.state"));
+    let released = stored(&folder, "findings/search.state");
+    let now = stored(&folder, "all/search.state");
     assert_kept(&released["findings"], &now["findings"], "findings");
     folder.says("replay findings/1.capsule", 3, &["violation: still there"]);
 }

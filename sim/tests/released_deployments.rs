@@ -108,8 +108,8 @@ fn an_update_repeats_a_released_import_and_keeps_edits() {
 #[test]
 fn results_of_real_programs_are_reported_without_the_programs() {
     let folder = copy_of("compose", "results");
-    let (released, now) =
-        (stored(&folder, "results/summary.json"), folder.json("report results --format json"));
+    let released = stored(&folder, "results/summary.json");
+    let now = folder.json("report results --format json");
     // The other fields are sentences for people, which may change.
     for field in ["name", "backend", "programs", "runs", "verdict", "rto_ms", "rpo", "faults", "trace_hash"] {
         assert!(!released["scenarios"][0][field].is_null(), "{field}");
@@ -129,7 +129,8 @@ fn results_of_real_programs_are_reported_without_the_programs() {
 fn the_folder_of_a_search_is_merged_and_its_finding_is_replayed() {
     let folder = copy_of("search", "findings");
     folder.says("merge findings --out all", 1, &["a sentinel suspects a server", "1 finding in 6 runs"]);
-    let (released, now) = (stored(&folder, "findings/search.state"), stored(&folder, "all/search.state"));
+    let released = stored(&folder, "findings/search.state");
+    let now = stored(&folder, "all/search.state");
     for field in ["findings", "runs", "coverage", "seed"] {
         assert!(!released[field].is_null(), "{field}");
         assert_kept(&released[field], &now[field], field);

@@ -115,7 +115,8 @@ fn the_replay_of_a_failure_mentions_its_accepted_risk() {
         "sentinel monitor a 10.0.0.1 6379 2\nsentinel down-after-milliseconds a 1000\n",
     );
     let command = "run sentinel.conf --rpo 0s --drill process-killed --seeds 1 --out out";
-    let (replay, words) = ("replay out/capsules/process-killed-1.json", "has an accepted risk");
+    let replay = "replay out/capsules/process-killed-1.json";
+    let words = "has an accepted risk";
     folder.run(command, 1);
     assert!(!folder.run(replay, 1).contains(words));
     folder.write("risks.yaml", "process-killed: {reason: RISK-12}");

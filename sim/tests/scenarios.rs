@@ -487,7 +487,8 @@ fn a_watched_run_ends_where_linearizability_is_certainly_broken() {
     let mut loaded = load(&path).expect("it is valid");
     loaded.scenario.expect = vec!["linearizable".into()];
     let job = Job { loaded, seeds: vec![1], own_seeds: false, backend: Backend::Kernel };
-    let (whole, ended) = (line_of(&job, 1), line_until_broken(&job, 1));
+    let whole = line_of(&job, 1);
+    let ended = line_until_broken(&job, 1);
     assert_eq!((&whole.failures, &ended.failures), (&job.loaded.scenario.expect, &whole.failures));
     assert!(ended.sim_seconds < whole.sim_seconds && !ended.inert);
     let Linearizability::Violated { why, .. } = &ended.measurement.linearizable else { panic!("violated") };

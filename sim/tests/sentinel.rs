@@ -131,7 +131,8 @@ fn bytes_on_the_wire_are_counted_and_replication_is_a_part_of_them() {
     let scenario = scenario("sentinel/primary-crash");
     let records = records(&scenario, 1);
     let journal = &records.journal;
-    let (sent, replicated) = (journal.bytes_sent.unwrap_or(0), journal.bytes_replicated.unwrap_or(0));
+    let sent = journal.bytes_sent.unwrap_or(0);
+    let replicated = journal.bytes_replicated.unwrap_or(0);
     assert!(replicated > 0 && replicated < sent, "{replicated} of {sent}");
     let cost = measure(&scenario, &records).cost;
     // Two replicas get each write as a command of some forty bytes around its payload, and a full copy after the failover.
@@ -165,7 +166,8 @@ fn ending_of_primary(shutdown_timeout: &str, seed: u64) -> f64 {
 #[test]
 fn a_primary_that_is_told_to_end_waits_for_its_replicas_next_acknowledgement() {
     for seed in 1..=4 {
-        let (waits, does_not) = (ending_of_primary("10s", seed), ending_of_primary("0s", seed));
+        let waits = ending_of_primary("10s", seed);
+        let does_not = ending_of_primary("0s", seed);
         assert!(does_not <= 101.0, "seed {seed}: the next cron ends it, and not {does_not} ms later");
         // Acknowledgements come each second, and each cron looks whether they are complete.
         assert!((100.0..=1_250.0).contains(&waits), "seed {seed}: {waits} ms");

@@ -321,8 +321,8 @@ mod real {
             "bin/etcd",
             "#!/bin/sh\n[ \"$1\" = --version ] && echo 'etcd Version: 9.8.7' || exec sleep 999\n",
         );
-        let (etcd, executable) =
-            (folder.0.join("bin/etcd"), std::os::unix::fs::PermissionsExt::from_mode(0o755));
+        let etcd = folder.0.join("bin/etcd");
+        let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
         std::fs::set_permissions(&etcd, executable).expect("it is ours");
         describe(
             &folder,

@@ -59,7 +59,8 @@ fn play(drill: &Drill) -> Result<(), String> {
         .map_err(|error| error.to_string())?
         .ok_or("the system has no wire form")?;
     let measurement = measure(&loaded.scenario, &outcome.records);
-    let (first, lost) = (measurement.rto.first.map(|rto| rto.ms), measurement.rpo.writes);
+    let first = measurement.rto.first.map(|rto| rto.ms);
+    let lost = measurement.rpo.writes;
     println!("{}: recovery {first:?} ms, lost {lost:?} writes", drill.what);
     let acted = measurement.faults > 0 && measurement.faults_effective == measurement.faults;
     let fine = acted && (drill.shows)(&measurement);

@@ -83,7 +83,8 @@ const EXPIRED: &str = r#"{
 fn streams_are_encrypted_who_shows_an_expired_certificate_is_refused_and_a_seed_is_one_run() {
     let loaded = scenario(EXPIRED);
     let run = || turmoil::run(&loaded.scenario, 1, &Detail::default()).expect("it has a wire form");
-    let (first, again) = (run(), run());
+    let first = run();
+    let again = run();
     assert_eq!(first.trace.digest, again.trace.digest);
     let measured = measure(&loaded.scenario, &first.records);
     assert_eq!(measured.faults_effective, measured.faults);

@@ -51,7 +51,8 @@ impl<'a> Execution<'a> {
         variables.set("WORK", work.display());
         variables.set("FIREDRILL", build.program.display());
         File::create(&log)?;
-        let (variables, deadline) = (variables.with(&case.env)?, Instant::now() + case.timeout);
+        let variables = variables.with(&case.env)?;
+        let deadline = Instant::now() + case.timeout;
         Ok(Self {
             case,
             build,
@@ -100,7 +101,8 @@ impl<'a> Execution<'a> {
     }
 
     fn run_step(&mut self, step: &Step) -> Result<()> {
-        let (variables, work) = (self.variables.with(&step.env)?, self.work.clone());
+        let variables = self.variables.with(&step.env)?;
+        let work = self.work.clone();
         let expand =
             |word: &String| variables.expand(if word == "firedrill" { "${FIREDRILL}" } else { word });
         let words = step.words()?.iter().map(expand).collect::<Result<Vec<_>>>()?;
@@ -123,7 +125,8 @@ impl<'a> Execution<'a> {
     fn run_rust(&mut self, rust: &RustTests) -> Result<()> {
         let artifact =
             self.build.tests.get(&rust.program).context("the workspace has no such test program")?;
-        let (package, variables) = (artifact.manifest_path.with_file_name(""), self.variables.clone());
+        let package = artifact.manifest_path.with_file_name("");
+        let variables = self.variables.clone();
         let mode = if rust.also_unignored { "--include-ignored" } else { "--ignored" };
         let mut words = vec![artifact.executable.display().to_string(), mode.to_owned()];
         words.extend(rust.skip.iter().map(|text| format!("--skip={text}")).chain(rust.tests.clone()));
@@ -148,10 +151,12 @@ impl<'a> Execution<'a> {
         let mut command = variables.command("nice");
         command.args(["-n", niceness]).args(words).current_dir(folder).env("PWD", folder);
         command.stdout(File::create(&stdout)?).stderr(File::create(&stderr)?);
-        let (start, mut cpu) = (Instant::now(), Duration::ZERO);
+        let start = Instant::now();
+        let mut cpu = Duration::ZERO;
         let exit = process::run_until(&mut command, self.deadline, &mut cpu);
         self.cpu += cpu;
-        let (stdout, stderr) = (files::read(&stdout)?, files::read(&stderr)?);
+        let stdout = files::read(&stdout)?;
+        let stderr = files::read(&stderr)?;
         writeln!(log, "{stderr}{stdout}[{:.1?}, with {cpu:.1?} of CPU time]", start.elapsed())?;
         Ok(Output { exit: exit?, stdout, stderr })
     }

@@ -36,7 +36,8 @@ pub struct Check<'a> {
 
 impl Check<'_> {
     pub fn all(&self) -> Result<()> {
-        let (step, Output { exit, stdout, stderr }) = (self.step, &self.output);
+        let step = self.step;
+        let Output { exit, stdout, stderr } = &self.output;
         match step.exit {
             Some(expected) => ensure!(*exit == expected, "the exit code is {exit} instead of {expected}"),
             None => ensure!(CODES_OF_VERDICTS.contains(exit), "the exit code {exit} is not a verdict"),
@@ -55,7 +56,8 @@ impl Check<'_> {
     }
 
     fn results(&self, out: &Path) -> Result<()> {
-        let (step, summary) = (self.step, || files::read(&out.join("summary.json")));
+        let step = self.step;
+        let summary = || files::read(&out.join("summary.json"));
         if let Some(expected) = &step.verdicts {
             let found: BTreeMap<String, String> =
                 serde_json::from_str(&jq(".scenarios | map({(.name): .verdict}) | add", &summary()?)?)?;

@@ -70,7 +70,8 @@ impl Ledger {
 
     /// Returns the cases whose last result with the present sources is a pass.
     pub fn passed(&self) -> Result<BTreeSet<String>> {
-        let (text, mut passed) = (files::read(&self.path)?, BTreeSet::new());
+        let text = files::read(&self.path)?;
+        let mut passed = BTreeSet::new();
         // A crash can leave half a line, whose case then runs again.
         let entries = text.lines().filter_map(|line| serde_json::from_str::<Entry>(line).ok());
         for entry in entries.filter(|entry| entry.sources == self.sources && entry.sources.commit.is_some()) {

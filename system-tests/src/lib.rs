@@ -78,7 +78,8 @@ pub fn run(mut options: Options, root: &Path) -> Result<Conclusion> {
     }
     let ledger = Ledger::open(root, options.program.as_deref())?;
     if options.resume {
-        let (passed, all) = (ledger.passed()?, cases.len());
+        let passed = ledger.passed()?;
+        let all = cases.len();
         cases.retain(|case| !passed.contains(&case.name));
         println!("{} of {all} cases have already passed with these sources", all - cases.len());
     }
@@ -136,7 +137,9 @@ impl Runner {
     fn run(&self, place: usize, case: &Case) -> Result<()> {
         let _turn = self.schedule.wait(place);
         process::check_interrupt()?;
-        let (date, start, mut cpu) = (SystemTime::now(), Instant::now(), Duration::ZERO);
+        let date = SystemTime::now();
+        let start = Instant::now();
+        let mut cpu = Duration::ZERO;
         let result = self.prepare(case).and_then(|execution| execution.run(&mut cpu));
         // A renewal has compared nothing, and an interrupted case has no result.
         if !self.renew && process::check_interrupt().is_ok() {

@@ -95,18 +95,21 @@ impl Installer {
 
     /// Installs what is missing, and returns the variables by which commands find it.
     pub fn install(&self, needs: &Needs) -> Result<Variables> {
-        let (needs, mut variables) = (self.resolve(needs)?, Variables::new(&self.root));
+        let needs = self.resolve(needs)?;
+        let mut variables = Variables::new(&self.root);
         let servers = self.root.join("target/servers");
         let _lock = lock(&servers)?;
         install_debian(&needs.debian)?;
         for name in &needs.tools {
-            let (tool, folder) = (&self.catalogue.tools[name], servers.join(name));
+            let tool = &self.catalogue.tools[name];
+            let folder = servers.join(name);
             let recipe = format!("{:?}", [&tool.conda, &tool.pip, &tool.npm, &tool.commands]);
             once(name, &folder.join(".installed"), &recipe, || tool.install(&folder, &variables))?;
             variables = variables.with(&tool.env)?;
         }
         for name in &needs.images {
-            let (script, layout) = (self.root.join(".ci/images"), self.root.join("target/images"));
+            let script = self.root.join(".ci/images");
+            let layout = self.root.join("target/images");
             let sources = self.catalogue.image_sources.iter().map(|name| self.root.join(name));
             let recipe: String =
                 sources.chain([script.clone()]).map(|path| files::read(&path)).collect::<Result<_>>()?;

@@ -132,7 +132,8 @@ fn difference(got: &State, wanted: &State) -> String {
     let none = Vec::new();
     let at = keys.into_iter().find(|key| got.get(key).unwrap_or(&none) != wanted.get(key).unwrap_or(&none));
     let Some(key) = at else { return "the states differ in empty keys".to_owned() };
-    let (got, wanted) = (got.get(&key).unwrap_or(&none), wanted.get(&key).unwrap_or(&none));
+    let got = got.get(&key).unwrap_or(&none);
+    let wanted = wanted.get(&key).unwrap_or(&none);
     format!("key {key} has {} elements where {} belong", got.len(), wanted.len())
 }
 
@@ -140,7 +141,8 @@ fn difference(got: &State, wanted: &State) -> String {
 /// it has though they were rolled back.
 pub fn drift(log: &[Write], restore: &Restore) -> Vec<Broken> {
     let Some(state) = &restore.state else { return Vec::new() };
-    let (present, replaced) = (values(state), replaced(log, restore.target));
+    let present = values(state);
+    let replaced = replaced(log, restore.target);
     let lacks = |value: u64| !present.contains(&value) && !replaced.contains(&value);
     let mut wrong = Vec::new();
     let missing = log
@@ -264,7 +266,8 @@ mod tests {
 
     #[test]
     fn good_restores_hold_and_each_planted_fault_is_named() {
-        let (log, catalog) = (log(30), [listed(1, None, 10), listed(2, Some(1), 20)]);
+        let log = log(30);
+        let catalog = [listed(1, None, 10), listed(2, Some(1), 20)];
         let good = [restore(&log, 1, 10), restore(&log, 2, 20), restore(&log, 1, 25)];
         assert_eq!(restores(&log, &catalog, 30, &good), []);
         let mut short = restore(&log, 1, 10);

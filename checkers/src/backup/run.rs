@@ -218,7 +218,8 @@ impl Acknowledged {
     /// way to it is not lacking.
     fn missing(&self, evidence: &Evidence, shown: &RestoreRecord, upto: SimTime) -> (u64, u64) {
         let Some(state) = &shown.restore.state else { return (0, 0) };
-        let (past, present) = (Past::of(evidence, shown), values(state));
+        let past = Past::of(evidence, shown);
+        let present = values(state);
         let there = |value: &u64| present.contains(value) || past.replaced.contains(value);
         let lost = self.by_value.iter().filter(|(value, (at, _))| *at <= upto && !there(value));
         let (writes, bytes) =
@@ -243,7 +244,8 @@ struct Past {
 impl Past {
     /// The log up to the state; and if that log began with a restored state, the past of that one.
     fn of(evidence: &Evidence, shown: &RestoreRecord) -> Self {
-        let (mut past, mut at) = (Past::default(), Some(shown));
+        let mut past = Past::default();
+        let mut at = Some(shown);
         while let Some(RestoreRecord { restore, term, .. }) = at {
             let Some(log) = evidence.log_with(*term, restore.target) else { break };
             past.replaced.extend(replaced(&Acknowledged::default().writes(log), restore.target));
@@ -268,9 +270,11 @@ fn moments(records: &Records, evidence: &Evidence) -> Vec<Broken> {
             continue;
         };
         let writes = Acknowledged::default().writes(log);
-        let (present, replaced) = (values(state), replaced(&writes, shown.restore.target));
+        let present = values(state);
+        let replaced = replaced(&writes, shown.restore.target);
         let in_history: BTreeSet<u64> = writes.iter().filter_map(|write| write.action.value()).collect();
-        let (mut lacks, mut has) = (0, 0);
+        let mut lacks = 0;
+        let mut has = 0;
         for op in &records.history.operations {
             let Some(value) = op.action.value() else { continue };
             let told = op.outcome.is_ok() && op.completed.is_some_and(|done| done.at < moment);
@@ -291,11 +295,13 @@ fn moments(records: &Records, evidence: &Evidence) -> Vec<Broken> {
 
 /// By order: the moment that it asks for.
 fn moments_asked_for(records: &Records) -> BTreeMap<u32, SimTime> {
-    let (mut asked, mut points) = (BTreeMap::new(), BTreeMap::new());
+    let mut asked = BTreeMap::new();
+    let mut points = BTreeMap::new();
     let mut order = 0;
     for observation in &records.observations {
         let Fact::Gauge { name, value } = &observation.fact else { continue };
-        let (at, number) = (observation.instant.at, *value as u32);
+        let at = observation.instant.at;
+        let number = *value as u32;
         match name.as_str() {
             "restore_ordered" => order = number,
             "restore_back_ms" => {
@@ -342,7 +348,8 @@ fn orders(records: &Records, evidence: &Evidence, measured: &mut Backups) {
     let own = evidence.restores.iter().filter(|shown| shown.order == 0 && shown.restore.state.is_some());
     if let Some(newest) = own.max_by_key(|shown| (shown.term, shown.restore.target)) {
         let (writes, bytes) = acknowledged.missing(evidence, newest, records.end);
-        (measured.disaster_writes, measured.disaster_bytes) = (Some(writes), Some(bytes));
+        measured.disaster_writes = Some(writes);
+        measured.disaster_bytes = Some(bytes);
         measured.disaster_probe_writes = Some(probes.missing(evidence, newest, records.end).0);
     }
 }
@@ -421,7 +428,8 @@ mod tests {
         }
         for (name, value) in [("restore_ordered", 1.0), ("restore_back_ms", 2_000.0)] {
             let fact = Fact::Gauge { name: name.to_owned(), value };
-            let (node, shard) = (NodeIndex(0), Shard(0));
+            let node = NodeIndex(0);
+            let shard = Shard(0);
             records.observations.push(Observation { instant: instant(5_000), node, shard, fact });
         }
         let mut evidence = Evidence::default();

@@ -239,7 +239,8 @@ impl<'a> Judging<'a> {
     fn judged_by_share(&self, share: Share, worst_run: usize) -> Judged {
         let expectation = self.expectation;
         let absent = if expectation.absent() == WhenMissing::Inconclusive { self.absent } else { 0 };
-        let (unknown, runs) = (self.undecided + absent, self.found + absent);
+        let unknown = self.undecided + absent;
+        let runs = self.found + absent;
         let verdict = share.verdict(self.met, unknown, runs);
         let mut text = format!("{}: true in {} of {}", expectation.text, self.met, plural(runs, "run"));
         if unknown > 0 {

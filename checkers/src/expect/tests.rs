@@ -361,7 +361,8 @@ fn the_words_count_the_runs_that_break_an_expectation() {
 
 fn losing(writes: u64, probe_writes: u64) -> Measurement {
     let mut run = Measurement::default();
-    (run.rpo.writes, run.rpo.bytes) = (Some(writes), Some(writes * 64));
+    run.rpo.writes = Some(writes);
+    run.rpo.bytes = Some(writes * 64);
     run.rpo.probe_writes = Some(probe_writes);
     run
 }

@@ -423,7 +423,8 @@ fn keys<'a>(
         assembler.event(event)
     })?;
     let operations = assembler.operations() as u64;
-    let (infos_ignored, refusals_ignored) = (assembler.infos_ignored, assembler.refusals_ignored);
+    let infos_ignored = assembler.infos_ignored;
+    let refusals_ignored = assembler.refusals_ignored;
     let nil_reads_ignored = assembler.nil_reads_ignored;
     let columns = assembler.finish();
     Ok(Read {
@@ -439,7 +440,8 @@ fn keys<'a>(
 
 /// Transactions on lists or registers.
 fn objects<'a>(script: &'a HistoryText, watch: &mut EventMonitor<'a>) -> Result<Read, Problem> {
-    let (mut aside, mut clients) = (OtherEvents::default(), BTreeMap::new());
+    let mut aside = OtherEvents::default();
+    let mut clients = BTreeMap::new();
     let mut assembler = transactions::Transactions::default();
     script.each(&mut aside, |event| {
         watch.event(event);
@@ -455,7 +457,8 @@ fn objects<'a>(script: &'a HistoryText, watch: &mut EventMonitor<'a>) -> Result<
 
 /// Transfers between accounts.
 fn accounts<'a>(script: &'a HistoryText, watch: &mut EventMonitor<'a>) -> Result<Read, Problem> {
-    let (mut aside, mut clients) = (OtherEvents::default(), BTreeMap::new());
+    let mut aside = OtherEvents::default();
+    let mut clients = BTreeMap::new();
     let mut assembler = transactions::Accounts::default();
     script.each(&mut aside, |event| {
         watch.event(event);

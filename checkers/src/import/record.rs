@@ -126,7 +126,8 @@ impl Recorder {
 
     fn list(&mut self, operation: usize, list: &[u8]) -> Returned {
         let key = self.history.operations[operation].key.0 as usize;
-        let (mut shared, mut tail) = (0, Vec::new());
+        let mut shared = 0;
+        let mut tail = Vec::new();
         for element in elements(list) {
             let value = u64::from(token(&mut self.values, element));
             let spine = &mut self.history.keys[key].spine;

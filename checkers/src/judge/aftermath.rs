@@ -63,7 +63,9 @@ fn write_gap(records: &Records, load_ends: SimTime) -> Option<f64> {
 
 /// A promotion counts only if the node has then acknowledged a write, because one that was undone before is no failover.
 fn failovers(records: &Records) -> Option<f64> {
-    let ((fault, end), mut roles, mut count) = (last_fault(records)?, BTreeMap::new(), 0.0);
+    let (fault, end) = last_fault(records)?;
+    let mut roles = BTreeMap::new();
+    let mut count = 0.0;
     for seen in records.observations.iter().take_while(|seen| seen.instant.at < end) {
         let Fact::Role(role) = seen.fact else { continue };
         let is_promotion = roles.insert(seen.node, role) != Some(role) && role == Role::Primary;
@@ -92,8 +94,8 @@ fn holes(terms: &Terms, records: &Records) -> Option<f64> {
         return None;
     }
     let lost = lost_writes(records, &terms.meter)?;
-    let (operations, missing) =
-        (&records.history.operations, BTreeSet::from_iter(lost.iter().map(|it| it.invoked)));
+    let operations = &records.history.operations;
+    let missing = BTreeSet::from_iter(lost.iter().map(|it| it.invoked));
     let kept = Vec::from_iter(
         operations.iter().filter(|it| it.is_write() && it.outcome.is_ok() && !missing.contains(&it.invoked)),
     );
@@ -127,7 +129,9 @@ fn nodes_down(records: &Records) -> usize {
 }
 
 fn shared_epochs(records: &Records) -> usize {
-    let (mut roles, mut epochs, mut taken) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+    let mut roles = BTreeMap::new();
+    let mut epochs = BTreeMap::new();
+    let mut taken = BTreeSet::new();
     for seen in &records.observations {
         match seen.fact {
             Fact::Role(role) => _ = roles.insert(seen.node, role),

@@ -15,8 +15,10 @@ const UNSEEN_COPY: &str = "the data returned to an empty volume, but the sample 
 pub(super) fn measure(records: &Records, measured: &mut Measurement) {
     let Some(used) = records.programs.as_ref().and_then(|it| it.data.as_ref()) else { return };
     let mut data = TestedData::default();
-    (data.held, data.files, data.data_size, data.write_rate) =
-        (used.held, used.files, used.data_size, used.write_rate);
+    data.held = used.held;
+    data.files = used.files;
+    data.data_size = used.data_size;
+    data.write_rate = used.write_rate;
     data.writes_per_second = writes_per_second(records);
     data.recovery_grows = measured.restore.is_some() || measured.rto.outage && has_awaited_start(records);
     data.whole_grows = measured.failover.count > 0 || starts(records).next().is_some();
@@ -45,8 +47,8 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
 
 fn lost_log(records: &Records, node: NodeIndex) -> Limit {
     let mut limit = Limit::default();
-    (limit.kind, limit.member) =
-        ("log-outrun".to_owned(), records.topology.nodes[usize::from(node.0)].name.clone());
+    limit.kind = "log-outrun".to_owned();
+    limit.member = records.topology.nodes[usize::from(node.0)].name.clone();
     limit.text = format!(
         "{} would have missed more writes than its primary's log keeps without a slot or an archive, and would never catch up (calculated)",
         limit.member

@@ -245,7 +245,8 @@ fn evidence(columns: &Columns, k: usize, finding: Finding, source: &dyn Source) 
     let window = described.split_off(finding.core.len());
     let at = |i: usize| finding.core.iter().position(|c| c.0 == i).map(|n| &described[n]);
     let staleness_ms = finding.staleness.and_then(|(from, to)| {
-        let (from, to) = (at(from)?.completed_ms?, at(to)?.invoked_ms?);
+        let from = at(from)?.completed_ms?;
+        let to = at(to)?.invoked_ms?;
         // Times that run backwards say nothing.
         Some(to - from).filter(|ms| *ms >= 0.0)
     });

@@ -145,7 +145,8 @@ impl Key {
 
     /// Whether another cluster must come both before and after this one.
     fn conflicts(&self, at: usize) -> bool {
-        let (f, s) = (self.first[at], self.last.get(at));
+        let f = self.first[at];
+        let s = self.last.get(at);
         let until = self.first.partition_point(|first| *first < s);
         self.last.max(0, at.min(until)) > Some(f) || self.last.max(at + 1, until) > Some(f)
     }
@@ -234,7 +235,8 @@ impl Maxima {
 
     /// Largest of `from..to`; `None` if that is empty.
     fn max(&self, from: usize, to: usize) -> Option<Instant> {
-        let (mut low, mut high) = (from + self.capacity(), to + self.capacity());
+        let mut low = from + self.capacity();
+        let mut high = to + self.capacity();
         let mut largest = None;
         while low < high {
             if low & 1 == 1 {

@@ -49,7 +49,8 @@ fn end_of_outage(all: &[Try], period: &Range<SimTime>) -> Return {
 fn probes(records: &Records) -> Vec<Try> {
     let is_cut_off = |client| records.cut_clients.iter().any(|it| it.client == client);
     let of_probe = |it: &Operation| {
-        let (began, ended) = (it.invoked.at, it.completed?.at);
+        let began = it.invoked.at;
+        let ended = it.completed?.at;
         Some(Try {
             began,
             ended,
@@ -95,7 +96,8 @@ fn has_succeeded_in(check: &Check, period: Range<SimTime>) -> bool {
 
 /// Says why the successes at the end of a run do not show that the application has recovered.
 fn doubt(check: &Check) -> Option<String> {
-    let (end, name) = (check.attempts.last()?.ended, &check.service);
+    let end = check.attempts.last()?.ended;
+    let name = &check.service;
     let last = check.attempts.iter().filter(|it| it.ended.0 + EVIDENCE_MICROS >= end.0 && it.error.is_none());
     if last.clone().any(|it| it.has_reached_database) {
         return None;
@@ -284,7 +286,8 @@ mod tests {
     /// Takes one letter for each second: a success, a failure, or a success after 5 s. The fault begins at 2 s.
     fn back(letters: &str) -> (u64, bool) {
         let of_letter = |(at, letter): (usize, char)| {
-            let (began, is_late) = (at as u64 * SECOND, letter == 'l');
+            let began = at as u64 * SECOND;
+            let is_late = letter == 'l';
             let ended = SimTime(began + if is_late { 5 * SECOND } else { 0 });
             Try { began: SimTime(began), ended, has_failed: letter == 'x', is_late }
         };

@@ -12,7 +12,10 @@ pub(crate) fn measure(run: &Run) -> (Load, Cost) {
     let calm_until = run.fault_times().next().unwrap_or(run.records.end);
     let mut load = Load { messages: journal.messages_sent, ..Load::default() };
     let copying = backups(run.records);
-    let (mut latencies, mut in_backup, mut writes, mut payload) = (Vec::new(), Vec::new(), 0, 0);
+    let mut latencies = Vec::new();
+    let mut in_backup = Vec::new();
+    let mut writes = 0;
+    let mut payload = 0;
     for operation in run.records.history.operations.iter().filter(|operation| by_clients(operation)) {
         let acked = acknowledged_write(operation);
         writes += u64::from(acked);

@@ -39,7 +39,8 @@ fn of_shard(records: &Records, writes: &[(&Operation, bool)]) -> (Option<SimTime
 pub(super) fn measure(run: &Run) -> Option<Restore> {
     let records = run.records;
     let (runbook, cycle) = records.runbooks.iter().find_map(|it| Some((it, it.cycle?)))?;
-    let (all, began) = (&records.history.operations, runbook.began);
+    let all = &records.history.operations;
+    let began = runbook.began;
     let back = all.iter().filter(|it| Some(it.invoked.at) >= runbook.ended).filter_map(acknowledged).min();
     let back = back.filter(|_| runbook.ended.is_some());
     let mut restore = Restore {
@@ -67,7 +68,8 @@ pub(super) fn measure(run: &Run) -> Option<Restore> {
     }
     let is_too_late = |it: &&Operation| it.invoked.at > point && !lost.contains(&it.invoked);
     let late = until(began).filter(is_too_late).count() as u64;
-    (restore.is_past_point, restore.holes) = (late > 0, restore.holes.map(|holes| holes + late));
+    restore.is_past_point = late > 0;
+    restore.holes = restore.holes.map(|holes| holes + late);
     restore.has_kept_data = cycle.0 > CONTINUOUS_MICROS && !until(began).any(|it| lost.contains(&it.invoked));
     Some(restore)
 }

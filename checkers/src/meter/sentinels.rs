@@ -30,7 +30,8 @@ fn last_views(records: &Records) -> Vec<[u64; 2]> {
             && let Some(at) = FOLLOWED_PRIMARY.iter().position(|known| known == name)
         {
             let (since, view) = views.entry(seen.node).or_insert((seen.instant, [0; 2]));
-            (*since, view[at]) = (seen.instant, *value as u64);
+            *since = seen.instant;
+            view[at] = *value as u64;
         }
     }
     views.retain(|node, (since, view)| {

@@ -35,8 +35,10 @@ pub struct TwinComparison {
 
 /// Compares a run with its twin.
 pub fn compare(records: &Records, twin: &Records, options: &MeterOptions) -> TwinComparison {
-    let (run, other) = (Run::new(records, options), Run::new(twin, options));
-    let (mut probes, counterparts) = (Probes::collect(&run), Probes::collect(&other));
+    let run = Run::new(records, options);
+    let other = Run::new(twin, options);
+    let mut probes = Probes::collect(&run);
+    let counterparts = Probes::collect(&other);
     let mut comparison = TwinComparison::default();
     for (mine, theirs) in
         [(&mut probes.writes, &counterparts.writes), (&mut probes.reads, &counterparts.reads)]

@@ -100,7 +100,9 @@ impl Programs {
     pub(crate) fn measured(&self) -> Programs {
         let mut copy = self.clone();
         copy.fingerprints.shorten();
-        (copy.application, copy.witnessed, copy.data) = (None, None, None);
+        copy.application = None;
+        copy.witnessed = None;
+        copy.data = None;
         copy
     }
 }
@@ -193,7 +195,8 @@ fn differences(
     now.iter()
         .filter(|(path, _)| !earlier.contains_key(*path))
         .for_each(|file| new.entry(name(file.0)).or_default().push(file));
-    let (mut changed, mut gone) = (Vec::new(), Vec::new());
+    let mut changed = Vec::new();
+    let mut gone = Vec::new();
     for (path, digest) in earlier {
         let namesakes = new.entry(name(path)).or_default();
         match (now.get(path), namesakes.iter().position(|(_, other)| *other == digest)) {

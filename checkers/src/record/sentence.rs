@@ -142,7 +142,8 @@ impl Sentence {
         let Some((start, others)) = self.wording().split_once(GAP) else {
             return (text == self.wording()).then(Vec::new);
         };
-        let (mut rest, mut values) = (text.strip_prefix(start)?, Vec::new());
+        let mut rest = text.strip_prefix(start)?;
+        let mut values = Vec::new();
         let mut parts = others.split(GAP).peekable();
         while let Some(part) = parts.next() {
             let (value, after) =

@@ -203,7 +203,8 @@ impl Bank {
                 Ending::Unknown if !is_read => None,
                 Ending::Unknown | Ending::Failed => return None,
             };
-            let (action, invoked) = (operation.action.clone(), u64::from(operation.invoked));
+            let action = operation.action.clone();
+            let invoked = u64::from(operation.invoked);
             Some((i, Call { operation: action, invoked, completed }))
         };
         self.operations.iter().enumerate().filter_map(call).collect()

@@ -112,7 +112,8 @@ impl Graph {
             edges[*slot as usize] = edge;
             *slot += 1;
         }
-        (self.start, self.edges) = (start, edges);
+        self.start = start;
+        self.edges = edges;
     }
 
     fn from(&self, node: Node) -> &[Edge] {

@@ -326,7 +326,8 @@ impl<'a> Orders<'a> {
                     if let Some(before) = now {
                         graph.add(before, Edge::new(next, Kind::Through, 0, 0));
                     }
-                    (now, fresh) = (Some(next), true);
+                    now = Some(next);
+                    fresh = true;
                 }
                 graph.add(t, Edge::new(now.expect("just made"), Kind::Time, 0, 0));
                 last_of.insert(process, t);

@@ -168,7 +168,8 @@ impl History {
     /// The read of a list, beside the longest one seen so far.
     pub fn list(&mut self, key: u32, elements: impl Iterator<Item = Token>) -> Step {
         let spine = &mut self.keys[key as usize].spine;
-        let (mut shared, mut tail) = (0, Vec::new());
+        let mut shared = 0;
+        let mut tail = Vec::new();
         for element in elements {
             if !tail.is_empty() {
                 tail.push(element);

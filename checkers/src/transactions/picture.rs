@@ -49,9 +49,11 @@ fn draw(transactions: usize) -> String {
          <path d=\"M0 0L10 5L0 10z\" fill=\"currentColor\"/></marker></defs>"
     );
     for n in 0..transactions {
-        let ((x, y), (to_x, to_y)) = (place(n), place((n + 1) % transactions));
+        let (x, y) = place(n);
+        let (to_x, to_y) = place((n + 1) % transactions);
         let length = ((to_x - x).powi(2) + (to_y - y).powi(2)).sqrt().max(1.0);
-        let (dx, dy) = ((to_x - x) / length * 22.0, (to_y - y) / length * 22.0);
+        let dx = (to_x - x) / length * 22.0;
+        let dy = (to_y - y) / length * 22.0;
         // Two transactions: the way back beside the way there.
         let (aside_x, aside_y) = if transactions == 2 { (-dy * 0.4, dx * 0.4) } else { (0.0, 0.0) };
         let _ = writeln!(

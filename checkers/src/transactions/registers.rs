@@ -118,7 +118,8 @@ fn unwritten(history: &History) -> Option<Anomaly> {
             if writes == Some(true) {
                 continue;
             }
-            let (name, shown) = (&history.keys[*key as usize].name, history.value(*value));
+            let name = &history.keys[*key as usize].name;
+            let shown = history.value(*value);
             let before = first_write[*key as usize]
                 .filter(|&w| *value != NIL && history.transactions[w].completed < transaction.invoked);
             if let Some(writer) = before {

@@ -50,7 +50,8 @@ pub async fn serve(env: Env) -> io::Result<()> {
     // It stops when its handle is dropped.
     let handle = spawn_chitchat(config, values, &Simulated(None)).await.map_err(io::Error::other)?;
     env.serve(move |(owner, op): (String, Op)| {
-        let (node, own) = (handle.chitchat(), own.clone());
+        let node = handle.chitchat();
+        let own = own.clone();
         async move {
             let mut node = node.lock().await;
             match op {

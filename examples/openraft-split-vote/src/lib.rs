@@ -50,7 +50,8 @@ pub async fn serve(env: Env) -> io::Result<()> {
     let config = Config { snapshot_policy: SnapshotPolicy::Never, ..Config::default() };
     let store = env.keep(new_mem_store);
     let (log, machine) = (*store).clone();
-    let (me, peer) = (env.number() as u64, Peer(env.clone(), env.address()));
+    let me = env.number() as u64;
+    let peer = Peer(env.clone(), env.address());
     let raft = Raft::new(me, Arc::new(config), peer, log, machine).await.map_err(io::Error::other)?;
     if me == 0 && env.incarnation() == 1 {
         let all: BTreeSet<u64> = (0..env.servers().len() as u64).collect();

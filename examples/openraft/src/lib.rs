@@ -44,7 +44,8 @@ pub async fn serve(config: Config, env: Env) -> io::Result<()> {
     let config = Config { snapshot_policy: SnapshotPolicy::Never, ..config };
     let store = env.keep(MemStore::default);
     let (log, machine) = Adaptor::new(store.clone());
-    let (me, peer) = (env.number() as u64, Peer(env.clone(), env.address()));
+    let me = env.number() as u64;
+    let peer = Peer(env.clone(), env.address());
     let raft = Raft::<C>::new(me, Arc::new(config), peer, log, machine).await.map_err(io::Error::other)?;
     if me == 0 && env.incarnation() == 1 {
         let all: BTreeSet<u64> = (0..env.servers().len() as u64).collect();

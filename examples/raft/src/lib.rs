@@ -16,7 +16,8 @@ struct Server {
 impl Server {
     /// Do what raft-rs asks for, and return what is to be sent. There are no snapshots, because the log is never cut.
     fn go_on(&mut self) -> Vec<Message> {
-        let (store, mut messages) = (self.raft.store().clone(), Vec::new());
+        let store = self.raft.store().clone();
+        let mut messages = Vec::new();
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
             store.wl().append(ready.entries()).expect("memory does not fail");
@@ -68,7 +69,8 @@ pub async fn serve(env: Env) -> io::Result<()> {
     let store = env.keep(|| MemStorage::new_with_conf_state((Vec::from_iter(all), vec![])));
     let config = Config { check_quorum: true, pre_vote: true, ..Config::new(env.number() as u64 + 1) };
     let raft = RawNode::new(&config, (*store).clone(), &slog::Logger::root(slog::Discard, slog::o!()));
-    let (raft, (lists, waiting)) = (raft.map_err(io::Error::other)?, Default::default());
+    let raft = raft.map_err(io::Error::other)?;
+    let (lists, waiting) = Default::default();
     let server = Rc::new(RefCell::new(Server { raft, lists, waiting }));
     spawn_local(run(env.clone(), server.clone()));
     env.serve(move |op| {
@@ -81,7 +83,8 @@ pub async fn serve(env: Env) -> io::Result<()> {
 /// Receive messages, with a tick every 20 ms: a follower waits for 0.4 to 0.8 s before it campaigns.
 async fn run(env: Env, server: Rc<RefCell<Server>>) -> io::Result<()> {
     let socket = UdpSocket::bind(env.address()).await?;
-    let (mut buffer, mut next) = (vec![0; 65_507], Instant::now());
+    let mut buffer = vec![0; 65_507];
+    let mut next = Instant::now();
     loop {
         let received = timeout_at(next, socket.recv(&mut buffer)).await;
         let mut server = server.borrow_mut();

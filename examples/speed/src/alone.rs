@@ -44,7 +44,8 @@ async fn client(number: u64, acknowledged: Values) -> turmoil::Result {
 pub fn run(seed: u64) {
     let crash = Duration::from_millis(5_000 + seed * 100);
     let mut sim = turmoil::Builder::new().rng_seed(seed).simulation_duration(Duration::from_secs(60)).build();
-    let (values, acknowledged) = (Values::default(), Values::default());
+    let values = Values::default();
+    let acknowledged = Values::default();
     let kept = values.clone();
     sim.host("one", move || serve(kept.clone()));
     (0..3).for_each(|number| sim.client(format!("client-{number}"), client(number, acknowledged.clone())));

@@ -21,7 +21,8 @@ fn cost(run: impl FnOnce()) -> u64 {
 /// They take turns, so that a machine that is slow for a while is so for both.
 fn main() {
     let test = Drill::text(CRASH, "crash", serve, |env| Asker::new(env, |op| op));
-    let (mut drill, mut alone) = (0, 0);
+    let mut drill = 0;
+    let mut alone = 0;
     for seed in 1..=20 {
         drill += cost(|| _ = test.run(&seed.to_string()));
         alone += cost(|| alone::run(seed));

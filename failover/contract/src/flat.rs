@@ -340,8 +340,10 @@ mod tests {
     #[test]
     fn they_answer_like_the_trees_that_they_stand_for() {
         let mut random = stream(1, 1, 1, 1);
-        let (mut map, mut tree) = (FlatMap::new(), BTreeMap::new());
-        let (mut set, mut tree_set) = (FlatSet::new(), BTreeSet::new());
+        let mut map = FlatMap::new();
+        let mut tree = BTreeMap::new();
+        let mut set = FlatSet::new();
+        let mut tree_set = BTreeSet::new();
         for step in 0..2_000_u64 {
             let key = random.between(0, 20);
             match random.between(0, 5) {

@@ -138,7 +138,8 @@ impl core::str::FromStr for Rate {
 
 impl fmt::Display for Rate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (whole, part) = (self.per_1000s / 1_000, self.per_1000s % 1_000);
+        let whole = self.per_1000s / 1_000;
+        let part = self.per_1000s % 1_000;
         match part {
             0 => write!(f, "{whole}/s"),
             _ => write!(f, "{whole}.{part:03}/s"),

@@ -243,7 +243,8 @@ impl Folder {
     pub fn new(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         std::fs::create_dir_all(&path)?;
-        let (failed, books) = (BTreeMap::new(), Arc::default());
+        let failed = BTreeMap::new();
+        let books = Arc::default();
         Ok(Folder { path, failed, note_synced: false, syncs: 0, books, claim: None })
     }
 
@@ -362,7 +363,9 @@ impl Storage for Folder {
         let failed = self.failed.remove(file);
         self.syncs += 1;
         let note = self.note_synced.then_some(self.syncs);
-        let (folder, file, books) = (self.path.clone(), file.to_owned(), self.books.clone());
+        let folder = self.path.clone();
+        let file = file.to_owned();
+        let books = self.books.clone();
         Box::pin(async move {
             if let Some(error) = failed {
                 return Err(error);

@@ -302,7 +302,8 @@ impl Storage for MemoryDisk {
         });
         let (result, span) = self.sync_outcome(refused);
         let at = self.turn(span);
-        let (disk, file) = (self.clone(), file.to_owned());
+        let disk = self.clone();
+        let file = file.to_owned();
         Box::pin(async move {
             if !span.is_zero() {
                 tokio::time::sleep_until(at).await;

@@ -101,7 +101,8 @@ impl<'a> Account<'a> {
     }
 
     pub fn row(&self, index: usize) -> Row<'a> {
-        let (cover, result) = (&self.campaign.cover, &self.campaign.scenarios[index]);
+        let cover = &self.campaign.cover;
+        let result = &self.campaign.scenarios[index];
         let plain = row(index, result, cover.proposed.get(&result.summary.name).map_or(&[], Vec::as_slice));
         let (title, topic) = cover.titles.get(&result.summary.name).map(|it| (it.0.as_str(), it.1)).unzip();
         Row { title, topic, ..plain }
@@ -214,7 +215,8 @@ impl<'a> Account<'a> {
         let shown = |(span, result): &(_, &ScenarioResult)| shown_gap(result).unwrap_or(*span).ms;
         let (span, result) =
             all.max_by(|a, b| a.0.censored.cmp(&b.0.censored).then(shown(a).total_cmp(&shown(b))))?;
-        let (s, time) = (&result.summary, outage_of(result));
+        let s = &result.summary;
+        let time = outage_of(result);
         if span.censored {
             return Some(format!(
                 "Writes had not recovered when a run of {} ended, so its outage lasts {time}.",
@@ -306,7 +308,8 @@ impl<'a> Account<'a> {
                 false => "There were never two primaries that accepted writes (split-brain).".to_owned(),
             });
         };
-        let (time, name) = (seconds(s.split_brain.ms_max), &s.name);
+        let time = seconds(s.split_brain.ms_max);
+        let name = &s.name;
         if s.lost_to_alternating_primaries().is_some() {
             let loss = s.lost_to_split_brain();
             return Some(format!(
@@ -342,8 +345,9 @@ impl<'a> Account<'a> {
             });
         }
         affected.compact_sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
-        let (mut named, mut sentences, mut others) =
-            (std::collections::BTreeSet::new(), Vec::new(), Vec::new());
+        let mut named = std::collections::BTreeSet::new();
+        let mut sentences = Vec::new();
+        let mut others = Vec::new();
         for s in affected {
             let known = named.len();
             named.extend(s.anomalies.keys().map(Some).chain((s.linearizable.violated > 0).then_some(None)));
@@ -370,12 +374,13 @@ impl<'a> Account<'a> {
 
     /// Says which figures have no objective of the user's.
     pub fn without_objectives(&self) -> Option<String> {
-        let (mut recovery, mut loss) = (false, false);
+        let mut recovery = false;
+        let mut loss = false;
         for row in self.rows() {
             // Without a size, no RTO applies to a restore, whether or not one was given.
             let is_restore = self.campaign.scenarios[row.index].summary.restore.is_some();
-            (recovery, loss) =
-                (recovery || row.recovery.is_default && !is_restore, loss || row.loss.is_default);
+            recovery = recovery || row.recovery.is_default && !is_restore;
+            loss = loss || row.loss.is_default;
         }
         let (objectives, figures) = match (recovery, loss) {
             (true, true) => ("No RTO or RPO", "recovery time and data loss are"),

@@ -20,7 +20,8 @@ fn back(span: Span) -> String {
 
 /// Returns a sentence without its capital and its full stop.
 pub(crate) fn returns(it: &Application) -> String {
-    let (name, own) = (&it.service, it.recovery.unwrap_or(Span { ms: 0.0, censored: false }));
+    let name = &it.service;
+    let own = it.recovery.unwrap_or(Span { ms: 0.0, censored: false });
     let is_over_later = it.possible_ms - it.began_ms > it.database.map_or(0.0, |span| span.ms) + 1e3;
     let is_database_back = !is_over_later && it.database.is_some_and(|span| !span.censored && span.ms > 0.0);
     let first = match it.database {
@@ -49,7 +50,8 @@ mod tests {
     fn both_recovery_times_stand_in_one_sentence() {
         let said = |database: f64, possible: f64, own: f64, censored| {
             let mut it = Application::default();
-            (it.service, it.possible_ms) = ("web".to_owned(), possible * 1e3);
+            it.service = "web".to_owned();
+            it.possible_ms = possible * 1e3;
             it.database = Some(Span { ms: database * 1e3, censored: false });
             it.recovery = Some(Span { ms: own * 1e3, censored });
             returns(&it)

@@ -49,7 +49,8 @@ impl ExpectationResult {
     pub(crate) fn in_words(&self) -> Option<String> {
         let limit = parse(&self.expect).ok().filter(|_| self.verdict == Judgement::Broken)?;
         let Subject::Known(metric) = &limit.subject else { return None };
-        let (name, meaning) = (metric.0.name, metric.0.meaning);
+        let name = metric.0.name;
+        let meaning = metric.0.meaning;
         let is_of_worst =
             limit.is_limit() && matches!(limit.aggregation, Aggregation::EachRun | Aggregation::Max);
         let own = SENTENCES.iter().find(|it| it.0 == name).filter(|_| is_of_worst).map(|it| it.1);
@@ -91,7 +92,8 @@ mod tests {
     #[test]
     fn a_sentence_has_the_figure_and_claims_no_harm_for_a_lower_bound() {
         let mut run = Measurement::default();
-        (run.rto.first, run.rpo.writes) = (Some(Span { ms: 12_000.0, censored: false }), Some(5));
+        run.rto.first = Some(Span { ms: 12_000.0, censored: false });
+        run.rpo.writes = Some(5);
         let said = |text: &str| {
             let limit = parse(text).unwrap();
             ExpectationResult::of(&limit, &limit.judge(std::slice::from_ref(&run)))

@@ -71,7 +71,9 @@ pub(crate) fn because(hindrance: &FailoverBlocker) -> String {
 /// `no replica was promoted: 2 of 3 sentinels were down, and the rest is no majority`, if that is why a run had no service.
 pub fn why_unserved(m: &Measurement) -> Option<String> {
     let lost = why_lost(m.rpo.writes.unwrap_or(0), m.rpo.causes.storage, true);
-    if let Some(why) = lost.filter(|_| m.rpo.everything) {
+    if let Some(why) = lost
+        && m.rpo.everything
+    {
         // The process was back soon, so no replica had to be promoted.
         return Some(format!("everything was lost: {why}"));
     }
@@ -298,7 +300,8 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
 pub(crate) fn nothing_left(s: &ScenarioSummary) -> Option<String> {
     let why = why_lost(s.rpo.writes_total, s.rpo.causes.storage, true);
     let empty = why.map_or_else(String::new, |why| format!(": {why}"));
-    let (runs, counted) = (s.rpo.runs_with_nothing_left, s.runs - s.inert.min(s.runs));
+    let runs = s.rpo.runs_with_nothing_left;
+    let counted = s.runs - s.inert.min(s.runs);
     let said =
         || format!("in {} of {} nothing written before survived{empty}", count(runs), plural(counted, "run"));
     (runs > 0).then(said)
@@ -323,13 +326,15 @@ pub(crate) fn given_up(s: &ScenarioSummary) -> Option<String> {
 }
 
 fn left_undone(s: &ScenarioSummary, left: &UnfinishedWork, when: &str) -> String {
-    let (runs, what) = (plural(s.runs, "run"), left.what.join("; "));
+    let runs = plural(s.runs, "run");
+    let what = left.what.join("; ");
     format!("{when} in {} of {runs} (seed {}): {what}", count(left.runs), left.seed)
 }
 
 /// `no replica was promoted in 3 of 5 runs: 2 of 3 sentinels were down, and the rest is no majority`
 pub(crate) fn not_promoted(s: &ScenarioSummary) -> Option<String> {
-    let (without, counted) = (s.clients.runs_without_promotion, s.runs - s.inert.min(s.runs));
+    let without = s.clients.runs_without_promotion;
+    let counted = s.runs - s.inert.min(s.runs);
     let said = || format!("no replica was promoted in {} of {}", count(without), plural(counted, "run"));
     (without > 0).then(|| said() + &reasons(&s.clients))
 }
@@ -394,7 +399,11 @@ mod tests {
     #[test]
     fn counts_that_include_the_probes_are_named_as_such() {
         let said = |probes_apart| {
-            remarks(&summarise(&runs(|m| (m.rpo.writes, m.probes_apart) = (Some(9), probes_apart)))).concat()
+            remarks(&summarise(&runs(|m| {
+                m.rpo.writes = Some(9);
+                m.probes_apart = probes_apart;
+            })))
+            .concat()
         };
         assert!(said(false).contains("include the probes") && said(true).is_empty());
     }
@@ -402,7 +411,9 @@ mod tests {
     #[test]
     fn the_loss_of_everything_is_no_loss_of_some_writes() {
         let mut lines = runs(|m| {
-            (m.rpo.writes, m.rpo.everything, m.rpo.causes.storage) = (Some(2_639), true, 2_639);
+            m.rpo.writes = Some(2_639);
+            m.rpo.everything = true;
+            m.rpo.causes.storage = 2_639;
         });
         let empty = ": a server came back without its data and was the primary";
         let all = "in 3 of 3 runs nothing written before survived".to_owned();
@@ -426,7 +437,8 @@ mod tests {
         let said = |stale_primary, unreplicated| {
             lost_by_failover(&summarise(&runs(|m| {
                 m.rpo.writes = Some(100);
-                (m.rpo.causes.stale_primary, m.rpo.causes.unreplicated) = (stale_primary, unreplicated);
+                m.rpo.causes.stale_primary = stale_primary;
+                m.rpo.causes.unreplicated = unreplicated;
             })))
         };
         assert!(said(90, 10).is_some_and(|text| text.starts_with("the old primary went on")));
@@ -495,7 +507,8 @@ mod tests {
             summarise(&runs(|m| {
                 let span = Span { ms, censored: false };
                 m.clients.all_waited = Some(AllWaited { span, clients, cut_off });
-                (m.clients.no_answer, m.clients.longest_wait) = (Some(span), Some(span));
+                m.clients.no_answer = Some(span);
+                m.clients.longest_wait = Some(span);
             }))
         };
         let back = "for an answer, though the service was back after 17.2 s";

@@ -88,7 +88,8 @@ impl ScenarioSummary {
 
 /// What was asked for and what became of it, of a scenario that states how much may be lost.
 pub fn asked_for(s: &ScenarioSummary) -> Option<String> {
-    let (asked, lost) = (s.loss_target?, s.rpo.bytes_max?);
+    let asked = s.loss_target?;
+    let lost = s.rpo.bytes_max?;
     let word = |kept| if kept { "met" } else { "missed" };
     let mut out = match s.recovery().target {
         Some(target) => {
@@ -170,7 +171,8 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         scenarios.iter().filter(|s| !s.is_accepted()).fold(Verdict::Ok, |worst, s| worst.worst(s.verdict));
     let is_unsure = campaign.comparison.as_ref().is_some_and(|comparison| comparison.is_unsure());
     let compared = campaign.comparison.as_ref().map(|comparison| comparison.verdict);
-    let (regressed, unpaired) = (compared == Some(Change::Regressed), compared == Some(Change::Unpaired));
+    let regressed = compared == Some(Change::Regressed);
+    let unpaired = compared == Some(Change::Unpaired);
     let only_measured = scenarios.iter().all(|s| s.only_measured());
     let expected = expected_damage(scenarios);
     let all_damage = scenarios.iter().all(|s| s.expected_damage().is_some());
@@ -387,7 +389,8 @@ fn longest_gap(account: &Account<'_>) -> Option<(String, String)> {
     let gaps = account.results().iter().filter_map(|s| Some((longest(s)?, s)));
     let order = |(a, _): &(Span, _), (b, _): &(Span, _)| (a.censored, a.ms).partial_cmp(&(b.censored, b.ms));
     let (gap, result) = gaps.max_by(|a, b| order(a, b).unwrap_or(Ordering::Equal))?;
-    let (s, shown) = (&result.summary, shown_gap(result).unwrap_or(gap));
+    let s = &result.summary;
+    let shown = shown_gap(result).unwrap_or(gap);
     if gap.ms == 0.0 {
         return Some(("Not at all".to_owned(), "Every write probe was acknowledged.".to_owned()));
     }
@@ -454,7 +457,9 @@ fn lost(scenarios: &[&ScenarioSummary]) -> Answer {
         _ => "No acknowledged write".to_owned(),
     };
     let mut lines = Vec::new();
-    if let Some(worst) = worst.filter(|_| with_loss > 0) {
+    if let Some(worst) = worst
+        && with_loss > 0
+    {
         lines.push(format!(
             "Acknowledged writes were lost in {} of {}.",
             count(with_loss),
@@ -662,7 +667,8 @@ mod tests {
         for line in &mut campaign.scenarios[0].lines {
             line.measurement.rto.first = Some(Span { ms: 17_200.0, censored: false });
             line.measurement.clients.no_answer = Some(Span { ms: 5_700.0, censored: false });
-            (line.measurement.rpo.writes, line.measurement.rpo.span_ms) = (Some(9), Some(11_000.0));
+            line.measurement.rpo.writes = Some(9);
+            line.measurement.rpo.span_ms = Some(11_000.0);
         }
         campaign.scenarios[0].summary = crate::analysis::summarise::summarise(&campaign.scenarios[0].lines);
         let outage = &answers(&campaign)[1];

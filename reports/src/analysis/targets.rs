@@ -53,7 +53,8 @@ pub fn rows(campaign: &Campaign) -> Vec<Row> {
 
 fn row(result: &ScenarioResult) -> Option<Row> {
     let s = &result.summary;
-    let (asked, worst) = (s.loss_target?, s.rpo.bytes_max?);
+    let asked = s.loss_target?;
+    let worst = s.rpo.bytes_max?;
     let over = result.gathered().lost_bytes.iter().filter(|lost| **lost > asked || asked == 0).count();
     let over = match over as u64 {
         0 => String::new(),
@@ -124,7 +125,8 @@ pub fn markdown(rows: &[Row]) -> String {
     let head =
         format!("\n{}\n\n| asked for | recovery | largest loss | why |\n|---|---|---|---|\n", verdict(rows));
     let line = |row: &Row| {
-        let (recovery, loss) = (row.recovery.text(), row.loss.text());
+        let recovery = row.recovery.text();
+        let loss = row.loss.text();
         format!("| {} | {recovery} | {loss} | {} |\n", text(&row.scenario), text(&row.why))
     };
     head + &rows.iter().map(line).collect::<String>()
@@ -143,7 +145,8 @@ mod tests {
     fn scenario(name: &str, p99: f64, lost: &[u64]) -> ScenarioResult {
         let line = |lost: &u64| {
             let mut line = RunLine::default();
-            (line.measurement.rpo.writes, line.measurement.rpo.bytes) = (Some(lost / 64), Some(*lost));
+            line.measurement.rpo.writes = Some(lost / 64);
+            line.measurement.rpo.bytes = Some(*lost);
             line
         };
         let mut summary = ScenarioSummary {

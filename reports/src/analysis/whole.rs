@@ -7,7 +7,8 @@ use firedrill_checkers::record::roll_calls::describe;
 
 /// Returns words that follow "whole again", or `None` if the runs did not measure that.
 pub(crate) fn again(s: &ScenarioSummary) -> Option<String> {
-    let (whole, mark) = (s.whole.as_ref()?, super::data_size::mark_of_wholeness(s));
+    let whole = s.whole.as_ref()?;
+    let mark = super::data_size::mark_of_wholeness(s);
     Some(match (whole.runs_not_whole, s.runs) {
         (0, 1) => format!("{} after the fault began{mark}", largest(whole.after_ms.as_ref()?)),
         (0, _) => format!("at most {} after the fault began{mark}", largest(whole.after_ms.as_ref()?)),

@@ -109,7 +109,8 @@ impl Band {
 
     /// The range in words.
     fn words(&self) -> String {
-        let (from, to) = (printable(&self.from), printable(&self.to));
+        let from = printable(&self.from);
+        let to = printable(&self.to);
         match self.edges() {
             (true, true) if from == to => format!("{} of {from}", self.field),
             (true, true) => format!("{} from {from} to {to}", self.field),
@@ -271,7 +272,8 @@ impl Hunt {
         let description = format!("{}: {}", band.words(), self.figure(band.value));
         let mut drawing = Drawing::new(&format!("band-{at}"), &title, &description, WIDTH, HEIGHT);
         let most = |value: fn(&LengthTrial) -> f64| band.tried.iter().map(value).fold(1.0, f64::max);
-        let (xs, ys) = (round_ticks(most(|tried| tried.ms), 6), round_ticks(most(|tried| tried.high), 5));
+        let xs = round_ticks(most(|tried| tried.ms), 6);
+        let ys = round_ticks(most(|tried| tried.high), 5);
         let x = Scale::new((0.0, most(|tried| tried.ms)), (64.0, WIDTH - 20.0));
         let y = Scale::new((0.0, *ys.last().unwrap_or(&1.0)), (HEIGHT - 46.0, 34.0));
         for tick in &ys {
@@ -310,7 +312,8 @@ mod tests {
             high: median,
         };
         let tried = [(1.0, 1_600.0), (4.0, 17_000.0), (6.0, 16_900.0), (30.0, 7_000.0)].map(tried).to_vec();
-        let (from, to) = ("4s".to_owned(), "6s".to_owned());
+        let from = "4s".to_owned();
+        let to = "6s".to_owned();
         Hunt {
             runs: 100,
             looked_for: "rto".to_owned(),

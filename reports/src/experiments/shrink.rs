@@ -144,7 +144,8 @@ impl Shrink {
     }
 
     fn sizes(&self) -> [(&'static str, String, String); 4] {
-        let (a, b) = (&self.before, &self.after);
+        let a = &self.before;
+        let b = &self.after;
         [
             ("faults", a.faults.to_string(), b.faults.to_string()),
             ("fault time", ms(a.fault_ms), ms(b.fault_ms)),

@@ -97,7 +97,8 @@ impl Report for GitHub {
             let level = if *is_certain { "error" } else { "warning" };
             let title = property(&printable(&format!("{}: {name}", scenario.name)));
             let text: Vec<String> = text.lines().map(printable).collect();
-            let (file, text) = (property(file), value(&text.join("\n")));
+            let file = property(file);
+            let text = value(&text.join("\n"));
             writeln!(out, "::{level} file={file},line={line},title={title}::{text}")?;
         }
         if found.len() > SHOWN {

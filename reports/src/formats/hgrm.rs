@@ -64,14 +64,16 @@ pub fn write_scenario(scenario: &ScenarioResult, out: &mut dyn io::Write) -> io:
     let mut total = 0;
     for step in histogram.iter_quantiles(TICKS_PER_HALF) {
         total += step.count_since_last_iteration();
-        let (value, quantile) = (step.value_iterated_to() as f64 / 1_000.0, step.quantile_iterated_to());
+        let value = step.value_iterated_to() as f64 / 1_000.0;
+        let quantile = step.quantile_iterated_to();
         if quantile < 1.0 {
             writeln!(out, "{value:>12.3} {quantile:>14.12} {total:>10} {:>14.2}", 1.0 / (1.0 - quantile))?;
         } else {
             writeln!(out, "{value:>12.3} {quantile:>14.12} {total:>10}")?;
         }
     }
-    let (mean, deviation) = (histogram.mean() / 1_000.0, histogram.stdev() / 1_000.0);
+    let mean = histogram.mean() / 1_000.0;
+    let deviation = histogram.stdev() / 1_000.0;
     writeln!(out, "#[Mean    = {mean:>12.3}, StdDeviation   = {deviation:>12.3}]")?;
     let max = histogram.max() as f64 / 1_000.0;
     writeln!(out, "#[Max     = {max:>12.3}, Total count    = {:>12}]", histogram.len())?;

@@ -213,8 +213,8 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
         // Users' tests match the line with the formula, so the sentence has a line of its own.
         out.extend(e.in_words());
         out.push(format!("{}: {words}", crate::result::judgement_word(e.verdict)));
-        if let Some((seed, what)) =
-            s.clients.first_disagreement.as_ref().filter(|_| e.expect.trim() == "converged")
+        if let Some((seed, what)) = s.clients.first_disagreement.as_ref()
+            && e.expect.trim() == "converged"
         {
             out.push(format!("at the end of seed {seed}, {what}"));
         }

@@ -59,7 +59,9 @@ fn suite(result: &ScenarioResult) -> TestSuite {
     let mut suite = TestSuite::new(clean(&name));
     suite.time = s.cpu_seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     properties(s, &mut suite);
-    if let Some(risk) = s.acceptance_in_words().filter(|_| s.is_accepted()) {
+    if let Some(risk) = s.acceptance_in_words()
+        && s.is_accepted()
+    {
         let mut skipped = TestCaseStatus::skipped();
         skipped.set_message(clean(&risk));
         for met in s.expectations.iter().filter(|it| it.verdict == Judgement::Ok) {

@@ -231,8 +231,8 @@ impl Screen {
         if !sentences.is_empty() {
             write!(out, "{}", paragraph("summary", &sentences.join(" "), self.width))?;
         }
-        let (cover, is_about_application) =
-            (&campaign.cover, account.summaries().any(|s| s.application.is_some()));
+        let cover = &campaign.cover;
+        let is_about_application = account.summaries().any(|s| s.application.is_some());
         let is_open = |s: &ScenarioSummary| s.verdict != Verdict::Ok && !s.is_accepted();
         let cures_drill = |step: &Step| {
             cover.are_drills && account.summaries().any(|s| is_open(s) && step.fits.contains(&s.name))
@@ -339,7 +339,8 @@ fn reasons(s: &ScenarioSummary) -> Table {
 
 /// The figures of one scenario, each beside its label.
 fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
-    let (s, mut table) = (&result.summary, Table::new(&["", ""]));
+    let s = &result.summary;
+    let mut table = Table::new(&["", ""]);
     if let Some(programs) = s.programs.as_ref().filter(|programs| !programs.software.is_empty()) {
         let place = match programs.engine.as_str() {
             "" => "in virtual time".to_owned(),
@@ -417,7 +418,8 @@ fn worst_first<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioResult>) -> V
 
 /// `median 6.26 s, slowest 6.34 s, target 9.00 s; detect takes 79 % of it`
 fn recovery(result: &ScenarioResult, row: &Row<'_>) -> String {
-    let (s, rto) = (&result.summary, result.summary.recovery());
+    let s = &result.summary;
+    let rto = result.summary.recovery();
     if rto.samples == 0 {
         return if s.faults.injected == 0 { "no fault" } else { "not measured" }.to_owned();
     }
@@ -480,7 +482,8 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
         span.map_or("-".to_owned(), |it| format!("{}{}", if it.censored { "> " } else { "" }, ms(it.ms)))
     };
     for s in scenarios.iter().map(|scenario| &scenario.summary) {
-        let ((outcome, mood), it) = (s.short_outcome(), s.application.clone().unwrap_or_default());
+        let (outcome, mood) = s.short_outcome();
+        let it = s.application.clone().unwrap_or_default();
         let lost = if it.is_managed && !looks_at_losses(s) {
             Some("-".to_owned())
         } else {
@@ -704,7 +707,8 @@ mod tests {
         let mut campaign = gallery(1);
         let mut step = Step::new("Wait for a replica.", "", Vec::new());
         step.fits.push("sentinel/primary-crash".to_owned());
-        (campaign.cover.are_drills, campaign.cover.candidates) = (true, vec![step]);
+        campaign.cover.are_drills = true;
+        campaign.cover.candidates = vec![step];
         assert!(!screen(&campaign, 100).contains("Wait for a replica."));
         campaign.cover.candidates[0].fits.push("sentinel/primary-cut-off".to_owned());
         assert!(screen(&campaign, 100).contains("Wait for a replica."));

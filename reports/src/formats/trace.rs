@@ -85,7 +85,8 @@ fn thread(node: firedrill_checkers::record::NodeIndex) -> u32 {
 }
 
 fn write_run(process: u32, scenario: &str, run: &StoredRun, out: &mut Writer<'_>) -> io::Result<()> {
-    let (records, drawn) = (&run.records, lanes(&run.records));
+    let records = &run.records;
+    let drawn = lanes(&run.records);
     out.name("process_name", process, FAULT_THREAD, &format!("{scenario} seed {} ({})", run.seed, run.why))?;
     out.name("thread_name", process, FAULT_THREAD, "faults")?;
     for fault in &records.journal.faults {
@@ -148,8 +149,10 @@ fn write_operation(
         Seen::Fail => "fail",
         Seen::Unknown => "unknown",
     };
-    let (from, until) = (op.invoked.at.0, op.completed.map_or(records.end, |completed| completed.at).0);
-    let (at, name) = ((process, thread(op.client)), format!("{verb} {outcome}"));
+    let from = op.invoked.at.0;
+    let until = op.completed.map_or(records.end, |completed| completed.at).0;
+    let at = (process, thread(op.client));
+    let name = format!("{verb} {outcome}");
     let busy_until = busy.entry(at.1).or_default();
     if from < *busy_until || op.purpose == Purpose::Probe {
         let name = format!("{} {name}", node_name(records, op.client));

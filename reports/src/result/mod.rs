@@ -529,9 +529,11 @@ impl ScenarioSummary {
 
     /// Sets the verdict and its exit code if `verdict` is worse than the current one.
     pub fn worsen(&mut self, verdict: Verdict) {
-        if let Some(risk) = self.acceptance.as_mut().filter(|_| verdict != Verdict::Ok) {
-            (risk.applies, risk.objection) =
-                (false, Some(format!("a further check says \"{}\"", verdict.phrase())));
+        if let Some(risk) = self.acceptance.as_mut()
+            && verdict != Verdict::Ok
+        {
+            risk.applies = false;
+            risk.objection = Some(format!("a further check says \"{}\"", verdict.phrase()));
         }
         self.verdict = self.verdict.worst(verdict);
         self.exit = if self.is_accepted() { 0 } else { self.verdict.exit() };

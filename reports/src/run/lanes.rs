@@ -287,7 +287,8 @@ fn writable(own: &[&Observation], absences: &[Interval<Absence>], end: SimTime) 
         }
     };
     for observation in own {
-        let (at, shard) = (observation.instant.at, observation.shard.0);
+        let at = observation.instant.at;
+        let shard = observation.shard.0;
         if open.get(&shard).is_some_and(|from| ended_between(absences, *from, at).is_some()) {
             close(&mut open, shard, at);
         }
@@ -367,10 +368,12 @@ fn conflicts(lanes: &[Lane], end: SimTime) -> Vec<Interval<Shard>> {
         *edges.entry((interval.what.0, interval.until)).or_default() -= 1;
     }
     let mut out: Vec<Interval<Shard>> = Vec::new();
-    let (mut shard_now, mut depth) = (None, 0);
+    let mut shard_now = None;
+    let mut depth = 0;
     for ((shard, at), change) in edges {
         if shard_now != Some(shard) {
-            (shard_now, depth) = (Some(shard), 0);
+            shard_now = Some(shard);
+            depth = 0;
         }
         let before = depth;
         depth += change;

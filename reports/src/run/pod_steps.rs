@@ -34,7 +34,8 @@ fn ended_by(event: &str, pod: &str) -> Option<usize> {
 }
 
 fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<PodStep<'a>> {
-    let (mut steps, mut next) = (Vec::<PodStep<'a>>::new(), DETECTION);
+    let mut steps = Vec::<PodStep<'a>>::new();
+    let mut next = DETECTION;
     let deletions = [Sentence::PodDeleted, Sentence::PodEvicted].map(|step| step.with(&[&pod]));
     for (at, event) in events {
         // Kubernetes need not detect what it was told to do.

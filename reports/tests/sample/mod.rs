@@ -244,7 +244,8 @@ fn split(seed: u64) -> Measurement {
         let writes = 1 + draws.next() % 60;
         m.split_brain.grade = 4;
         m.split_brain.divergent_writes = writes;
-        (m.rpo.span_ms, m.clients.lost_later_ms) = (Some(300.0), Some(300.0));
+        m.rpo.span_ms = Some(300.0);
+        m.clients.lost_later_ms = Some(300.0);
         m.rpo.writes = Some(writes);
         m.rpo.bytes = Some(writes * 64);
         m.rpo.time_ms = Some(draws.ms(0, 400));
@@ -329,9 +330,11 @@ impl Recorder {
     }
 
     fn fault(&mut self, kind: &str, label: &str, from_ms: u64, until_ms: u64, effects: u64) {
-        let (began, healed) = (self.instant(from_ms), Some(self.instant(until_ms)));
+        let began = self.instant(from_ms);
+        let healed = Some(self.instant(until_ms));
         let targets = vec![NodeIndex(0)];
-        let (kind, label) = (kind.to_owned(), label.to_owned());
+        let kind = kind.to_owned();
+        let label = label.to_owned();
         let fault = FaultRecord { kind, label, targets, began, healed, effects, planned: false };
         self.records.journal.faults.push(fault);
     }
@@ -377,7 +380,8 @@ impl Recorder {
         while at < 59_000 {
             let result = outcome(at);
             let delay = if result.is_ok() { 1 + draws.next() % 3 } else { 450 };
-            let (invoked, completed) = (self.instant(at), Some(self.instant(at + delay)));
+            let invoked = self.instant(at);
+            let completed = Some(self.instant(at + delay));
             self.records.history.operations.push(Operation {
                 process: u32::from(client),
                 client: NodeIndex(client),

@@ -100,7 +100,8 @@ pub(super) fn command() -> Command {
         }
         lines
     };
-    let (few, all) = (group(("Commands", &EVERYDAY)), GROUPS.map(group).join("\n\n"));
+    let few = group(("Commands", &EVERYDAY));
+    let all = GROUPS.map(group).join("\n\n");
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{{before-help}}{heading}Options:{heading:#}\n{{options}}{{after-help}}"
     );
@@ -120,7 +121,8 @@ mod tests {
     #[test]
     fn the_long_help_shows_every_command_once_and_the_short_one_a_few() {
         let mut command = command();
-        let (short, help) = (command.render_help().to_string(), command.render_long_help().to_string());
+        let short = command.render_help().to_string();
+        let help = command.render_long_help().to_string();
         assert!(short.contains("\n  run ") && !short.contains("\n  bench "), "{short}");
         let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
         for name in shown.map(Command::get_name).filter(|name| *name != "help") {
@@ -140,7 +142,8 @@ mod tests {
             ids.iter().all(|id| RUN_OPTIONS.iter().any(|(_, own)| own.contains(&id.as_str()))),
             "{ids:?}"
         );
-        let (short, long) = (run.render_help().to_string(), run.render_long_help().to_string());
+        let short = run.render_help().to_string();
+        let long = run.render_long_help().to_string();
         assert!(
             short.contains("--rto") && !short.contains("--twins") && long.contains("Comparisons:"),
             "{short}"

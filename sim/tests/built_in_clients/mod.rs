@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 /// A folder with `a.json`, whose one server is killed and restarted. The patches are merged into the description of its
 /// programs, and into that of its process.
 fn folder(name: &str, programs: &Value, process: &Value) -> Folder {
-    let (folder, server) = (Folder::new(&format!("built-in-{name}")), env!("CARGO_BIN_EXE_firedrill"));
+    let folder = Folder::new(&format!("built-in-{name}"));
+    let server = env!("CARGO_BIN_EXE_firedrill");
     let node = r#"{"listen": "{{ ip }}:{{ port }}", "data": "/data", "role": {"data": {"persistence": "{{ keep }}", "requirepass": "{{ secret }}"} } }"#;
     let mut own = json!({
         "port": 6379, "command": "firedrill node --config node.json", "files": {"node.json": node},

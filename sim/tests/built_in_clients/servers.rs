@@ -53,7 +53,8 @@ fn etcd_recovers_as_it_does_with_the_client_in_python() {
         json!({"from": format!("{SCENARIOS}/etcd/deployment.json"), "programs": programs})
     };
     let mut workload = registers();
-    (workload["register"]["cas"], workload["register"]["removes"]) = (json!("30%"), json!("20%"));
+    workload["register"]["cas"] = json!("30%");
+    workload["register"]["removes"] = json!("20%");
     let patch = json!({ "workload": workload });
     assert_agree(
         "etcd",
@@ -68,7 +69,8 @@ fn etcd_recovers_as_it_does_with_the_client_in_python() {
 #[ignore = "needs the packages zookeeper and python3-kazoo"]
 fn zookeeper_recovers_as_it_does_with_kazoo() {
     let mut workload = registers();
-    (workload["register"]["cas"], workload["register"]["removes"]) = (json!("30%"), json!("20%"));
+    workload["register"]["cas"] = json!("30%");
+    workload["register"]["removes"] = json!("20%");
     let systems = ["built-in-client/", ""]
         .map(|folder| json!(format!("{SCENARIOS}/zookeeper/{folder}deployment.json")));
     assert_agree("zookeeper", |system| system, systems, &json!({ "workload": workload }), 1_500.0);

@@ -108,7 +108,9 @@ impl SystemUnderTest for Watched {
         layout.processes = processes
             .map(|(at, mut process)| {
                 if at < nodes {
-                    let (make, heard, id) = (process.make, self.heard.clone(), NodeId(at as u16));
+                    let make = process.make;
+                    let heard = self.heard.clone();
+                    let id = NodeId(at as u16);
                     process.make =
                         Box::new(move || Box::new(Listener { node: make(), id, heard: heard.clone() }));
                 }
@@ -209,7 +211,8 @@ fn fault(random: &mut ChaCha8Rng, nodes: u64) -> Value {
 /// A scenario that a seed makes up.
 fn scenario(seed: u64) -> (Scenario, Config) {
     let mut random = stream(seed, 0, 0, 0);
-    let (shards, replicas) = (one_of(&mut random, &[3, 3, 4, 5]), one_of(&mut random, &[1, 1, 2]));
+    let shards = one_of(&mut random, &[3, 3, 4, 5]);
+    let replicas = one_of(&mut random, &[1, 1, 2]);
     let system = json!({
         "shards": shards, "replicas": replicas, "node_timeout": one_of(&mut random, &["1s", "2s"]),
         "version": one_of(&mut random, &["redis-7.0", "valkey-8", "valkey-9"]),

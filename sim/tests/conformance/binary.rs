@@ -91,7 +91,9 @@ fn real_programs_in_virtual_time_keep_every_promise() {
 fn puppet() {
     let Ok(part) = std::env::var("PUPPET") else { return };
     let numbers: Vec<u8> = part.split(' ').map(|number| number.parse().unwrap()).collect();
-    let (row, me, is_first) = (&ROWS[usize::from(numbers[0])], numbers[1], numbers[2] == 1);
+    let row = &ROWS[usize::from(numbers[0])];
+    let me = numbers[1];
+    let is_first = numbers[2] == 1;
     if is_first {
         let socket = UdpSocket::bind((ip(me), CUE_PORT)).unwrap();
         if me == 0 { socket.recv(&mut [0]) } else { socket.send_to(&[0], (ip(0), CUE_PORT)) }.unwrap();

@@ -873,7 +873,8 @@ fn play(row: &Row, world: Box<dyn World>, real: bool) -> Option<String> {
     let mut stage = Stage { world, real, said: Default::default() };
     let played = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| (row.play)(&mut stage)));
     let cues = |said: &[(u64, String)]| said.iter().map(|(_, cue)| cue.clone()).collect::<Vec<_>>();
-    let (a, b) = (cues(&stage.said[0]), cues(&stage.said[1]));
+    let a = cues(&stage.said[0]);
+    let b = cues(&stage.said[1]);
     (played.is_err() || a != spelled_out(row.a_says) || b != spelled_out(row.b_says)).then(|| {
         format!(
             "{}\n  a said {a:?}\n  not    {:?}\n  b said {b:?}\n  not    {:?}",
@@ -915,7 +916,8 @@ fn on_turmoil_who_stood_still_while_it_dialled_is_known_by_its_own_address() {
     for stopped_at in 999..1006 {
         let mut layout = layout([dials_and_speaks, nothing]);
         layout.hosts.swap(0, 1);
-        (layout.processes[0].host, layout.processes[1].host) = (HOST_B, HOST_A);
+        layout.processes[0].host = HOST_B;
+        layout.processes[1].host = HOST_A;
         layout.processes[0].listens.clear();
         let settings = Settings { record_messages: true, ..settings() };
         let world = Turmoil::new(layout, settings, Rc::new(FRAMES));
@@ -987,7 +989,8 @@ fn puppet() {
 fn the_table_of_faults_in_the_docs_is_the_programs_own() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/internals/backends.md");
     let docs = std::fs::read_to_string(path).expect("the page is there");
-    let (begin, end) = ("<!-- faults -->\n\n", "\n<!-- end of faults -->");
+    let begin = "<!-- faults -->\n\n";
+    let end = "\n<!-- end of faults -->";
     let (before, rest) = docs.split_once(begin).expect("the table has a beginning");
     let (_, after) = rest.split_once(end).expect("the table has an end");
     let fresh = [before, begin, &firedrill::backends::abilities::markdown(), end, after].concat();

@@ -169,7 +169,8 @@ fn a_pod_that_is_deleted_by_force_on_an_unreachable_node_takes_writes_beside_its
     let mut scenario: Value = serde_json::from_str(&commands(&steps)).unwrap();
     let cut = json!({ "cut": { "target": "store-0", "from": "kube-apiserver", "at": "4s", "for": "12s" } });
     scenario["faults"].as_array_mut().unwrap().insert(1, cut);
-    (scenario["expect"], scenario["duration"]) = (json!(["split_brain.grade == 0", "whole"]), json!("45s"));
+    scenario["expect"] = json!(["split_brain.grade == 0", "whole"]);
+    scenario["duration"] = json!("45s");
     folder.write("commands.json", &scenario.to_string());
     let words = ["safety broken", "two primaries in 1 run", "broken: split_brain.grade == 0"];
     folder.says("run commands.json --real --out results", 1, &words);
@@ -189,7 +190,8 @@ fn a_data_node_can_be_replaced_by_a_pod_with_a_new_name_and_an_init_container() 
     );
     let mut scenario: Value =
         serde_json::from_str(&commands(&[(3, &replace), (12, "[ -e /data/new ]")])).unwrap();
-    (scenario["expect"], scenario["duration"]) = (json!(["whole"]), json!("25s"));
+    scenario["expect"] = json!(["whole"]);
+    scenario["duration"] = json!("25s");
     folder.write("commands.json", &scenario.to_string());
     folder.says("run commands.json --real", 0, &["passed"]);
 }
@@ -210,7 +212,8 @@ fn some_look_ups_time_out_until_a_lost_node_is_marked() {
     let mut scenario: Value = serde_json::from_str(&commands(&steps)).unwrap();
     let loss = json!({ "host_crash": { "target": "kube-node-2", "at": "1s" } });
     scenario["faults"].as_array_mut().unwrap().insert(0, loss);
-    (scenario["heal_at"], scenario["duration"]) = (json!("75s"), json!("80s"));
+    scenario["heal_at"] = json!("75s");
+    scenario["duration"] = json!("80s");
     folder.write("commands.json", &scenario.to_string());
     folder.says("run commands.json --real", 0, &["passed"]);
 }

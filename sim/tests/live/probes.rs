@@ -138,7 +138,8 @@ fn samples(text: &str) -> Result<BTreeMap<String, f64>, String> {
         let fine = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
         !name.is_empty() && name.chars().all(fine) && !name.starts_with(|c: char| c.is_ascii_digit())
     };
-    let (mut families, mut samples) = (BTreeMap::new(), BTreeMap::new());
+    let mut families = BTreeMap::new();
+    let mut samples = BTreeMap::new();
     let mut ended = BTreeSet::new();
     let mut family = String::new();
     if !text.ends_with('\n') {

@@ -28,7 +28,9 @@ fn notes_with_seeds<T: 'static, F: Future<Output = std::io::Result<()>> + 'stati
     let notes: Notes<T> = Rc::default();
     let all = notes.clone();
     let server = move |env: Env| {
-        let (all, name, start) = (all.clone(), env.name().to_owned(), env.incarnation());
+        let all = all.clone();
+        let name = env.name().to_owned();
+        let start = env.incarnation();
         serve(env, Box::new(move |note| all.borrow_mut().push((name.clone(), start, note))))
     };
     let campaign = Drill::text(&with_fault(fault), "crash.json", server, |_| Nobody).run(seeds);
@@ -63,7 +65,8 @@ fn timers_run_fast_on_a_clock_that_drifts() {
 fn the_wall_clock_jumps_and_returns() {
     let fault = r#"{"clock": {"target": "one", "at": "5s", "for": "5s", "jump": "1h"}}"#;
     let readings = notes(fault, |env, note| async move {
-        let (began, wall) = (Instant::now(), env.wall_clock());
+        let began = Instant::now();
+        let wall = env.wall_clock();
         loop {
             sleep(Duration::from_secs(1)).await;
             let passed = env.wall_clock().duration_since(wall).expect("no jump back");
@@ -246,7 +249,8 @@ fn a_server_returns_with_another_address_and_is_found_by_its_name() {
             note((address, reached));
         }
     });
-    let (first, last) = (&seen[0].2, &seen.last().expect("it asked").2);
+    let first = &seen[0].2;
+    let last = &seen.last().expect("it asked").2;
     assert!(first.1 && !last.1, "the former address leads nowhere: {seen:?}");
     assert!(!last.0.is_empty() && first.0 != last.0, "{seen:?}");
 }

@@ -15,7 +15,9 @@ fn beats(fault: &str) -> Vec<(u32, u128)> {
     let beats = Beats::default();
     let seen = beats.clone();
     let server = move |env: Env| {
-        let (seen, start, counts) = (seen.clone(), env.incarnation(), env.name() == "one");
+        let seen = seen.clone();
+        let start = env.incarnation();
+        let counts = env.name() == "one";
         async move {
             let began = tokio::time::Instant::now();
             tokio::spawn(async move {
@@ -84,7 +86,8 @@ fn libraries_can_send_the_surroundings_to_a_task_but_not_to_another_thread() {
     let server = move |env: Env| {
         let notes = notes.clone();
         async move {
-            let (name, sent) = (env.name().to_owned(), env.clone());
+            let name = env.name().to_owned();
+            let sent = env.clone();
             let task = tokio::spawn(async move {
                 sent.ask::<u8>(("nobody", 1), &0).await.is_err() && sent.name() == name
             });

@@ -67,7 +67,8 @@ fn a_killed_process_closes_its_connections_in_the_same_order_after_other_runs() 
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
             for number in 0..9 {
-                let (mut stream, noted) = (net::TcpStream::connect(one).await?, noted.clone());
+                let mut stream = net::TcpStream::connect(one).await?;
+                let noted = noted.clone();
                 tokio::task::spawn_local(async move {
                     _ = stream.read_u8().await;
                     noted.borrow_mut().push(number);

@@ -35,7 +35,8 @@ async fn answer(env: Env, mut stream: net::TcpStream) -> io::Result<()> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let list = {
         // Files survive a crash; a list in memory would not, and the drill would say how many writes that costs.
-        let (files, key) = (env.files(), words.get(1).copied().unwrap_or_default());
+        let files = env.files();
+        let key = words.get(1).copied().unwrap_or_default();
         let mut files = files.borrow_mut();
         let list = files.entry(key.to_owned()).or_default();
         if let ["append", _, value] = words[..] {

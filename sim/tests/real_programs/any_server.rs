@@ -22,7 +22,8 @@ done{% endraw %}"#;
 
 /// A folder with `a.json`, whose one server is killed and restarted. The patch is merged into the description of its programs.
 pub(super) fn folder(name: &str, patch: &Value) -> Folder {
-    let (folder, server) = (Folder::new(name), env!("CARGO_BIN_EXE_firedrill"));
+    let folder = Folder::new(name);
+    let server = env!("CARGO_BIN_EXE_firedrill");
     let process = json!({
         "port": 6379, "command": "exec firedrill node --role data --listen {{ ip }}:{{ port }} --data /data --keep {{ keep }}",
         "ready": {"send": ""}, "log": {"primary": "is primary now"},

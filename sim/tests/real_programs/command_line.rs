@@ -35,7 +35,9 @@ fn real_finds_the_server_of_the_scenario_and_names_another_release() {
         folder.scenario("a", &json!({"system": {"sentinel": {"version": version}}, "seeds": "1"}));
         printed(&folder.command("run a.json --real").env("PATH", folder.0.join("bin")).output().unwrap())
     };
-    let (other, same, missing) = (run("valkey-9"), run("valkey-8"), run("pika-4"));
+    let other = run("valkey-9");
+    let same = run("valkey-8");
+    let missing = run("pika-4");
     assert!(
         other.contains("warning: the scenario describes valkey-9, but Valkey 8.1.3 is installed"),
         "{other}"

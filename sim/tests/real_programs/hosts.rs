@@ -87,7 +87,8 @@ fn a_printed_replay_checks_its_digest_and_names_what_differs() {
     folder.says(&replay(&digest[..21]), 2, &["the whole value"]);
 
     let mut capsule: Value = serde_json::from_str(&folder.read("results/capsules/a-1.json")).unwrap();
-    (capsule["trace_hash"], capsule["fingerprints"]["kernel"]) = (json!("0".repeat(16)), json!("Linux 2.6"));
+    capsule["trace_hash"] = json!("0".repeat(16));
+    capsule["fingerprints"]["kernel"] = json!("Linux 2.6");
     folder.write("a.capsule", &capsule.to_string());
     folder.says("replay a.capsule --real", 5, &["the host's kernel was Linux 2.6"]);
 }

@@ -59,7 +59,8 @@ fn interrupted(folder: &Folder, line: &str, words: &str) -> Ended {
     let mut command = folder.command(&format!("{line}{real}{jobs} --progress-every 0s"));
     let stdout = std::fs::File::create(folder.0.join("stdout")).unwrap();
     let mut child = command.env("TMPDIR", &temporary).stdout(stdout).stderr(Stdio::piped()).spawn().unwrap();
-    let (mut stderr, mut programs) = (String::new(), None);
+    let mut stderr = String::new();
+    let mut programs = None;
     for said in BufReader::new(child.stderr.take().unwrap()).lines().map_while(Result::ok) {
         if programs.is_none() && said.starts_with("progress: ") && said.contains(words) {
             programs = Some(descendants(child.id()));

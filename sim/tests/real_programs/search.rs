@@ -37,8 +37,8 @@ fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
         (json!({"on": "after_send", "matches": ":6379$", "nth": 20}), "step2 19"),
     ] {
         scenario["faults"] = json!([{"crash": {"target": "cause", "at": at, "restart_after": "500ms"}}]);
-        (scenario["duration"], scenario["expect"]) =
-            (json!("6s"), json!([format!("log /^found {found}[.]/ == 1")]));
+        scenario["duration"] = json!("6s");
+        scenario["expect"] = json!([format!("log /^found {found}[.]/ == 1")]);
         folder.write("a.json", &scenario.to_string());
         folder.run("run a.json --real", 0);
     }
@@ -52,7 +52,8 @@ fn a_reset_breaks_a_waiting_read_and_spares_the_next_connection() {
     let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
     let two = json!({"from": "system.json", "programs": {"machines": {"db": {"count": 2}}}});
     scenario["faults"] = json!([{"reset": {"target": "db-1", "from": "db-2", "at": "3s"}}]);
-    (scenario["system"], scenario["duration"]) = (two, json!("6s"));
+    scenario["system"] = two;
+    scenario["duration"] = json!("6s");
     scenario["expect"] = json!(["log /Connection reset by peer/ == 1", "log /PONG/ == 1"]);
     folder.write("a.json", &scenario.to_string());
     folder.run("run a.json --real", 0);
@@ -139,7 +140,8 @@ fn damage_changes_only_a_file_that_matches() {
         scenario["faults"] = json!([{"damage": {"target": "db-1", "at": "2s", "path": path, "harm": harm}}]);
         let expect =
             [format!("log /^table has {found} changed/ == 1"), "log /^other has 4096/ == 1".to_owned()];
-        (scenario["duration"], scenario["expect"]) = (json!("6s"), json!(expect));
+        scenario["duration"] = json!("6s");
+        scenario["expect"] = json!(expect);
         folder.write("a.json", &scenario.to_string());
         folder.run("run a.json --real", code);
     };

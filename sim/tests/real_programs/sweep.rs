@@ -96,7 +96,8 @@ fn a_scenario_chooses_what_a_power_loss_keeps() {
         let at = json!({"on": "after_write", "matches": "new$"});
         scenario["faults"] =
             json!([{kind: {"target": "cause", "at": at, "data": data, "restart_after": "500ms"}}]);
-        (scenario["duration"], scenario["expect"]) = (json!("6s"), json!([format!("log /^found {found}")]));
+        scenario["duration"] = json!("6s");
+        scenario["expect"] = json!([format!("log /^found {found}")]);
         folder.write("a.json", &scenario.to_string());
         folder.run("run a.json --real --seeds 1..4", code);
     }

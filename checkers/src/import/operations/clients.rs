@@ -93,7 +93,9 @@ fn same_steps(asked: &[u8], told: &[u8]) -> bool {
     let step = |raw: Raw<'_>| match raw {
         Raw::Vector(step) => {
             let mut parts = elements(step);
-            let (f, key, value) = (parts.next(), parts.next(), parts.next());
+            let f = parts.next();
+            let key = parts.next();
+            let value = parts.next();
             let reads = matches!(f, Some(Raw::Word(b":r" | b":read") | Raw::Text(b"r" | b"read")));
             format!("{f:?} {key:?} {:?}", value.filter(|_| !reads))
         }

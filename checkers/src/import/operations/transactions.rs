@@ -72,7 +72,8 @@ impl Transactions {
             Type::Info => {}
         }
         let origin = &mut self.history.transactions[at].origin;
-        (origin.completed_ms, origin.completed_line) = (ms(event), Some(line));
+        origin.completed_ms = ms(event);
+        origin.completed_line = Some(line);
         Ok(())
     }
 
@@ -201,7 +202,8 @@ impl Accounts {
             self.bank.operations[at].action = Action::Read(seen);
         }
         let operation = &mut self.bank.operations[at];
-        (operation.origin.completed_ms, operation.origin.completed_line) = (ms(event), Some(line));
+        operation.origin.completed_ms = ms(event);
+        operation.origin.completed_line = Some(line);
         match event.kind {
             Type::Info | Type::Invoke => return Ok(()),
             Type::Ok => operation.ending = Ending::Ok,
@@ -226,7 +228,9 @@ impl Accounts {
             let why = "a transfer is `{:from account, :to account, :amount number}`; `:debit` and `:credit` name accounts too";
             Problem::new(event.value_at, why)
         };
-        let (mut from, mut to, mut amount) = (None, None, None);
+        let mut from = None;
+        let mut to = None;
+        let mut amount = None;
         for (name, value) in entries(event.value).ok_or_else(wrong)? {
             match spell(name).trim_start_matches(':') {
                 "from" => from = Some(self.account(spell(value))),
@@ -252,7 +256,8 @@ impl Accounts {
         if let Some(amount) = integer(event.value) {
             return Ok(Action::Change { account: self.account(ONLY.to_owned()), amount: sign * amount });
         }
-        let (mut account, mut amount) = (None, None);
+        let mut account = None;
+        let mut amount = None;
         for (name, value) in entries(event.value).ok_or_else(wrong)? {
             match spell(name).trim_start_matches(':') {
                 "amount" => amount = integer(value),
@@ -309,7 +314,8 @@ fn is_account(name: &str, side: &str) -> bool {
 
 /// A balance in double entry: what was credited without what was debited.
 fn posted(raw: Raw<'_>) -> Option<i64> {
-    let (mut credits, mut debits) = (None, None);
+    let mut credits = None;
+    let mut debits = None;
     for (name, value) in entries(raw)? {
         match spell(name).trim_start_matches(':').replace('_', "-").as_str() {
             "credits-posted" | "credits" => credits = integer(value),

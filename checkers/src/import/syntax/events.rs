@@ -169,7 +169,8 @@ impl<'a> Event<'a> {
             self.process = number;
             return CLIENT;
         }
-        (self.process, self.client) = (UNNUMBERED, Some(name.strip_prefix(b":").unwrap_or(name)));
+        self.process = UNNUMBERED;
+        self.client = Some(name.strip_prefix(b":").unwrap_or(name));
         NAMED
     }
 
@@ -187,14 +188,23 @@ impl<'a> Event<'a> {
         match field {
             Field::Process => seen.fields |= self.set_process(cursor, bytes)?,
             Field::Type => match one_of(&TYPES, cursor, bytes, dialect)? {
-                Ok(kind) => (self.kind, seen.fields) = (kind, seen.fields | TYPE),
+                Ok(kind) => {
+                    self.kind = kind;
+                    seen.fields = seen.fields | TYPE;
+                }
                 Err(strange) => seen.strange_type = Some((strange, at)),
             },
             Field::Function => match one_of(&FUNCTIONS, cursor, bytes, dialect)? {
-                Ok(function) => (self.function, seen.fields) = (function, seen.fields | FUNCTION),
+                Ok(function) => {
+                    self.function = function;
+                    seen.fields = seen.fields | FUNCTION;
+                }
                 Err(strange) => seen.strange_function = Some((strange, at)),
             },
-            Field::Value => (self.value, self.value_at) = (cursor.value_of(bytes)?, at),
+            Field::Value => {
+                self.value = cursor.value_of(bytes)?;
+                self.value_at = at;
+            }
             Field::Key => self.key = cursor.value_of(bytes)?,
             Field::Current => self.current = Some(cursor.value_of(bytes)?),
             Field::Time => {
@@ -233,7 +243,8 @@ impl<'a> Event<'a> {
             if seen.fields == 0 && seen.strange_type.is_none() && seen.strange_function.is_none() {
                 return Ok(false);
             }
-            (self.process, self.client) = (UNNUMBERED, None);
+            self.process = UNNUMBERED;
+            self.client = None;
         }
         if seen.fields & TYPE == 0 {
             self.misspelt(seen)?;

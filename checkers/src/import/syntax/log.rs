@@ -97,7 +97,10 @@ fn line<'a>(text: &'a [u8], start: usize, at: usize, event: &mut Event<'a>) -> R
         return Ok(false);
     }
     match named(&TYPES, kind) {
-        Some(known) => (event.kind, seen.fields) = (known, seen.fields | TYPE),
+        Some(known) => {
+            event.kind = known;
+            seen.fields = seen.fields | TYPE;
+        }
         None => seen.strange_type = Some((kind, at)),
     }
     cursor.blanks();
@@ -106,7 +109,10 @@ fn line<'a>(text: &'a [u8], start: usize, at: usize, event: &mut Event<'a>) -> R
         return Err(Problem::new(at, "expected an operation such as `:read`"));
     };
     match named(&FUNCTIONS, function) {
-        Some(known) => (event.function, seen.fields) = (known, seen.fields | FUNCTION),
+        Some(known) => {
+            event.function = known;
+            seen.fields = seen.fields | FUNCTION;
+        }
         None => seen.strange_function = Some((function, at + 1)),
     }
     cursor.blanks();

@@ -41,7 +41,8 @@ impl HistoryText {
     ) -> Result<(), Problem> {
         let mut clients = Clients::default();
         let mut cursor = Cursor::new(&self.text);
-        let (mut event, mut layout) = (Event::new(), Layout::new());
+        let mut event = Event::new();
+        let mut layout = Layout::new();
         let mut pass = |event: &mut Event<'a>| {
             if event.is_unnumbered() {
                 clients.number(event)?;
@@ -107,7 +108,8 @@ impl<'a> EventMonitor<'a> {
     #[inline(always)]
     pub fn event(&mut self, event: &Event<'a>) {
         self.has_names |= event.is_named();
-        let (last, now) = (self.last, event.time);
+        let last = self.last;
+        let now = event.time;
         self.last = now;
         if (now.len(), now) < (last.len(), last) {
             self.compare(last, event);

@@ -163,7 +163,8 @@ fn shows_keys(event: &Event<'_>) -> Option<bool> {
 
 /// Whether sets stand by key, as `[key set]`: reads ask for `[key nil]` and get that. If not, what was added are pairs.
 pub(crate) fn sets_have_keys(script: &HistoryText) -> bool {
-    let (mut asked, mut answered) = (false, true);
+    let mut asked = false;
+    let mut answered = true;
     let _ = script.each(&mut OtherEvents::default(), |event| {
         let value = match event.value {
             Raw::Vector(vector) => pair(vector).map(|pair| pair.1),

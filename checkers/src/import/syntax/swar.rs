@@ -32,7 +32,8 @@ pub(crate) const POWERS: [u64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_0
 /// The number that begins here and how many digits it has, up to eight.
 #[inline(always)]
 pub(crate) fn number(bytes: u64) -> (u64, usize) {
-    let (values, length) = (bytes ^ each(b'0'), digits(bytes));
+    let values = bytes ^ each(b'0');
+    let length = digits(bytes);
     // The last digit into the highest byte; zeros take the place of leading digits. Two shifts, as one by 64 has no result.
     let digits = values << (4 * (8 - length)) << (4 * (8 - length));
     let pairs = (digits * 10 + (digits >> 8)) & 0x00FF_00FF_00FF_00FF;

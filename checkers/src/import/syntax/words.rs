@@ -125,7 +125,8 @@ impl<T: Copy> Word<T> {
 impl Marked {
     const fn new(opening: &[u8], name: &[u8], closing: &[u8]) -> Marked {
         let length = opening.len() + name.len() + closing.len();
-        let (mut bytes, mut at) = (0, length);
+        let mut bytes = 0;
+        let mut at = length;
         while at > 0 {
             at -= 1;
             let byte = match at {

@@ -18,7 +18,8 @@ type Turns = BTreeMap<Token, Vec<(u32, u32)>>;
 
 /// A contradiction between two operations; `None`: it takes more of them.
 pub(crate) fn explain(lane: &Lane<'_>) -> Option<Finding> {
-    let (acquires, releases) = (turns(lane, acquired), turns(lane, released));
+    let acquires = turns(lane, acquired);
+    let releases = turns(lane, released);
     let unheld = |(one, other)| unheld(lane, &acquires, &releases, one, other);
     neighbours(lane, released, true).find_map(unheld).or_else(|| {
         neighbours(lane, acquired, false).find_map(|(one, other)| {

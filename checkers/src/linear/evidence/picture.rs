@@ -90,7 +90,8 @@ pub fn svg(evidence: &Evidence, spans: &[Span]) -> String {
     let above = distinct(spans.iter().map(|span| &*span.lane));
     let clients = distinct(evidence.window.iter().map(|operation| &*operation.process));
     let floor = LANE * (above.len() + clients.len()) as f64 + 4.0;
-    let (width, height) = (axis.end(), floor + 18.0);
+    let width = axis.end();
+    let height = floor + 18.0;
     let mut out = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
          font-family=\"system-ui,sans-serif\" font-size=\"11\" role=\"img\">\n"
@@ -103,7 +104,8 @@ pub fn svg(evidence: &Evidence, spans: &[Span]) -> String {
         let _ = writeln!(out, "<text x=\"4\" y=\"{y}\" fill=\"currentColor\">{name}</text>");
     }
     for span in spans {
-        let (from, to) = (axis.at(span.from_ms), span.until_ms.map_or(width - 4.0, |ms| axis.at(ms)));
+        let from = axis.at(span.from_ms);
+        let to = span.until_ms.map_or(width - 4.0, |ms| axis.at(ms));
         bar(&mut out, place(&above, &span.lane), (from, to), "#7f8c8d", &span.label, &span.label, false);
     }
     for (n, operation) in evidence.window.iter().enumerate() {
@@ -235,13 +237,15 @@ impl Axis {
     /// The clock below the lanes: a line at each event, with its time where there is room, and always for the evidence.
     fn draw(&self, floor: f64, out: &mut String) {
         let known = || self.times.iter().flatten();
-        let (first, last) = (known().copied().reduce(f64::min), known().copied().reduce(f64::max));
+        let first = known().copied().reduce(f64::min);
+        let last = known().copied().reduce(f64::max);
         let brief = first.zip(last).is_some_and(|(first, last)| last - first < 100.0);
         let mut free = 0.0;
         let mut before = String::new();
         for (rank, ms) in self.times.iter().enumerate().filter_map(|(rank, ms)| Some((rank, (*ms)?))) {
             let text = if brief { format!("{ms:.2} ms") } else { format!("{:.3} s", ms / 1_000.0) };
-            let (x, y) = (self.x(rank), floor + 13.0);
+            let x = self.x(rank);
+            let y = floor + 13.0;
             let mut near = (rank + 1..self.places.len()).take_while(|next| self.x(*next) < x + CLOCK);
             let crowds = near.any(|next| self.is_wide(next));
             if text == before || (!self.is_wide(rank) && (x < free || crowds)) {

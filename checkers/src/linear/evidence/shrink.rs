@@ -309,7 +309,8 @@ fn useless_writes(lane: &Lane<'_>, part: &Part) -> Vec<usize> {
     let replaced = Replaced::of(lane);
     let is_useless = |&at: &usize| {
         let Some(value) = part.sets(at) else { return false };
-        let (from, upto) = (part.inv[at], replaced.surely(lane.ret[part.origin[at]]));
+        let from = part.inv[at];
+        let upto = replaced.surely(lane.ret[part.origin[at]]);
         let meets = |other: usize| other != at && from < part.ret[other] && part.inv[other] < upto;
         !part.observers(value).any(meets)
     };

@@ -83,7 +83,8 @@ impl Graph {
             operations.iter().filter_map(|o| Some((o.key.0, finds(o)??))).collect();
         let mut nodes = Vec::new();
         for operation in operations {
-            let (finds, sets) = (finds(operation), sets(operation));
+            let finds = finds(operation);
+            let sets = sets(operation);
             // What is unknown happened if somebody saw it, and is left out else.
             let unknown = matches!(operation.outcome, Outcome::Info(_));
             let happened = !unknown || sets.is_some_and(|value| seen.contains(&(operation.key.0, value)));

@@ -37,8 +37,10 @@ pub(crate) fn check(lane: &Lane<'_>, values: &Interner) -> Option<Finding> {
         }
     }
     (0..lane.len()).filter(|&i| lane.kind[i] == Kind::Read && lane.ret[i] != OPEN).find_map(|i| {
-        let (before, after) = (acknowledged[lane.inv[i] as usize], began[lane.ret[i] as usize]);
-        let (least, most) = (before[1] + after[0], before[0] + after[1]);
+        let before = acknowledged[lane.inv[i] as usize];
+        let after = began[lane.ret[i] as usize];
+        let least = before[1] + after[0];
+        let most = before[0] + after[1];
         let seen = i128::from(number(values, lane.a[i]));
         (!(least..=most).contains(&seen)).then(|| outside(i, seen, least, most))
     })
@@ -62,10 +64,12 @@ pub(crate) struct Sum<'a> {
 impl<'a> Sum<'a> {
     /// At 0. `None`: the amounts are so large that not every sum has a number.
     pub fn new(lane: &Lane<'_>, values: &'a Interner) -> Option<Self> {
-        let (mut least, mut most) = (0, 0);
+        let mut least = 0;
+        let mut most = 0;
         for i in (0..lane.len()).filter(|&i| lane.kind[i] == Kind::Append) {
             let amount = i128::from(number(values, lane.a[i]));
-            (least, most) = (least + amount.min(0), most + amount.max(0));
+            least = least + amount.min(0);
+            most = most + amount.max(0);
         }
         (most - least < i128::from(u32::MAX)).then_some(Sum { values, least })
     }

@@ -210,7 +210,8 @@ impl Table {
 
     /// It saw the one value and put the other in its place.
     fn cas(&mut self, key: usize, from: Option<Value>, to: Value, inv: u32, ret: u32) -> Option<()> {
-        let (from, slot) = (from.unwrap_or(0), &mut self.slots[key]);
+        let from = from.unwrap_or(0);
+        let slot = &mut self.slots[key];
         slot.is_register = true;
         if slot.is_list || from == to || to == 0 {
             return None;
@@ -257,7 +258,8 @@ impl Table {
     /// An operation over `[inv, ret]` set or saw the value.
     #[inline(always)]
     fn meet(&mut self, value: Value, key: usize, inv: u32, ret: u32, written: bool) -> Option<()> {
-        let (at, key) = (value as usize, key as u32 + 1);
+        let at = value as usize;
+        let key = key as u32 + 1;
         if at >= self.cells.len() {
             self.reach(value)?;
         }
@@ -289,7 +291,8 @@ impl Table {
                 last = last.max(cell.last);
                 cell.key = IN_PLACE;
             }
-            (slot.last, slot.length) = (last, key.spine.len() as u32);
+            slot.last = last;
+            slot.length = key.spine.len() as u32;
         }
         Some(())
     }
@@ -301,7 +304,8 @@ impl Table {
         }
         self.links.resize(self.cells.len(), Link::default());
         self.settle()?;
-        let (mut seen, mut walked) = (0, 0);
+        let mut seen = 0;
+        let mut walked = 0;
         for value in 1..self.cells.len() {
             if !self.is_seen(value) {
                 continue;
@@ -354,7 +358,8 @@ impl Table {
             if OPEN - cell.first < last {
                 return None;
             }
-            (first, last) = (first.max(cell.first), last.max(cell.last));
+            first = first.max(cell.first);
+            last = last.max(cell.last);
             *walked += 1;
             value = self.links[value as usize].next;
         }
@@ -405,7 +410,8 @@ impl Table {
             } else if place == before.1 || OPEN - cell.first < last {
                 return None;
             }
-            (before, last) = ((key, place), last.max(cell.last));
+            before = (key, place);
+            last = last.max(cell.last);
         }
         Some(())
     }
@@ -414,7 +420,8 @@ impl Table {
     #[inline(always)]
     fn is_apart(&mut self, value: u32) -> bool {
         let cell = &self.cells[value as usize];
-        let (first, last) = (OPEN - cell.first, cell.last);
+        let first = OPEN - cell.first;
+        let last = cell.last;
         let zone = &mut self.slots[cell.key as usize - 1].zone;
         let apart = zone.1 <= first || zone.0 >= last;
         if last > first && last > zone.1 {
@@ -492,7 +499,8 @@ mod tests {
             let mut rng = Rng::new(seed);
             let mut tally = [0; 2];
             for _ in 0..10_000 {
-                let (one, two) = (draw(&mut rng, flavour), draw(&mut rng, flavour));
+                let one = draw(&mut rng, flavour);
+                let two = draw(&mut rng, flavour);
                 let Some(record) = to_record(&[&one, &two], flavour) else { continue };
                 let expected = naive(&one) && naive(&two);
                 assert_eq!(

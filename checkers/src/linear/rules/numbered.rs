@@ -98,7 +98,8 @@ fn gather(lane: &Lane<'_>, told: &[u64]) -> Option<Result<Vec<Cluster>, Finding>
     let mut clusters: Vec<Cluster> =
         vec![Cluster { version: 0, value: NIL, write: None, first: None, last: None }];
     for i in rows {
-        let (writes, value) = (lane.kind[i] != Kind::Read, sets(lane, i).unwrap_or(lane.a[i]));
+        let writes = lane.kind[i] != Kind::Read;
+        let value = sets(lane, i).unwrap_or(lane.a[i]);
         if clusters.last()?.version != told[i] {
             clusters.push(Cluster { version: told[i], value, write: None, first: None, last: None });
         }
@@ -144,7 +145,8 @@ fn find_unknown(lane: &Lane<'_>, clusters: &mut [Cluster]) -> Result<bool, Findi
         cluster.join(lane, write);
     }
     for cluster in clusters.iter().skip(1) {
-        let (first, write) = (cluster.first, cluster.write.expect("each has its write by now"));
+        let first = cluster.first;
+        let write = cluster.write.expect("each has its write by now");
         if let Some(read) = first.filter(|&read| lane.ret[read] < lane.inv[write]) {
             let mut core = Core::default();
             core.add(Some(read), "saw the version");
@@ -243,7 +245,9 @@ mod tests {
     /// histories is changed afterwards.
     fn draw(rng: &mut Rng) -> Vec<Told> {
         let total = 3 + rng.below(5) as usize;
-        let (mut value, mut version, mut now) = (NIL, 0, 0);
+        let mut value = NIL;
+        let mut version = 0;
+        let mut now = 0;
         let mut history: Vec<Told> = Vec::new();
         let mut open: Vec<usize> = Vec::new();
         while history.len() < total || !open.is_empty() {
@@ -263,9 +267,14 @@ mod tests {
             let unknown = rng.percent(25);
             let (kind, a, b, ..) = history[i];
             match kind {
-                Kind::Read => (history[i].1, history[i].3) = (value, version),
+                Kind::Read => {
+                    history[i].1 = value;
+                    history[i].3 = version;
+                }
                 Kind::Cas if value != a => {
-                    (history[i].0, history[i].1, history[i].3) = (Kind::Read, value, version)
+                    history[i].0 = Kind::Read;
+                    history[i].1 = value;
+                    history[i].3 = version;
                 }
                 _ if unknown && rng.percent(50) => {}
                 _ => {

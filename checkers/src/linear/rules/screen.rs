@@ -18,7 +18,8 @@ pub(crate) fn check(lane: &Lane<'_>) -> Option<Finding> {
     let mut screen = Screen { lane, writes: BTreeMap::new(), barriers: [None; 2], refused: BTreeMap::new() };
     let mut barriers_at: Vec<[Option<Barrier>; 2]> = vec![[None; 2]; lane.len()];
     for event in events {
-        let (i, is_return) = ((event >> 1) as usize, event & 1 == 1);
+        let i = (event >> 1) as usize;
+        let is_return = event & 1 == 1;
         if !is_return {
             if let Some(value) = sees(lane, i) {
                 barriers_at[i] = screen.barriers(value);

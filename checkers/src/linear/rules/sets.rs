@@ -52,7 +52,8 @@ pub(crate) fn check(lane: &Lane<'_>) -> Option<Finding> {
         seen.dedup();
         for &e in &seen {
             if lane.ret[i] < elements[e].known {
-                (elements[e].known, elements[e].by) = (lane.ret[i], i);
+                elements[e].known = lane.ret[i];
+                elements[e].by = i;
             }
         }
         shown.push((i, seen));
@@ -70,7 +71,8 @@ fn added(lane: &Lane<'_>) -> Vec<Element> {
     elements.dedup_by(|later, first| {
         let same = later.token == first.token;
         if same && later.known < first.known {
-            (first.known, first.by) = (later.known, later.by);
+            first.known = later.known;
+            first.by = later.by;
         }
         same
     });

@@ -338,13 +338,18 @@ impl<'a> Reader<'a> {
             for i in self.writers_of(piece) {
                 fresh += 1;
                 match (register.kind[i], place_of[i]) {
-                    _ if !sure(number) => (register.kind[i], register.a[i]) = (Kind::Aborted, fresh),
+                    _ if !sure(number) => {
+                        register.kind[i] = Kind::Aborted;
+                        register.a[i] = fresh;
+                    }
                     (Kind::Append | Kind::Write, NIL) => {
-                        (register.kind[i], register.a[i]) = (Kind::Write, fresh)
+                        register.kind[i] = Kind::Write;
+                        register.a[i] = fresh;
                     }
                     (Kind::Append, at) => {
                         register.kind[i] = Kind::Cas;
-                        (register.a[i], register.b[i]) = (self.places[at as usize - 1].before, at);
+                        register.a[i] = self.places[at as usize - 1].before;
+                        register.b[i] = at;
                     }
                     (Kind::Write, at) => register.a[i] = at,
                     _ => register.a[i] = fresh,

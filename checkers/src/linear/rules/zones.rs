@@ -158,7 +158,8 @@ pub(crate) fn check(lane: &Lane<'_>, scratch: &mut Scratch) -> Decision {
 /// Chooses how values become indices of [`Scratch::cells`], and clears the cells.
 fn number_values(lane: &Lane<'_>, scratch: &mut Scratch) {
     // NIL wraps around to the largest number, so that the minimum leaves it out.
-    let (mut low, mut high) = (u32::MAX, 0);
+    let mut low = u32::MAX;
+    let mut high = 0;
     for (&a, &b) in lane.a.iter().zip(lane.b) {
         low = low.min(a.wrapping_sub(1)).min(b.wrapping_sub(1));
         high = high.max(a).max(b);
@@ -231,11 +232,13 @@ fn collect(
     let mut cas = false;
     let mut repeated = false;
     for i in 0..lane.len() {
-        let (inv, ret) = (lane.inv[i], lane.ret[i]);
+        let inv = lane.inv[i];
+        let ret = lane.ret[i];
         match lane.kind[i] {
             // One path for both: which of them comes next cannot be foreseen, and a wrong guess costs more than this.
             kind @ (Kind::Read | Kind::Write) => {
-                let (value, writes) = (dense.a(i), kind == Kind::Write);
+                let value = dense.a(i);
+                let writes = kind == Kind::Write;
                 let cell = &mut cells[value];
                 repeated |= writes & ((value == 0) | (cell.writer != NONE));
                 future = if writes & (cell.f < inv) { value } else { future };
@@ -244,7 +247,8 @@ fn collect(
             }
             Kind::Cas => {
                 cas = true;
-                let (from, to) = (dense.a(i), dense.b(i));
+                let from = dense.a(i);
+                let to = dense.b(i);
                 repeated |= to == 0 || from == to;
                 write(&mut cells[to], i as u32 | BY_CAS, inv, ret, &mut repeated, || future = to);
                 if ret == OPEN {
@@ -373,7 +377,9 @@ fn chains(lane: &Lane<'_>, scratch: &mut Scratch) -> Option<Finding> {
 
 /// Follows a chain from its head: its `(f, s)`, two of its values that are in the wrong order, its length.
 fn walk(cells: &[Cell], head: usize, dense: Dense<'_>) -> ((u32, u32), Option<(usize, usize)>, usize) {
-    let (mut f, mut s, mut last) = (OPEN, 0, head);
+    let mut f = OPEN;
+    let mut s = 0;
+    let mut last = head;
     let mut conflict = None;
     let mut length = 0;
     let mut v = head;
@@ -384,7 +390,8 @@ fn walk(cells: &[Cell], head: usize, dense: Dense<'_>) -> ((u32, u32), Option<(u
             conflict = Some((last, v));
         }
         if cell.s > s {
-            (s, last) = (cell.s, v);
+            s = cell.s;
+            last = v;
         }
         f = f.min(cell.f);
         if cell.next == NONE {
@@ -397,7 +404,9 @@ fn walk(cells: &[Cell], head: usize, dense: Dense<'_>) -> ((u32, u32), Option<(u
 /// Two blocks that must each come before the other. Blocks arrive in order of `f`; at any time at most one forward
 /// zone is open, because two that overlap are already a violation.
 fn sweep(at: &mut [u32], zone: impl Fn(usize) -> (u32, u32)) -> Option<(usize, usize)> {
-    let (mut open, mut open_f, mut open_s) = (0, 0, 0);
+    let mut open = 0;
+    let mut open_f = 0;
+    let mut open_s = 0;
     let blocks = squeeze(at, NONE);
     for &v in &at[..blocks] {
         let (f, s) = zone(v as usize);
@@ -405,7 +414,9 @@ fn sweep(at: &mut [u32], zone: impl Fn(usize) -> (u32, u32)) -> Option<(usize, u
             return Some((open, v as usize));
         }
         if s > f && s > open_s {
-            (open, open_f, open_s) = (v as usize, f, s);
+            open = v as usize;
+            open_f = f;
+            open_s = s;
         }
     }
     None

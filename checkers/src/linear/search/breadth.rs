@@ -55,7 +55,8 @@ pub(super) fn open_at_once(problem: &Problem) -> usize {
         change[inv as usize] = i8::from(inv > 0);
         change[ret as usize] = -1;
     }
-    let (mut open, mut most) = (problem.optional as i64, problem.optional as i64);
+    let mut open = problem.optional as i64;
+    let mut most = problem.optional as i64;
     for change in change {
         open += i64::from(change);
         most = most.max(open);

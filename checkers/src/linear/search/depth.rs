@@ -123,7 +123,8 @@ impl<'a, M: Machine> Depth<'a, M> {
             owner[inv as usize] = i as u32;
             owner[ret as usize] = i as u32 | RETURN;
         }
-        let (mut next, mut prev) = (vec![0; end as usize + 1], vec![0; end as usize + 1]);
+        let mut next = vec![0; end as usize + 1];
+        let mut prev = vec![0; end as usize + 1];
         let mut last = 0;
         for at in 1..=end {
             if at == end || owner[at as usize] != u32::MAX {
@@ -412,7 +413,8 @@ impl<'a, M: Machine> Depth<'a, M> {
 
     fn place(&mut self, op: u32) {
         for at in [self.problem.inv[op as usize], self.problem.ret[op as usize]] {
-            let (p, n) = (self.prev[at as usize], self.next[at as usize]);
+            let p = self.prev[at as usize];
+            let n = self.next[at as usize];
             self.next[p as usize] = n;
             self.prev[n as usize] = p;
         }
@@ -422,7 +424,8 @@ impl<'a, M: Machine> Depth<'a, M> {
 
     fn unplace(&mut self, op: u32) {
         for at in [self.problem.ret[op as usize], self.problem.inv[op as usize]] {
-            let (p, n) = (self.prev[at as usize], self.next[at as usize]);
+            let p = self.prev[at as usize];
+            let n = self.next[at as usize];
             self.next[p as usize] = at;
             self.prev[n as usize] = at;
         }

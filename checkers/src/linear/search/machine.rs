@@ -176,7 +176,9 @@ impl Content {
 impl<'a> Growing<'a> {
     /// A machine for operations whose arguments mean these values, and for reads of these lists. [`NIL`] is nothing.
     pub fn new(values: &'a Interner, reads: Vec<Content>) -> Self {
-        let (states, numbers, appended) = (Vec::new(), vec![0; 64], Memo::default());
+        let states = Vec::new();
+        let numbers = vec![0; 64];
+        let appended = Memo::default();
         let mut machine = Growing { values, states, numbers, appended, reads, shown: Vec::new() };
         let empty = machine.number(Content::EMPTY);
         machine.shown[empty as usize] = Some(NIL);

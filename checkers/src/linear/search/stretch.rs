@@ -46,7 +46,8 @@ pub(in super::super) fn latest_start(
     let mut possible = problem.inv[last];
     let mut impossible = possible.checked_sub(1)?;
     while impossible > 0 && !is_impossible(impossible) {
-        (possible, impossible) = (impossible, (2 * impossible).saturating_sub(problem.inv[last]));
+        possible = impossible;
+        impossible = (2 * impossible).saturating_sub(problem.inv[last]);
     }
     while impossible > 0 && possible - impossible > 1 {
         let middle = impossible.midpoint(possible);
@@ -75,7 +76,9 @@ fn stretch(problem: &Problem, machine: &impl Machine, from: u32, to: u32) -> Pro
     let mut unknown: Vec<(Step, u32, u32)> = Vec::new();
     let since = |position: u32| (position + 1).saturating_sub(from);
     for i in 0..problem.inv.partition_point(|&inv| inv <= to) {
-        let (step, inv, ret) = (problem.steps[i], problem.inv[i], problem.ret[i]);
+        let step = problem.steps[i];
+        let inv = problem.inv[i];
+        let ret = problem.ret[i];
         let cannot_count = machine.observes(step) && (inv < from || ret > to);
         if ret < from || cannot_count {
             continue;
@@ -111,7 +114,8 @@ mod tests {
     #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn no_stretch_refutes_a_history_that_has_an_order() {
         let mut rng = Rng::new(41);
-        let (mut orders, mut refuted) = (0, 0);
+        let mut orders = 0;
+        let mut refuted = 0;
         for _ in 0..3_000 {
             let history = proof::draw(&mut rng, Flavour::Repeated);
             let holds = proof::naive(&history);

@@ -36,7 +36,9 @@ pub(crate) fn find(run: &Run) -> Vec<Wait> {
     let mut answers: Vec<SimTime> = workload().filter_map(|op| answered(run, op)).collect();
     answers.sort_unstable();
     answers.extend((!answers.is_empty()).then_some(run.records.end));
-    let (mut found, mut open, mut next) = (Vec::new(), Vec::<Attempt>::new(), long.into_iter().peekable());
+    let mut found = Vec::new();
+    let mut open = Vec::<Attempt>::new();
+    let mut next = long.into_iter().peekable();
     for gap in answers.windows(2).filter(|gap| gap[1].0 > gap[0].0 + run.options.deadline.0) {
         open.extend(std::iter::from_fn(|| next.next_if(|attempt| attempt.from < gap[1])));
         open.retain(|attempt| attempt.until > gap[0]);
@@ -84,7 +86,8 @@ fn within(
 ) -> Option<Wait> {
     let mut waits: BTreeMap<NodeIndex, Vec<(SimTime, SimTime)>> = BTreeMap::new();
     for attempt in attempts {
-        let (begin, end) = (attempt.from.max(from), attempt.until.min(until));
+        let begin = attempt.from.max(from);
+        let end = attempt.until.min(until);
         let of_client = waits.entry(attempt.client).or_default();
         match of_client.last_mut().filter(|last| begin.0 <= last.1.0.saturating_add(run.options.deadline.0)) {
             Some(last) => last.1 = last.1.max(end),
@@ -92,10 +95,12 @@ fn within(
         }
     }
     let counted = || clients.iter().filter(|client| !is_cut(run, **client, from, until));
-    let (mut begin, mut end) = (from, until);
+    let mut begin = from;
+    let mut end = until;
     for client in counted() {
         let longest = waits.get(client)?.iter().max_by_key(|(begin, end)| end.0 - begin.0)?;
-        (begin, end) = (begin.max(longest.0), end.min(longest.1));
+        begin = begin.max(longest.0);
+        end = end.min(longest.1);
     }
     let waiting = counted().count();
     (waiting > 0 && end.0 > begin.0.saturating_add(run.options.deadline.0)).then(|| Wait {
@@ -121,7 +126,8 @@ mod tests {
     fn write(story: &mut RunBuilder, client: NodeIndex, asked: u64, answered: u64) {
         let completed = Some(story.instant(answered));
         let operation = story.append(Purpose::Workload, "load", asked);
-        (operation.client, operation.completed) = (client, completed);
+        operation.client = client;
+        operation.completed = completed;
         operation.outcome = Outcome::Ok(Returned::Done);
     }
 

@@ -157,7 +157,8 @@ mod tests {
         for ms in (0..50_000).step_by(50).filter(|ms| !(10_500..served + 50).contains(ms)) {
             let completed = Some(story.instant(ms + 1));
             let probe = story.append(Purpose::Probe, "other", ms);
-            (probe.completed, probe.answered_by) = (completed, Some(lives));
+            probe.completed = completed;
+            probe.answered_by = Some(lives);
             probe.outcome = Outcome::Ok(Returned::Done);
             values.extend(probe.action.value());
         }

@@ -111,7 +111,8 @@ impl Probes {
         };
         // Count first to allocate exactly. A day-long run has millions of probes, and a growing vector
         // briefly holds two copies.
-        let (mut writes, mut reads) = (vec![0; run.shards], vec![0; run.shards]);
+        let mut writes = vec![0; run.shards];
+        let mut reads = vec![0; run.shards];
         for operation in run.records.history.operations.iter().filter(|asked| asked.purpose == purpose) {
             let side = if operation.is_write() { &mut writes } else { &mut reads };
             side[run.shard_of(operation)] += 1;
@@ -203,7 +204,8 @@ fn judge(run: &Run, index: usize, operation: &Operation) -> Probe {
 pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, Headline) {
     let Some(first_fault) = run.fault_times().next() else {
         // Even without a fault, routine work such as a rolling restart shows up as a write gap.
-        let (write_gap, resolution_ms) = (write_gap(run, probes, SimTime(0)), resolution(run, probes, None));
+        let write_gap = write_gap(run, probes, SimTime(0));
+        let resolution_ms = resolution(run, probes, None);
         let mut rto = Rto { write_gap, resolution_ms, ..Rto::default() };
         rto.outage = rto.outage_in_gap().is_some_and(|out| out.ms > 0.0);
         return (rto, Headline::default());
@@ -242,7 +244,8 @@ pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, He
         rto.overlapping_faults = began_inside.count() as u32;
         rto.after_heal = after_heal(run, &outage, end);
         rto.stabilise = outage.ended_by.map(|good| stabilise(&outage, good.completed, windows));
-        (headline.fault_at, headline.outage) = (Some(outage.fault_at), Some(outage));
+        headline.fault_at = Some(outage.fault_at);
+        headline.outage = Some(outage);
         if let Some(good) = outage.ended_by {
             let split = phases::of_outage(&run.timeline, outage.shard, outage.fault_at, &good);
             rto.phases = split.phases;
@@ -379,7 +382,8 @@ fn background(run: &Run, probes: &[Probe]) -> usize {
     let from = SimTime(fault.0.saturating_sub(run.options.calm.0));
     let answered = probes.iter().skip_while(|probe| !probe.acked);
     let calm = answered.filter(|probe| probe.invoked >= from && probe.completed < fault);
-    let (mut series, mut longest) = (0, 0);
+    let mut series = 0;
+    let mut longest = 0;
     for probe in calm {
         series = if probe.acked { 0 } else { series + 1 };
         longest = longest.max(series);

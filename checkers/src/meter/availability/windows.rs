@@ -121,10 +121,14 @@ fn merge(
     let last = bins.last().map_or(0, |bin| bin.index);
     let mut windows: Vec<BadWindow> = Vec::new();
     for bin in bins.iter().filter(|bin| is_bad(bin.share)) {
-        let (from, open) = (start(bin.index), bin.index == last);
+        let from = start(bin.index);
+        let open = bin.index == last;
         let until = start(bin.index + 1).min(run.records.end.max(from));
         match windows.last_mut().filter(|window| from.0 - window.until.0 < run.options.merge.0) {
-            Some(window) => (window.until, window.open) = (until, open),
+            Some(window) => {
+                window.until = until;
+                window.open = open;
+            }
             None => windows.push(BadWindow { shard: shard as u16, from, until, open, fault: blame(bin) }),
         }
     }

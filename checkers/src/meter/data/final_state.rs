@@ -132,7 +132,8 @@ impl Finals {
         self.writes = vec![WriteRef { key: 0, value: None, operation: 0 }; start as usize];
         for (index, operation) in records.history.operations.iter().enumerate() {
             if operation.is_write() && !matches!(operation.purpose, Purpose::FinalRead { .. }) {
-                let (key, value) = (operation.key.0, operation.action.value());
+                let key = operation.key.0;
+                let value = operation.action.value();
                 let end = &mut self.ranges[key as usize].1;
                 self.writes[*end as usize] = WriteRef { key, value, operation: index as u32 };
                 *end += 1;
@@ -178,7 +179,8 @@ impl Finals {
                 let agree = reads
                     .iter()
                     .filter(|(other, theirs)| other != node && returned(records, *theirs) == mine);
-                let (agree, elements) = (agree.count() as u64, length(mine));
+                let agree = agree.count() as u64;
+                let elements = length(mine);
                 match standing.iter_mut().find(|entry| entry.node == *node) {
                     Some(entry) => {
                         entry.agree += agree;
@@ -249,7 +251,8 @@ impl Finals {
 
     /// A fast path for `writers`. It succeeds if the only write of `value` is at index `place`.
     fn writers_at(&self, key: usize, place: usize, value: Value) -> Option<std::ops::Range<usize>> {
-        let (start, end) = (self.ranges[key].0 as usize, self.ranges[key].1 as usize);
+        let start = self.ranges[key].0 as usize;
+        let end = self.ranges[key].1 as usize;
         let is = |index: usize| self.writes[index].value == Some(value);
         let alone = (start..end).contains(&place)
             && is(place)
@@ -393,7 +396,8 @@ impl Finals {
     /// Returns the number and the payload bytes of the acknowledged workload writes that are missing from the
     /// final reads of one node.
     pub fn loss_on(&self, records: &Records, shard: usize, node: NodeIndex) -> (u64, u64) {
-        let (mut writes, mut bytes) = (0, 0);
+        let mut writes = 0;
+        let mut bytes = 0;
         for key in 0..self.ranges.len() {
             let Some(read) = self.read_of(key, node) else { continue };
             if records.history.keys[key].shard.0 as usize != shard || !self.is_list[key] {

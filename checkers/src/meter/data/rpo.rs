@@ -57,7 +57,8 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
     }
     lost.compact_sort_by_key(|lost| lost.acknowledged);
     let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return rpo };
-    let (first, last) = (first.acknowledged, last.acknowledged);
+    let first = first.acknowledged;
+    let last = last.acknowledged;
     if let Some(fault) = headline.fault_at {
         rpo.time_ms = Some(ms(fault.0.saturating_sub(first.0)));
         rpo.age_ms = headline.writable_at.map(|writable| ms(writable.0.saturating_sub(first.0)));

@@ -57,7 +57,8 @@ pub fn address_conflicts(records: &Records) -> Vec<AddressConflict<'_>> {
 
 fn changes(records: &Records) -> Vec<(Instant, &str, Change)> {
     let machine = |node: NodeIndex| records.topology.nodes[usize::from(node.0)].host.as_str();
-    let (journal, mut all) = (&records.journal, Vec::new());
+    let journal = &records.journal;
+    let mut all = Vec::new();
     for event in &journal.addresses {
         let change = if event.is_held { Change::Gains(event.address) } else { Change::Loses(event.address) };
         all.push((event.instant, machine(event.node), change));

@@ -20,7 +20,8 @@ pub(crate) fn find(run: &Run, outage: &Outage) -> Option<FailoverBlocker> {
     let during = OutageView::of(run, outage);
     let all = during.voters(voters);
     let down = all.iter().filter(|node| during.is_down(**node)).count();
-    let (down, of) = (down as u32, all.len() as u32);
+    let down = down as u32;
+    let of = all.len() as u32;
     let at = if let Some(elected) = during.last(Mark::Elected) {
         let since = |mark| during.last(mark).is_some_and(|at| at >= elected);
         match (since(Mark::Aborted), since(Mark::Promoting)) {
@@ -74,7 +75,8 @@ struct OutageView<'a, 'r> {
 impl<'a, 'r> OutageView<'a, 'r> {
     /// Creates the view for the shard that caused the outage.
     fn of(run: &'a Run<'r>, outage: &Outage) -> Self {
-        let (from, until) = (outage.fault_at, outage.end());
+        let from = outage.fault_at;
+        let until = outage.end();
         let late = SimTime(until.0 - (until.0.saturating_sub(from.0) / 2).min(END_MAX));
         let in_shard = |shard| OutageView { run, shard, from, late, until };
         let own = in_shard(outage.shard);
@@ -196,7 +198,8 @@ impl<'a, 'r> OutageView<'a, 'r> {
         let within = |at: SimTime| at.clamp(self.late, self.until).0;
         let starts =
             self.run.records.journal.life.iter().filter(|life| life.node == node && life.life == Life::Up);
-        let (mut tilted, mut until) = (0, within(self.until));
+        let mut tilted = 0;
+        let mut until = within(self.until);
         for seen in self.run.records.observations.iter().rev().filter(|seen| seen.node == node) {
             let Fact::Gauge { name, value } = &seen.fact else { continue };
             if name == TILT {

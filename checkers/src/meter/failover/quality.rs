@@ -39,8 +39,8 @@ pub(crate) fn measure(run: &Run, windows: &Windows, headline: &Headline) -> Fail
         let flap = |two: &&[&Promotion]| two[1].at.0 - two[0].at.0 <= run.options.flap_window.0;
         quality.flaps += promotions.windows(2).filter(flap).count() as u32;
         for promotion in promotions.iter().filter(|promotion| !follows_a_loss(run, line, promotion)) {
-            let (wrong, needless) =
-                (is_false(run, shard, line, promotion), is_needless(run, line, promotion));
+            let wrong = is_false(run, shard, line, promotion);
+            let needless = is_needless(run, line, promotion);
             quality.false_failovers += u32::from(wrong);
             quality.needless += u32::from(needless);
             unwanted += u32::from(wrong || needless || does_harm(run, windows, shard, promotion));

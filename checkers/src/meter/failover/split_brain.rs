@@ -56,7 +56,8 @@ pub(crate) fn measure(run: &Run) -> SplitBrain {
 
 fn raise_to_grade_two(split: &mut SplitBrain, periods: &[Period]) {
     let interval = |(from, until): &Period| Interval { from_ms: ms(from.0), until_ms: ms(until.0) };
-    (split.grade, split.ms) = (split.grade.max(2), ms(length(periods)));
+    split.grade = split.grade.max(2);
+    split.ms = ms(length(periods));
     split.intervals = periods.iter().take(INTERVALS_LISTED).map(interval).collect();
 }
 
@@ -76,7 +77,8 @@ fn of_primaries(run: &Run) -> SplitBrain {
         worst.grade = worst.grade.max(found.grade);
         worst.both_written |= both_written(run, shard, line) || lost_in_overlap(shard, line, &acks);
         if found.ms > worst.ms {
-            (worst.ms, worst.intervals) = (found.ms, found.intervals);
+            worst.ms = found.ms;
+            worst.intervals = found.intervals;
         }
         worst.divergent_writes += found.divergent_writes;
         worst.probe_divergent_writes += found.probe_divergent_writes;
@@ -179,7 +181,8 @@ impl Acks {
                 (operation.answered_by, operation.completed, acknowledged_write(operation))
             {
                 let by_probe = is_probe(operation);
-                let (operation, invoked) = (index as u32, operation.invoked.at);
+                let invoked = operation.invoked.at;
+                let operation = index as u32;
                 let [lost, survived] =
                     [Survival::Vanished, Survival::Survived].map(|it| run.survival[index] == it);
                 let shard = run.shard_of(&run.records.history.operations[index]);

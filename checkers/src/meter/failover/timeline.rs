@@ -107,7 +107,8 @@ impl Timeline {
         // unsorted.
         observations.compact_sort_by_key(|said| said.instant);
         life.compact_sort_by_key(|event| event.instant);
-        let (mut seen, mut lived) = (observations.into_iter().peekable(), life.into_iter().peekable());
+        let mut seen = observations.into_iter().peekable();
+        let mut lived = life.into_iter().peekable();
         loop {
             let life_first = match (seen.peek(), lived.peek()) {
                 (None, None) => break,
@@ -194,8 +195,11 @@ impl Timeline {
 
     /// Returns how many microseconds between `from` and `until` the process was not running or was cut off.
     pub fn out_for(&self, node: NodeIndex, from: SimTime, until: SimTime) -> u64 {
-        let (mut up, mut paused, mut isolated) = (true, false, false);
-        let (mut since, mut out) = (from, 0);
+        let mut up = true;
+        let mut paused = false;
+        let mut isolated = false;
+        let mut since = from;
+        let mut out = 0;
         let life = self.life[node.0 as usize].iter().map(|(instant, life)| (instant.at, Some(*life)));
         for (at, life) in life.chain([(until, None)]) {
             let at = at.clamp(from, until);
@@ -222,7 +226,8 @@ impl Timeline {
 
     /// Whether the process ran, neither dead nor paused, from `from` to `until` without a break.
     pub fn ran_throughout(&self, node: NodeIndex, from: SimTime, until: SimTime) -> bool {
-        let (mut up, mut paused) = (true, false);
+        let mut up = true;
+        let mut paused = false;
         for (instant, life) in &self.life[node.0 as usize] {
             if instant.at > from && (!up || paused) {
                 return false;
@@ -315,7 +320,8 @@ impl<'a> Sweep<'a> {
     }
 
     fn hear(&mut self, node: NodeIndex, shard: Shard, at: SimTime, fact: &Fact) {
-        let (s, n) = (shard.0 as usize, node.0 as usize);
+        let s = shard.0 as usize;
+        let n = node.0 as usize;
         match fact {
             // The leader of a group of arbiters is not a primary, even if it announces that role.
             Fact::Role(_) | Fact::Writable(_) if !holds_data(self.records, node) => {}

@@ -174,7 +174,8 @@ impl RunBuilder {
     /// Records an append of a new value that has no answer yet.
     pub fn append(&mut self, purpose: Purpose, key: &str, asked: u64) -> &mut Operation {
         self.value += 1;
-        let (key, value) = (self.key(key, 0), self.value);
+        let key = self.key(key, 0);
+        let value = self.value;
         self.operation(purpose, key, Action::Append(value), asked)
     }
 

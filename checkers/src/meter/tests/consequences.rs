@@ -16,7 +16,8 @@ fn outage_from(from: u64) -> RunBuilder {
 
 fn command(story: &mut RunBuilder, ms: u64, target: NodeIndex, planned: bool) {
     let fault = story.fault(ms, "command", target);
-    (fault.healed, fault.planned) = (Some(fault.began), planned);
+    fault.healed = Some(fault.began);
+    fault.planned = planned;
 }
 
 fn passing(story: &mut RunBuilder, kind: &str, target: NodeIndex, (from, until): (u64, u64)) {

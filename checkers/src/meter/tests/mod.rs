@@ -257,7 +257,8 @@ fn read_only_service_is_an_outage_for_writes_and_none_for_reads() {
     for ms in (0..50_000).step_by(100) {
         let completed = Some(story.instant(ms + 1));
         let read = story.operation(Purpose::Probe, key, Action::Read, ms);
-        (read.completed, read.outcome) = (completed, Outcome::Ok(Returned::List { shared: 0, tail: vec![] }));
+        read.completed = completed;
+        read.outcome = Outcome::Ok(Returned::List { shared: 0, tail: vec![] });
     }
     let m = story.measure();
     assert_eq!(m.rto.read, exactly(0.0));
@@ -341,7 +342,8 @@ fn caught_in_flight(age: u64, struck: NodeIndex, told: Option<u64>) -> RunBuilde
     story.fault(10_000, "slow", C);
     let completed = told.map(|told| story.instant(told));
     let caught = story.probe(20_050 - age, None, A);
-    (caught.completed, caught.answered_by) = (completed, Some(A));
+    caught.completed = completed;
+    caught.answered_by = Some(A);
     story.kill(20_050, struck);
     story.bad_probes(20_100, 26_000, 50);
     story.good_probes(26_000, 80_000, 50, B);
@@ -703,7 +705,8 @@ fn a_write_reported_as_failed_that_is_there_is_a_phantom() {
     story.acked(100, 101, A);
     let completed = Some(story.instant(210));
     let failed = story.append(Purpose::Workload, "load", 200);
-    (failed.completed, failed.outcome) = (completed, Outcome::Fail(Failure::Rejected));
+    failed.completed = completed;
+    failed.outcome = Outcome::Fail(Failure::Rejected);
     story.final_read("load", A, &[1, 2]);
     let m = story.measure();
     assert_eq!((m.rpo.phantom_writes, m.rpo.unknown_survived), (1, 0));
@@ -734,7 +737,8 @@ fn a_retry_that_was_applied_twice_is_a_duplicate() {
 #[test]
 fn a_duplicate_that_the_client_library_made_is_told_from_others() {
     let mut story = RunBuilder::new(30_000);
-    let (one, two) = (story.acked(100, 101, A), story.acked(200, 201, A));
+    let one = story.acked(100, 101, A);
+    let two = story.acked(200, 201, A);
     story.gauge(101, A, SENT_AGAIN, 1.0);
     story.final_read("load", A, &[one, two, one, two]);
     let m = story.measure();
@@ -767,7 +771,8 @@ fn compare_and_set_counts_as_a_write_but_not_when_it_found_another_value() {
     let mut cas = |asked: u64, to: Value, returned: Returned| {
         let completed = Some(story.instant(asked + 1));
         let operation = story.operation(Purpose::Workload, key, Action::Cas { from: None, to }, asked);
-        (operation.completed, operation.outcome) = (completed, Outcome::Ok(returned));
+        operation.completed = completed;
+        operation.outcome = Outcome::Ok(returned);
     };
     cas(100, 1, Returned::Done);
     cas(200, 2, Returned::Mismatch(Some(1)));
@@ -775,7 +780,8 @@ fn compare_and_set_counts_as_a_write_but_not_when_it_found_another_value() {
     cas(400, 1, Returned::Mismatch(Some(3)));
     let completed = Some(story.instant(30_000));
     let read = story.operation(Purpose::FinalRead { node: A }, key, Action::Read, 30_000);
-    (read.completed, read.outcome) = (completed, Outcome::Ok(Returned::Value(Some(1))));
+    read.completed = completed;
+    read.outcome = Outcome::Ok(Returned::Value(Some(1)));
     let m = story.measure();
     assert_eq!(m.rpo.writes, Some(1), "3 is gone; 2 never was");
     assert_eq!(m.rpo.phantom_writes, 0, "1 is there because the first one wrote it");
@@ -791,9 +797,11 @@ fn a_removal_that_was_undone_is_a_lost_write_and_nothing_there_is_no_stale_read(
             story.operation(purpose, key, action, asked);
             let completed = Some(story.instant(asked + 1));
             let operation = story.records.history.operations.last_mut().expect("just asked");
-            (operation.completed, operation.outcome) = (completed, outcome);
+            operation.completed = completed;
+            operation.outcome = outcome;
         };
-        let (done, nothing) = (Outcome::Ok(Returned::Done), Outcome::Ok(Returned::Value(None)));
+        let done = Outcome::Ok(Returned::Done);
+        let nothing = Outcome::Ok(Returned::Value(None));
         ask(Purpose::Workload, Action::Write(1), 100, done.clone());
         ask(Purpose::Workload, Action::Remove, 200, done);
         ask(Purpose::Workload, Action::Read, 300, nothing);
@@ -814,12 +822,14 @@ fn a_register_shows_only_the_loss_that_nothing_covered() {
     for (asked, value) in [(100, 1), (200, 2), (300, 3)] {
         let completed = Some(story.instant(asked + 1));
         let operation = story.operation(Purpose::Workload, key, Action::Write(value), asked);
-        (operation.completed, operation.outcome) = (completed, Outcome::Ok(Returned::Done));
+        operation.completed = completed;
+        operation.outcome = Outcome::Ok(Returned::Done);
         last = value;
     }
     let completed = Some(story.instant(30_000));
     let read = story.operation(Purpose::FinalRead { node: A }, key, Action::Read, 30_000);
-    (read.completed, read.outcome) = (completed, Outcome::Ok(Returned::Value(Some(last))));
+    read.completed = completed;
+    read.outcome = Outcome::Ok(Returned::Value(Some(last)));
     let m = story.measure();
     assert_eq!(
         (m.rpo.writes, m.rpo.visible_writes),
@@ -836,11 +846,13 @@ fn a_write_that_timed_out_may_overwrite_a_later_one() {
         for (asked, value, outcome) in [(100, 1, first), (200, 2, Outcome::Ok(Returned::Done))] {
             let completed = Some(story.instant(asked + 1));
             let operation = story.operation(Purpose::Workload, key, Action::Write(value), asked);
-            (operation.completed, operation.outcome) = (completed, outcome);
+            operation.completed = completed;
+            operation.outcome = outcome;
         }
         let completed = Some(story.instant(30_000));
         let read = story.operation(Purpose::FinalRead { node: A }, key, Action::Read, 30_000);
-        (read.completed, read.outcome) = (completed, Outcome::Ok(Returned::Value(Some(1))));
+        read.completed = completed;
+        read.outcome = Outcome::Ok(Returned::Value(Some(1)));
         story.measure().rpo.writes
     };
     assert_eq!(lost_after(Outcome::Info(Failure::Timeout)), Some(0));
@@ -1498,7 +1510,8 @@ fn a_read_that_misses_an_acknowledged_surviving_write_is_stale() {
     for (asked, shared) in [(150, 1), (250, 1), (400, 1), (500, 3)] {
         let completed = Some(story.instant(asked + 1));
         let read = story.operation(Purpose::Workload, key, Action::Read, asked);
-        (read.completed, read.outcome) = (completed, Outcome::Ok(Returned::List { shared, tail: vec![] }));
+        read.completed = completed;
+        read.outcome = Outcome::Ok(Returned::List { shared, tail: vec![] });
     }
     let m = story.measure();
     // At 250 and 400 the second element is missing, acknowledged at 201.
@@ -1515,10 +1528,12 @@ fn a_read_that_shows_a_write_which_is_lost_later_is_dirty() {
     let shown = story.list(key, &values);
     let completed = Some(story.instant(301));
     let read = story.operation(Purpose::Workload, key, Action::Read, 300);
-    (read.completed, read.outcome) = (completed, Outcome::Ok(shown));
+    read.completed = completed;
+    read.outcome = Outcome::Ok(shown);
     let completed = Some(story.instant(401));
     let later = story.operation(Purpose::Workload, key, Action::Read, 400);
-    (later.completed, later.outcome) = (completed, Outcome::Ok(Returned::List { shared: 1, tail: vec![] }));
+    later.completed = completed;
+    later.outcome = Outcome::Ok(Returned::List { shared: 1, tail: vec![] });
     story.final_read("load", B, &values[..1]);
     let m = story.measure();
     assert_eq!((m.reads.dirty, m.reads.stale, m.rpo.writes), (1, 0, Some(1)));
@@ -1532,7 +1547,9 @@ fn the_cost_is_counted_per_acknowledged_write() {
     }
     story.append(Purpose::Workload, "load", 7_000);
     let journal = &mut story.records.journal;
-    (journal.messages_sent, journal.bytes_sent, journal.bytes_replicated) = (45, Some(5_000), Some(220));
+    journal.messages_sent = 45;
+    journal.bytes_sent = Some(5_000);
+    journal.bytes_replicated = Some(220);
     let m = story.measure();
     assert_eq!((m.cost.messages_per_write, m.cost.bytes_per_write), (Some(4.5), Some(500.0)));
     assert_eq!(m.cost.write_amplification, Some(2.2), "220 bytes for 100 bytes of payload");
@@ -1607,7 +1624,8 @@ fn refusals_are_failures_and_told_apart_by_cause() {
     for (n, failure) in [Failure::Limited, Failure::Limited, Failure::NotPrimary].into_iter().enumerate() {
         let completed = Some(story.instant(n as u64 * 100 + 1));
         let operation = story.append(Purpose::Workload, "load", n as u64 * 100);
-        (operation.completed, operation.outcome) = (completed, Outcome::Fail(failure));
+        operation.completed = completed;
+        operation.outcome = Outcome::Fail(failure);
     }
     let m = story.measure();
     assert_eq!(m.load.failed, 3);

@@ -31,7 +31,8 @@ fn two_outages(until: u64) -> Measurement {
 
 #[test]
 fn no_limit_holds_while_a_short_outage_outlasts_the_run() {
-    let (ended, open) = (two_outages(49_000), two_outages(50_000));
+    let ended = two_outages(49_000);
+    let open = two_outages(50_000);
     let times = "rto rto.stable rto.weighted_mean write_gap unavail_total unavail_max clients.no_answer \
                  clients.longest_wait phases.detect phases.redirect phases.stabilise last_fault.write_gap";
     let limits = times.split(' ').map(|metric| format!("{metric}.max <= 1h"));

@@ -68,9 +68,11 @@ fn stale_reads_and_duplicates_of_the_probes_are_counted_apart() {
     let mut story = RunBuilder::new(60_000);
     story.good_probes(0, 200, 100, A);
     let key = story.key("probe", 0);
-    let (completed, nothing) = (Some(story.instant(1_001)), story.list(key, &[]));
+    let completed = Some(story.instant(1_001));
+    let nothing = story.list(key, &[]);
     let read = story.operation(Purpose::Probe, key, Action::Read, 1_000);
-    (read.completed, read.outcome) = (completed, Outcome::Ok(nothing));
+    read.completed = completed;
+    read.outcome = Outcome::Ok(nothing);
     story.final_read("probe", A, &[1, 2, 2]);
     let m = story.measure();
     assert_eq!((m.reads.stale, m.reads.answered, m.reads.probe_stale), (0, 0, 1));

@@ -22,7 +22,8 @@ struct State {
 fn random_roles(story: &mut RunBuilder, rng: &mut Rng, end: u64) -> (u64, u64) {
     let mut states =
         [State { primary: true, writable: true, ..State::default() }, State::default(), State::default()];
-    let (mut two_primary, mut two_writable) = (0, 0);
+    let mut two_primary = 0;
+    let mut two_writable = 0;
     for ms in 1..end {
         for (node, state) in [A, B, C].into_iter().zip(&mut states) {
             if rng.below(200) == 0 {
@@ -60,7 +61,8 @@ fn random_step(story: &mut RunBuilder, rng: &mut Rng, ms: u64, node: NodeIndex, 
         }
         4 => {
             story.role(ms, node, Role::Replica);
-            (state.primary, state.writable) = (false, false);
+            state.primary = false;
+            state.writable = false;
         }
         5 | 6 => {
             story.writable(ms, node, true);
@@ -94,8 +96,8 @@ fn losses_are_what_looking_for_each_write_gives() {
     for seed in 0..SEEDS {
         let rng = &mut Rng::new(seed);
         let mut story = RunBuilder::new(10_000);
-        let (mut kept, mut expected) =
-            (Vec::new(), Rpo { writes: Some(0), bytes: Some(0), ..Rpo::default() });
+        let mut kept = Vec::new();
+        let mut expected = Rpo { writes: Some(0), bytes: Some(0), ..Rpo::default() };
         for n in 0..rng.below(60) {
             let survives = rng.percent(80);
             let completed = story.instant(n * 10 + 5);
@@ -215,7 +217,8 @@ fn an_outage_that_a_fault_causes_is_counted_from_that_fault() {
         let mut story = RunBuilder::new(20_000);
         let harmless = 1_000 + rng.below(2_000);
         // Far enough apart for a probe to be served between them.
-        let (killed, back) = (harmless + 50 + rng.below(1_000), 6_000);
+        let killed = harmless + 50 + rng.below(1_000);
+        let back = 6_000;
         story.fault(harmless, "slow", C);
         story.kill(killed, A);
         for ms in (0..10_000).step_by(25) {
@@ -225,7 +228,8 @@ fn an_outage_that_a_fault_causes_is_counted_from_that_fault() {
                 _ if ms < killed => {
                     let told = rng.percent(50).then(|| story.instant(killed + 1));
                     let caught = story.probe(ms, None, A);
-                    (caught.completed, caught.answered_by) = (told, Some(A));
+                    caught.completed = told;
+                    caught.answered_by = Some(A);
                     in_flight += 1;
                 }
                 _ if ms < back => drop(story.probe(ms, None, A)),
@@ -311,8 +315,8 @@ fn stale_reads_are_what_comparing_each_read_with_each_write_gives() {
         for (ms, shared) in reads {
             let completed = Some(story.instant(ms + 1));
             let read = story.operation(Purpose::Workload, key, Action::Read, ms);
-            (read.completed, read.outcome) =
-                (completed, Outcome::Ok(Returned::List { shared, tail: vec![] }));
+            read.completed = completed;
+            read.outcome = Outcome::Ok(Returned::List { shared, tail: vec![] });
             let invoked = read.invoked;
             let missed =
                 || writes.iter().filter(|(acked, place)| *acked < invoked && *place >= u64::from(shared));
@@ -342,7 +346,8 @@ fn no_run_however_odd_makes_the_meter_panic() {
         random_roles(&mut story, rng, 3_000);
         random_recovery(&mut story, rng);
         for _ in 0..rng.below(20) {
-            let (from, node) = (rng.below(5_000), [A, B, C][rng.below(3) as usize]);
+            let from = rng.below(5_000);
+            let node = [A, B, C][rng.below(3) as usize];
             story.acked(from, from + rng.below(3_000), node);
             story.mark(rng.below(5_000), Mark::Promoted, node);
             story.cut_client([CLIENT, PROBE][rng.below(2) as usize], from, from + rng.below(2_000));

@@ -57,7 +57,8 @@ impl Authority {
             let micros = u64::try_from(at.0).unwrap_or(0);
             date_time_ymd(1970, 1, 1) + Duration::from_micros(micros)
         };
-        (params.not_before, params.not_after) = (second(valid.from), second(valid.to));
+        params.not_before = second(valid.from);
+        params.not_after = second(valid.to);
         let certificate = params.signed_by(&key, &self.issuer).map_err(io::Error::other)?;
         Ok(format!("{}{}", certificate.pem(), key.serialize_pem()))
     }

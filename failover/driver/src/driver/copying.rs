@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn a_replica_that_takes_nothing_for_a_minute_is_stuck_from_when_it_stopped() {
-        let (copies, held) = (Held::default(), Held::default());
+        let copies = Held::default();
+        let held = Held::default();
         let outbox = Outbox::new(held.clone());
         let mut copying: Copying<SentinelSystem> = Copying::new(copies.clone(), held);
         let second = |count: u64| LocalTime(count * 1_000_000);

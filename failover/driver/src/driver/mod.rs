@@ -694,7 +694,8 @@ impl<S: System> Driver<S> {
     fn send(&mut self, session: SessionId, message: S::Message) {
         let open = self.sessions.get_mut(&session);
         let Some(state) = open.or_else(|| self.closing.get_mut(&session)) else { return };
-        let (now, limits) = (self.surroundings.now, &self.setup.limits);
+        let now = self.surroundings.now;
+        let limits = &self.setup.limits;
         let most = if state.copying.is_under_way() { limits.behind_copy } else { limits.outbox };
         let is_slow = state.outbox.waiting() + state.copying.behind() > most || state.copying.is_stuck(now);
         if is_slow || self.held.bytes() > limits.held || self.copies.bytes() > limits.copies {

@@ -37,7 +37,8 @@ impl Retries {
 
     /// The first attempt that is not before `now`, of those that began at `since`.
     pub fn next(self, since: u64, now: u64) -> u64 {
-        let (mut at, mut attempt) = (since, 0_u8);
+        let mut at = since;
+        let mut attempt = 0_u8;
         while at < now {
             at = self.after(attempt, at);
             attempt = attempt.saturating_add(1);

@@ -150,7 +150,8 @@ struct OutboxState {
 
 impl Outbox {
     pub fn new(all: Held) -> Outbox {
-        let (pieces, waiting) = (VecDeque::new(), Share::new(all));
+        let pieces = VecDeque::new();
+        let waiting = Share::new(all);
         let state = OutboxState { pieces, waiting, closing: false, error: None, tells_of_room: false };
         let writer = RefCell::new(None);
         Outbox { state: RefCell::new(state), writer, work: Notify::new(), closed: Notify::new() }
@@ -183,7 +184,8 @@ impl Outbox {
 
     /// Whether nothing is left for the session's task to do.
     fn write_at_once(&self) -> bool {
-        let (mut writer, mut state) = (self.writer.borrow_mut(), self.state.borrow_mut());
+        let mut writer = self.writer.borrow_mut();
+        let mut state = self.state.borrow_mut();
         let Some(Writer { half, place }) = &mut *writer else { return false };
         // Only the task can wait for a link, and tell of room.
         if state.tells_of_room || !place.gate.is_open(place.outward) || place.forgotten() {

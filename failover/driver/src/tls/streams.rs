@@ -135,7 +135,8 @@ fn load(folder: &Path, clock: &Arc<Wall>) -> Result<Current, Unusable> {
     // Taken first: what changes while we read is read again at the next handshake.
     let stamp = stamps(folder);
     let content = |error: rustls::Error| Unusable::Content(error.to_string());
-    let (identity, trust) = (folder.join(IDENTITY), folder.join(TRUST));
+    let identity = folder.join(IDENTITY);
+    let trust = folder.join(TRUST);
     let chain = certificates(&identity)?;
     let key = PrivateKeyDer::from_pem_file(&identity)
         .map_err(|error| Unusable::File(identity.clone(), error.to_string()))?;

@@ -48,7 +48,8 @@ fn planted() -> Vec<(Value, &'static str)> {
 fn measurement(changes: &Value) -> Measurement {
     let mut clean =
         Measurement { linearizable: Linearizability::Holds, probes_apart: true, ..Measurement::default() };
-    (clean.rpo.writes, clean.rpo.probe_writes) = (Some(0), Some(0));
+    clean.rpo.writes = Some(0);
+    clean.rpo.probe_writes = Some(0);
     let mut whole = json!(clean);
     for (name, change) in changes.as_object().unwrap() {
         match (whole[name].as_object_mut(), change.as_object()) {

@@ -153,7 +153,8 @@ pub(crate) fn some_scenarios(names: &[impl AsRef<str>]) -> String {
 impl Advice {
     /// How the changes were found, or why there are none.
     pub fn method(&self) -> String {
-        let (tried, runs) = (plural(self.tried, "change"), plural(self.runs, "run"));
+        let tried = plural(self.tried, "change");
+        let runs = plural(self.runs, "run");
         let subject = if self.on_real_programs { "the real programs" } else { "the model" };
         let method = match (self.tried, self.steps.len()) {
             (0, _) if !self.untested.is_empty() || !self.rejected.is_empty() => {

@@ -44,7 +44,8 @@ fn changes(campaign: &Campaign) -> Vec<(&Step, Vec<&String>)> {
     let Some(advice) = &campaign.cover.advice else {
         return campaign.cover.candidates.iter().map(|step| (step, step.fits.iter().collect())).collect();
     };
-    let (mut all, mut before) = (Vec::new(), &advice.today);
+    let mut all = Vec::new();
+    let mut before = &advice.today;
     for step in &advice.steps {
         let improved =
             before.iter().zip(&step.scenarios).filter(|(a, b)| helps(slice::from_ref(a), slice::from_ref(b)));
@@ -56,7 +57,8 @@ fn changes(campaign: &Campaign) -> Vec<(&Step, Vec<&String>)> {
 
 impl<'a> Findings<'a> {
     pub fn of(campaign: &'a Campaign) -> Findings<'a> {
-        let (account, changes) = (Account::of(campaign), changes(campaign));
+        let account = Account::of(campaign);
+        let changes = changes(campaign);
         let mut other_changes = Vec::from_iter((1..).zip(changes.iter().map(|(step, _)| *step)));
         let mut causes = account.causes();
         let mut brief = causes.split_off(causes.len().min(FINDINGS_MAX));

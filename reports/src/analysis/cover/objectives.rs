@@ -78,7 +78,8 @@ impl Row<'_> {
 
     /// Describes split-brain, if there was any, and the consistency of the data. The second part counts the anomalies.
     pub fn consistency(&self) -> [String; 2] {
-        let (s, split) = (self.summary, &self.summary.split_brain);
+        let s = self.summary;
+        let split = &self.summary.split_brain;
         if has_only_our_standby(s) {
             return [NOT_MEASURED.to_owned(), String::new()];
         }
@@ -333,7 +334,8 @@ pub(crate) fn outage_of(result: &ScenarioResult) -> String {
 }
 
 fn recovery(result: &ScenarioResult) -> Measured {
-    let (s, gap) = (&result.summary, shown_gap(result));
+    let s = &result.summary;
+    let gap = shown_gap(result);
     let span = gap.or(longest_outage(result));
     let mut value = outage_of(result);
     if gap.is_some() {
@@ -384,7 +386,8 @@ fn time_of_restore(s: &ScenarioSummary) -> Option<Measured> {
 
 /// The recovery of the application, in the terms of its objective.
 fn of_application(s: &ScenarioSummary) -> Option<Measured> {
-    let (it, (limit, judged)) = (s.application.as_ref()?, limit(s, &APPLICATION_METRICS)?);
+    let it = s.application.as_ref()?;
+    let (limit, judged) = limit(s, &APPLICATION_METRICS)?;
     let is_delay = limit.subject.name() == "application.delay";
     let outage = if limit.subject.name() == "application.outage" { it.outage } else { None };
     let span = match outage {
@@ -414,7 +417,8 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
 
 /// The largest loss of a scenario as a time, with the number of the workload's writes.
 pub(crate) fn loss_in_words(s: &ScenarioSummary) -> String {
-    let (span, writes) = (s.rpo.judged_ms_max().unwrap_or(0.0), s.rpo.writes_max);
+    let span = s.rpo.judged_ms_max().unwrap_or(0.0);
+    let writes = s.rpo.writes_max;
     match writes {
         None => NOT_MEASURED.to_owned(),
         Some(_) if has_only_our_standby(s) => NOT_MEASURED.to_owned(),
@@ -532,7 +536,9 @@ mod tests {
         m.rto.first = Some(Span { ms: 12_000.0, censored: false });
         m.rto.write_gap = Some(Span { ms: 13_000.0, censored: false });
         m.rto.resolution_ms = Some(250.0);
-        (m.rpo.writes, m.rpo.span_ms, m.failover.count) = (Some(30), Some(2_500.0), 1);
+        m.rpo.writes = Some(30);
+        m.rpo.span_ms = Some(2_500.0);
+        m.failover.count = 1;
         let judge = |text: &&str| {
             let expectation = parse(text).unwrap();
             let judged = expectation.judge(std::slice::from_ref(&line.measurement));

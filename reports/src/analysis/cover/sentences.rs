@@ -132,7 +132,8 @@ fn method(campaign: &Campaign) -> String {
 
 /// The number of runs, and what the conclusive ones say about runs that were not made.
 fn confidence(campaign: &Campaign) -> Vec<String> {
-    let (runs, scenarios) = (summaries(campaign).map(|s| s.runs).sum(), campaign.scenarios.len() as u64);
+    let runs = summaries(campaign).map(|s| s.runs).sum();
+    let scenarios = campaign.scenarios.len() as u64;
     if runs == 0 {
         return Vec::new();
     }
@@ -304,7 +305,8 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
 
 /// Returns a sentence that names the first scenarios and counts the others, so that it need not be cut.
 fn as_many_as_fit(start: &str, scenarios: &[String]) -> String {
-    let (mut sentence, mut rest) = (start.to_owned() + &scenarios[0], &scenarios[1..]);
+    let mut sentence = start.to_owned() + &scenarios[0];
+    let mut rest = &scenarios[1..];
     let end = |rest: &[String]| match rest.len() as u64 {
         0 => ".".to_owned(),
         more => format!(", and {}.", plural(more, "more scenario")),
@@ -312,7 +314,8 @@ fn as_many_as_fit(start: &str, scenarios: &[String]) -> String {
     while let [next, others @ ..] = rest
         && format!("{sentence}, {next}{}", end(others)).chars().count() <= ITEM_LENGTH_MAX
     {
-        (sentence, rest) = (format!("{sentence}, {next}"), others);
+        sentence = format!("{sentence}, {next}");
+        rest = others;
     }
     sentence + &end(rest)
 }

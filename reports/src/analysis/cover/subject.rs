@@ -55,7 +55,8 @@ pub(crate) fn title(campaign: &Campaign) -> String {
 
 /// The sentences with which a report begins.
 pub(crate) fn introduction(campaign: &Campaign) -> String {
-    let (ran, checks) = (those_that_ran(campaign).len(), &campaign.cover.checks);
+    let ran = those_that_ran(campaign).len();
+    let checks = &campaign.cover.checks;
     if ran == 0 {
         return String::new();
     }

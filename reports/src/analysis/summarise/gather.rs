@@ -107,8 +107,8 @@ impl Gatherer {
         s.application = add_application(s.application.take(), m.application.as_ref().filter(|_| !line.inert));
         s.restore = add_restore(s.restore.take(), m.restore.as_ref().filter(|_| !line.inert));
         // The redundancy of a managed database is not under test.
-        if let Some(whole) =
-            m.whole.as_ref().filter(|_| m.application.as_ref().is_none_or(|it| !it.is_managed))
+        if let Some(whole) = m.whole.as_ref()
+            && m.application.as_ref().is_none_or(|it| !it.is_managed)
         {
             let all = s.whole.get_or_insert_default();
             all.runs_not_whole += u64::from(!whole.flaws.is_empty());
@@ -151,7 +151,9 @@ impl Gatherer {
         for (metric, column) in METRICS.iter().zip(&mut self.columns) {
             // The phases of a run that never recovered are unknown, and would distort those of the other runs.
             let is_unknown = metric.name.starts_with("phases.") && m.rto.first.is_some_and(|it| it.censored);
-            if let Some(sample) = (metric.read)(m).filter(|_| !is_unknown) {
+            if let Some(sample) = (metric.read)(m)
+                && !is_unknown
+            {
                 column.push(sample);
             }
         }

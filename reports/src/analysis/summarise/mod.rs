@@ -289,7 +289,8 @@ mod tests {
     fn what_never_went_wrong_has_the_rate_that_so_few_faults_leave_possible() {
         let mut lines: Vec<RunLine> = (1..=300).map(|i| run(i, 10.0, false)).collect();
         for line in &mut lines {
-            (line.measurement.faults_effective, line.sim_seconds) = (1, 90.0);
+            line.measurement.faults_effective = 1;
+            line.sim_seconds = 90.0;
         }
         lines[7].measurement.failover.flaps = 2;
         let rates = summarise(&lines).failovers.rates;

@@ -28,7 +28,8 @@ impl Outside {
         more: impl Iterator<Item = f64>,
     ) -> Option<Outside> {
         let old = || pairs.iter().map(|(old, _)| *old);
-        let (best, worst) = (old().reduce(f64::min)?, old().reduce(f64::max)?);
+        let best = old().reduce(f64::min)?;
+        let worst = old().reduce(f64::max)?;
         let floor = if metric.floor >= NOISE_MS { metric.floor.max(MARGIN_MS) } else { metric.floor };
         let margin = |end: f64| (worst - best).max(end * MARGIN_RATIO).max(floor);
         // No figure is negative, so a wide range would leave no room for an improvement.

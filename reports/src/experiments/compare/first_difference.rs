@@ -40,7 +40,8 @@ fn kind(text: &str) -> String {
 
 /// The first event that only one of two runs has: of those that matter, or failing that, of all.
 pub fn parts_at(scenario: &str, seed: Seed, a: &Records, b: &Records) -> Option<FirstDifference> {
-    let (a, b) = (timeline(a, None, &[], true).lines, timeline(b, None, &[], true).lines);
+    let a = timeline(a, None, &[], true).lines;
+    let b = timeline(b, None, &[], true).lines;
     [Weight::Step, Weight::Background].into_iter().find_map(|least| {
         let lines = |all: &[Line]| all.iter().filter(|line| line.weight >= least).cloned().collect();
         let (a, b) = alone(lines(&a), lines(&b));

@@ -119,8 +119,10 @@ mod tests {
         let line = |seed| {
             let mut line = RunLine { scenario: "s".into(), seed: Seed(seed), ..RunLine::default() };
             let m = &mut line.measurement;
-            (m.rto.first, m.probes_apart) = (Some(Span { ms, censored: false }), true);
-            (m.rpo.writes, m.load.failed) = (Some(lost), failed);
+            m.rto.first = Some(Span { ms, censored: false });
+            m.probes_apart = true;
+            m.rpo.writes = Some(lost);
+            m.load.failed = failed;
             line.failures = broken.iter().map(|text| (*text).to_owned()).collect();
             line
         };

@@ -264,7 +264,8 @@ pub fn compare_gated(baseline: &[RunLine], now: &[RunLine], gate: &Gate) -> Comp
 /// Compares as [`compare_gated`] does, with `more` runs that were made only to decide the scenarios that have few pairs.
 #[doc(hidden)]
 pub fn compare_with_more(baseline: &[RunLine], now: &[RunLine], more: &[RunLine], gate: &Gate) -> Comparison {
-    let (before, after) = (by_scenario(baseline), by_scenario(now));
+    let before = by_scenario(baseline);
+    let after = by_scenario(now);
     let mut out = Comparison::default();
     for (key, runs) in &after {
         match before.get(key) {
@@ -351,9 +352,12 @@ fn scenario(
     let all = || new.values().chain(&more).copied();
     let pairs: Vec<(&RunLine, &RunLine)> =
         all().filter_map(|line| old.get(&line.seed).map(|before| (*before, line))).collect();
-    let (mut newly_failing, mut newly_passing, mut newly_broken) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let mut newly_failing = Vec::new();
+    let mut newly_passing = Vec::new();
+    let mut newly_broken = BTreeSet::new();
     for (a, b) in &pairs {
-        let (before, now) = (failures(a, b), failures(b, a));
+        let before = failures(a, b);
+        let now = failures(b, a);
         match (before.is_empty(), now.is_empty()) {
             (true, false) => newly_failing.push(b.seed),
             (false, true) => newly_passing.push(b.seed),
@@ -525,7 +529,8 @@ fn median_interval(of: &Distribution) -> Option<(f64, f64)> {
 
 /// At most `limit` of the values, evenly spread, both ends kept.
 fn thinned(of: &Distribution, limit: usize) -> Vec<f64> {
-    let (all, drawn) = (of.sorted(), of.len().min(limit));
+    let all = of.sorted();
+    let drawn = of.len().min(limit);
     (0..drawn).map(|i| all[i * (all.len() - 1) / (drawn - 1).max(1)].value).collect()
 }
 
@@ -591,7 +596,8 @@ impl ScenarioComparison {
     /// What changed, a sentence for each.
     pub fn lines(&self) -> Vec<String> {
         let mut out = Vec::new();
-        let (name, failing) = (&self.name, seed_list(&self.newly_failing));
+        let name = &self.name;
+        let failing = seed_list(&self.newly_failing);
         if self.failures_count {
             out.push(format!("{}  {name}: newly failing: {failing}", Change::Regressed.label()));
         } else if !self.newly_failing.is_empty() {
@@ -689,7 +695,8 @@ impl MetricComparison {
     pub fn sentence(&self) -> String {
         let (before, now) = self.typical();
         let Outside { runs, worse, better } = self.counts();
-        let (mut most, mut others) = (("worse", worse), ("better", better));
+        let mut most = ("worse", worse);
+        let mut others = ("better", better);
         if self.verdict == Change::Improved || self.leans_to_better() {
             std::mem::swap(&mut most, &mut others);
         }

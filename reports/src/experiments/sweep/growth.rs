@@ -57,7 +57,8 @@ fn crossing(times: &[(u64, f64)], limit: f64) -> Option<u64> {
 impl AtSize {
     fn of(bytes: u64, point: &Point) -> AtSize {
         let whole = point.scenarios.iter().filter_map(|s| {
-            let (whole, data) = (s.whole.as_ref()?, s.data.as_deref().cloned().unwrap_or_default());
+            let whole = s.whole.as_ref()?;
+            let data = s.data.as_deref().cloned().unwrap_or_default();
             Some((
                 whole.after_ms?.max + data.calculated_copy_ms.unwrap_or(0.0),
                 whole.runs_not_whole > 0 || !data.exceeded.is_empty(),
@@ -81,8 +82,8 @@ impl Growth {
                 let rto = point.scenarios.get(column)?.recovery();
                 Some((*bytes, if rto.censored > 0 { f64::INFINITY } else { rto.max? }))
             };
-            let (times, limit): (Vec<_>, _) =
-                (points.iter().map(time).collect::<Option<_>>()?, s.recovery().target?);
+            let times: Vec<_> = points.iter().map(time).collect::<Option<_>>()?;
+            let limit = s.recovery().target?;
             Some((crossing(&times, limit), limit, &s.name))
         });
         let decisive = limited.min_by_key(|(bytes, ..)| bytes.unwrap_or(u64::MAX));

@@ -21,7 +21,8 @@ pub(super) fn text(sweep: &Sweep, width: usize, style: Style) -> String {
     // Combinations that do not fit beside the others continue in another table.
     let fits =
         |table: Table| table.text(usize::MAX, Style::Plain).lines().all(|line| line.chars().count() <= width);
-    let (mut tables, mut from) = (Vec::new(), 0);
+    let mut tables = Vec::new();
+    let mut from = 0;
     while from < sweep.points.len() {
         let more = (from + 2..=sweep.points.len()).take_while(|until| fits(by_scenario(sweep, from..*until)));
         let until = more.last().unwrap_or(from + 1);
@@ -71,7 +72,8 @@ fn by_setting(sweep: &Sweep) -> Table {
 
 /// The table of some combinations. The names of the varied values stand once, in the corner.
 fn by_scenario(sweep: &Sweep, range: std::ops::Range<usize>) -> Table {
-    let (points, cells) = (&sweep.points[range.clone()], &sweep.cells[range]);
+    let points = &sweep.points[range.clone()];
+    let cells = &sweep.cells[range];
     let slowest = sweep.shows_target();
     let mut table = Table::default();
     let mut add = |label: &str, cells: Vec<Cell>| table.row([Cell::from(label)].into_iter().chain(cells));

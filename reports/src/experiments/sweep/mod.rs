@@ -389,7 +389,9 @@ impl Sweep {
         self.no_difference = false;
         let mut scenarios = self.points.iter().flat_map(|point| &point.scenarios);
         if scenarios.any(|scenario| scenario.runs == 0) {
-            (self.best, self.worst, self.target) = (None, None, None);
+            self.best = None;
+            self.worst = None;
+            self.target = None;
             self.points.iter_mut().for_each(|point| point.on_front = false);
         }
         self
@@ -449,7 +451,8 @@ impl Sweep {
 
     /// The recovery from failures as the table has it, the longest of several scenarios, and which one that is.
     fn longest(&self, grid: &Grid, at: usize) -> (String, String) {
-        let (point, cells) = (&self.points[at], &self.cells[at]);
+        let point = &self.points[at];
+        let cells = &self.cells[at];
         if point.never_recovers || cells.len() < 2 {
             return (recovery(point), String::new());
         }
@@ -475,7 +478,8 @@ impl Sweep {
             (longest.fold(0.0, f64::max), self.points[*at].lost_writes)
         };
         let by_cost = |a: &usize, b: &usize| {
-            let ((a_time, a_lost), (b_time, b_lost)) = (cost(a), cost(b));
+            let (a_time, a_lost) = cost(a);
+            let (b_time, b_lost) = cost(b);
             a_time.total_cmp(&b_time).then(a_lost.total_cmp(&b_lost))
         };
         let at = (0..self.points.len()).rev().max_by(by_cost)?;
@@ -609,7 +613,8 @@ impl Confidence {
     pub fn sentence(self) -> String {
         let Confidence { runs, seen, upper_bound } = self;
         let more = if runs < 300 { "; 300 runs would allow 1 %" } else { "" };
-        let (so_many, runs) = (count(seen), plural(runs, "run"));
+        let so_many = count(seen);
+        let runs = plural(runs, "run");
         if seen > 0 {
             return format!(
                 "{so_many} of {runs} had an unwanted failover; it may be up to {}",
@@ -671,7 +676,8 @@ fn figures(summary: &ScenarioSummary, lines: &[RunLine], runs: &Runs) -> Figures
     let times = || {
         lines.iter().filter(|line| !line.inert).filter_map(|line| super::compare::judged_figure("rto", line))
     };
-    let (low, high) = (times().fold(f64::INFINITY, f64::min), times().fold(0.0, f64::max));
+    let low = times().fold(f64::INFINITY, f64::min);
+    let high = times().fold(0.0, f64::max);
     Figures {
         recovery: runs.recovery().map(|median| (median, low, high)),
         probes_lost: summary.rpo.runs_with_probe_loss_only > 0,
@@ -750,7 +756,8 @@ mod tests {
                 // An endless recovery is seen until the run ends.
                 line.measurement.rto.first = Some(Span { ms: ms.min(60_000.0), censored: ms.is_infinite() });
                 line.measurement.rpo.writes = Some(0);
-                (line.measurement.failover.count, line.measurement.failover.unwanted) = (1, Some(*unwanted));
+                line.measurement.failover.count = 1;
+                line.measurement.failover.unwanted = Some(*unwanted);
                 line
             };
             let lines: Vec<RunLine> = (1..=20).map(line).collect();
@@ -796,7 +803,8 @@ mod tests {
                 let mut line = RunLine { scenario: name.into(), seed: Seed(seed), ..RunLine::default() };
                 line.measurement.rto.first = Some(Span { ms, censored: false });
                 line.measurement.rpo.writes = Some(lost);
-                (line.measurement.failover.count, line.measurement.failover.unwanted) = (1, Some(0));
+                line.measurement.failover.count = 1;
+                line.measurement.failover.unwanted = Some(0);
                 line
             };
             let lines: Vec<RunLine> = (1..=20).map(line).collect();
@@ -838,7 +846,8 @@ mod tests {
         let text = sweep.text(200, Style::Plain);
         assert!(text.contains("4.80 s (clients never recover today)"), "{text}");
         assert!(page(&sweep, &[]).contains("down_after=5s: clients never recover"));
-        (sweep.points[0].never_recovers, sweep.points[0].recovery_ms) = (false, None);
+        sweep.points[0].never_recovers = false;
+        sweep.points[0].recovery_ms = None;
         assert_eq!(recovery(&sweep.points[0]), "not measured");
     }
 

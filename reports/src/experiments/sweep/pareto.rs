@@ -305,8 +305,8 @@ mod tests {
             let mut line = RunLine { seed: Seed(seed as u64), ..RunLine::default() };
             line.measurement.rto.first = Some(Span { ms: *ms, censored: false });
             line.measurement.rpo.writes = Some(lost);
-            (line.measurement.failover.count, line.measurement.failover.unwanted) =
-                (failovers, Some(unwanted));
+            line.measurement.failover.count = failovers;
+            line.measurement.failover.unwanted = Some(unwanted);
             line
         };
         Runs::of(&times.iter().enumerate().map(line).collect::<Vec<_>>())

@@ -63,8 +63,8 @@ fn scatter(id: &str, sweep: &Sweep, costs: &Costs, width: f64) -> String {
     let mut drawing = Drawing::new(id, &title, &in_words(sweep), width, height);
     let recovers = sweep.points.iter().filter(|point| !point.never_recovers);
     let longest = recovers.filter_map(|point| point.recovery_ms).fold(0.0, f64::max);
-    let (ticks_x, ticks_y) =
-        (round_ticks(longest, 5), round_ticks(costs.values.iter().copied().fold(0.0, f64::max), 4));
+    let ticks_x = round_ticks(longest, 5);
+    let ticks_y = round_ticks(costs.values.iter().copied().fold(0.0, f64::max), 4);
     let end = |ticks: &[f64]| ticks.last().copied().unwrap_or(1.0);
     let x = Scale::new((0.0, end(&ticks_x)), (LEFT, width - RIGHT));
     let y = Scale::new((0.0, end(&ticks_y)), (height - BOTTOM, TOP));
@@ -106,11 +106,13 @@ fn legend(drawing: &mut Drawing, sweep: &Sweep, height: f64, width: f64) {
         ("beaten", "worse than another"),
     ];
     let is_used = |class: &str| sweep.points.iter().any(|point| Look::of(sweep, point).class == class);
-    let (mut x, mut y) = (10.0, height + 10.0);
+    let mut x = 10.0;
+    let mut y = height + 10.0;
     for (class, meaning) in signs.into_iter().filter(|(class, _)| is_used(class)) {
         let room = 28.0 + meaning.len() as f64 * CHAR_WIDTH;
         if x + room > width {
-            (x, y) = (10.0, y + 18.0);
+            x = 10.0;
+            y = y + 18.0;
         }
         drawing.dot(&format!("dot {class}"), x, y, 5.5);
         drawing.text("note", x + 10.0, y + 4.0, meaning);

@@ -54,7 +54,8 @@ impl TargetStatus {
     /// `failovers == 1`, say what the scenario shows.
     pub fn of<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioSummary>, stated: bool) -> TargetStatus {
         let mut standing = TargetStatus::default();
-        let (mut asked, mut unknown) = (false, false);
+        let mut asked = false;
+        let mut unknown = false;
         for scenario in scenarios {
             unknown |= !scenario.unproven.is_empty();
             for (result, expectation) in counted(scenario, stated) {
@@ -178,10 +179,8 @@ mod tests {
 
     #[test]
     fn a_miss_names_what_was_measured_and_the_smaller_one_is_nearer() {
-        let (near, far) = (
-            standing(&[("rto.max <= 1s", Verdict::Broken, 1_600.0)], true),
-            standing(&[("rto.max <= 1s", Verdict::Broken, 2_900.0)], true),
-        );
+        let near = standing(&[("rto.max <= 1s", Verdict::Broken, 1_600.0)], true);
+        let far = standing(&[("rto.max <= 1s", Verdict::Broken, 2_900.0)], true);
         assert_eq!(near.met, Some(false));
         assert_eq!(near.misses, ["`rto.max <= 1s` is 1.60 s in a/b"]);
         assert!(near.is_nearer(&far) && !far.is_nearer(&near));

@@ -42,7 +42,8 @@ impl<'a> Column<'a> {
 
 /// `link` returns the address to which a row leads.
 pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Markup {
-    let (recovery, loss) = (Column::of(rows, |row| &row.recovery), Column::of(rows, |row| &row.loss));
+    let recovery = Column::of(rows, |row| &row.recovery);
+    let loss = Column::of(rows, |row| &row.loss);
     let headings = [
         "Failure",
         &recovery.heading("Recovery time", "RTO"),
@@ -53,8 +54,8 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
     let cells = |row: &Row<'_>| {
         let story = html! { span.story.small.screen[row.title.is_some()] { (with_code(&row.failure)) } };
         // On paper, the counts have no room, so they stand there only if nothing else shows the damage.
-        let ([consistency, anomalies], is_violated) =
-            (row.consistency(), row.summary.linearizable.violated > 0);
+        let [consistency, anomalies] = row.consistency();
+        let is_violated = row.summary.linearizable.violated > 0;
         // On paper, a reason that the column beside it states would only take a further line.
         let is_repeated = consistency.starts_with(&row.reasons);
         let verdict = html! {

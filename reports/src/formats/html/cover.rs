@@ -15,7 +15,8 @@ use maud::{Markup, html};
 
 /// The scenarios at the positions in `timelines` have an interactive timeline in the folder of the report.
 pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) -> Markup {
-    let ([verdict, ..], account) = (answers(campaign), Account::of(campaign));
+    let [verdict, ..] = answers(campaign);
+    let account = Account::of(campaign);
     let link = |index: usize, s: &ScenarioSummary| {
         if timelines.contains(&index) { timeline_of(s) } else { details.link(index, s) }
     };

@@ -11,7 +11,8 @@ use maud::{Markup, html};
 
 /// Quality of failovers and reads, and what clients were told: only what is not zero, for zero is what is wanted.
 pub fn quality(s: &ScenarioSummary) -> Markup {
-    let (f, r) = (&s.failovers, &s.reads);
+    let f = &s.failovers;
+    let r = &s.reads;
     let oldest = r.staleness_ms_max.map_or(String::new(), |age| format!(", the oldest by {}", ms(age)));
     let counted = [
         (f.false_failovers, "false failovers", "away from a primary that could serve".to_owned()),

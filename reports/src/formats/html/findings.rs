@@ -44,7 +44,8 @@ pub(super) fn findings(campaign: &Campaign, link: Link<'_>) -> Markup {
 }
 
 fn finding(one: &Finding<'_>, link: Link<'_>) -> Markup {
-    let (row, name) = (&one.row, &one.row.summary.name);
+    let row = &one.row;
+    let name = &one.row.summary.name;
     html! {
         p {
             b { (with_code(row.title.unwrap_or(&row.failure).trim_end_matches('.'))) }

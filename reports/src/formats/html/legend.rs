@@ -58,12 +58,16 @@ pub(super) fn legend(drawings: &str) -> Markup {
 pub fn run_picture(scenario: &str, run: &StoredRun) -> String {
     let drawing = swimlanes::swimlanes("run", scenario, run).swap_remove(0).svg;
     let size = |name: &str| drawing.split(name).nth(1)?.split('"').next()?.parse::<f64>().ok();
-    let (width, height) = (size(" width=\"").unwrap_or(0.0), size(" height=\"").unwrap_or(0.0));
-    let (mut legend, mut x, mut y) = (String::new(), 8.0, height + 6.0);
+    let width = size(" width=\"").unwrap_or(0.0);
+    let height = size(" height=\"").unwrap_or(0.0);
+    let mut legend = String::new();
+    let mut x = 8.0;
+    let mut y = height + 6.0;
     for (class, meaning) in used_in(&drawing) {
         let room = 38.0 + meaning.len() as f64 * CHAR_WIDTH;
         if x + room > width {
-            (x, y) = (8.0, y + 20.0);
+            x = 8.0;
+            y = y + 20.0;
         }
         let place = format!("translate({} {})", unit(x), unit(y));
         legend += &format!(

@@ -150,7 +150,8 @@ fn worst_run(campaign: &Campaign, index: usize) -> Option<std::borrow::Cow<'_, c
 fn timelines(campaign: &Campaign) -> impl Iterator<Item = (usize, (String, String))> {
     let (rows, _) = crate::analysis::cover::objectives::rows(&Account::of(campaign));
     rows.into_iter().filter_map(|row| {
-        let (s, run) = (row.summary, worst_run(campaign, row.index)?);
+        let s = row.summary;
+        let run = worst_run(campaign, row.index)?;
         Some((row.index, (timeline_of(s), crate::watch::page_in_report(s, &run))))
     })
 }
@@ -276,7 +277,8 @@ mod tests {
 
     fn many() -> Campaign {
         let mut campaign = sample::campaign(sample::Size::Small);
-        let (passed, system) = (campaign.scenarios[0].clone(), "cluster".to_owned());
+        let passed = campaign.scenarios[0].clone();
+        let system = "cluster".to_owned();
         for n in 0..SECTIONS_MAX {
             let mut more = passed.clone();
             more.summary.name = format!("cluster/{n}");
@@ -320,7 +322,8 @@ mod tests {
         campaign.heading = vec!["Engine 1: 3 runs".into(), "of the second kind".into()];
         let run = &mut campaign.scenarios[1].stored[0];
         let mut second = run.violations[0].clone();
-        (second.at.0, second.what) = (second.at.0 + 1_000_000, "and another promise".into());
+        second.at.0 = second.at.0 + 1_000_000;
+        second.what = "and another promise".into();
         run.violations.push(second);
         let page = page(&campaign);
         for line in &campaign.heading {
@@ -348,8 +351,10 @@ mod tests {
         result.stored[0].records.journal.faults[0].label = evil.into();
         campaign.heading = vec![evil.into()];
         let cover = &mut campaign.cover;
-        (cover.title, cover.date) = (evil.into(), evil.into());
-        (cover.settings, cover.assumptions) = (vec![evil.into()], vec![format!("`{evil}`")]);
+        cover.title = evil.into();
+        cover.date = evil.into();
+        cover.settings = vec![evil.into()];
+        cover.assumptions = vec![format!("`{evil}`")];
         let page = page(&campaign);
         assert!(!page.contains("<script") && !page.contains('\u{1}'));
         assert!(page.contains("&lt;script&gt;alert(&#39;x&#39;)"));

@@ -24,7 +24,8 @@ pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
         recovery.iter().map(|it| ("bar-tail", it)).chain(steps.iter().map(|it| ("bar", it))).collect();
     let ticks = round_ticks(rows.iter().map(|(_, step)| step.span.1).fold(0.0, f64::max), 6);
     let scale = Scale::new((0.0, ticks.last().copied().unwrap_or(1.0)), (MARGIN, WIDTH - MARGIN));
-    let (title, bottom) = (format!("Kubernetes' steps for the pod {pod}"), ROW * rows.len() as f64);
+    let title = format!("Kubernetes' steps for the pod {pod}");
+    let bottom = ROW * rows.len() as f64;
     let mut drawing =
         Drawing::new(&format!("{id}-k"), &title, "Times count from the fault.", WIDTH, bottom + ROW);
     for tick in ticks {
@@ -32,7 +33,10 @@ pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
         drawing.text("num mid", scale.at(tick), bottom + 16.0, &ms(tick));
     }
     for (row, (class, PodStep { name, event, span: (from, to) })) in rows.into_iter().enumerate() {
-        let (y, left, right, length) = (ROW * row as f64, scale.at(*from), scale.at(*to), ms(to - from));
+        let y = ROW * row as f64;
+        let left = scale.at(*from);
+        let right = scale.at(*to);
+        let length = ms(to - from);
         drawing.text("label end", MARGIN - 8.0, y + 16.0, name);
         drawing.rect_titled(
             class,

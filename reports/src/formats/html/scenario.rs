@@ -171,7 +171,8 @@ fn recovery(index: usize, result: &ScenarioResult) -> Markup {
 
 /// The recovery time beside what clients noticed.
 fn noticed(s: &ScenarioSummary) -> Markup {
-    let (rto, clients) = (s.recovery(), &s.clients);
+    let rto = s.recovery();
+    let clients = &s.clients;
     let [median, max] = ["p50", "max"].map(|name| number_cell(percentile(rto, name)));
     let first = [cell("recovery"), median, max, cell("from the fault to a write that survives")];
     let whole = s.whole.as_ref().and_then(|whole| whole.after_ms);

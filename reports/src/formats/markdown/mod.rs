@@ -99,7 +99,8 @@ fn row(s: &ScenarioSummary) -> String {
         0 => format!("grade {}{}", s.split_brain.grade_max, s.lost_to_split_brain()),
         n => {
             let unused = if damage::is_unused(&s.split_brain) { ", one unused" } else { "" };
-            let (grade, longest) = (s.split_brain.grade_max, ms(s.split_brain.ms_max));
+            let grade = s.split_brain.grade_max;
+            let longest = ms(s.split_brain.ms_max);
             format!("grade {grade}, {}, {longest}{unused}", plural(n, "run"))
         }
     };
@@ -131,7 +132,8 @@ fn card(s: &ScenarioSummary) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "<details><summary>{}: {}</summary>\n", text(&s.name), s.phrase());
     for e in s.expectations.iter().filter(|e| e.verdict != Judgement::Ok) {
-        let (word, above) = (judgement_word(e.verdict), if e.censored { "> " } else { "" });
+        let word = judgement_word(e.verdict);
+        let above = if e.censored { "> " } else { "" };
         let value = measured(&e.expect, e.measured);
         let _ = writeln!(out, "- {word} `{}`: measured {above}{value}", code(&e.expect));
     }

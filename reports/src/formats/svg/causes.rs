@@ -39,7 +39,8 @@ pub fn causes(id: &str, name: &str, causes: &LossCauses) -> String {
     let title = format!("Lost writes of {name} by cause");
     let mut drawing =
         Drawing::new(id, &title, &format!("{} writes in all runs.", count(total)), WIDTH, HEIGHT);
-    let (mut x, mut free) = (0.0, 0.0);
+    let mut x = 0.0;
+    let mut free = 0.0;
     for (word, _, n, class) in named(causes).into_iter().filter(|(_, _, n, _)| *n > 0) {
         let share = n as f64 / total as f64;
         drawing.rect_titled(class, (x, 4.0), (WIDTH * share, BAR), word);

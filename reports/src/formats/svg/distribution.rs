@@ -90,7 +90,8 @@ impl Chart {
             self.drawing.line("grid", (x, TOP), (x, HEIGHT - BOTTOM));
             self.drawing.text("num mid", x, HEIGHT - BOTTOM + 16.0, label);
         }
-        let (middle, foot) = ((LEFT + WIDTH - RIGHT) / 2.0, HEIGHT - 8.0);
+        let middle = (LEFT + WIDTH - RIGHT) / 2.0;
+        let foot = HEIGHT - 8.0;
         self.drawing.text("axis mid", middle, foot, "share of runs that recovered within the time shown");
     }
 
@@ -114,7 +115,8 @@ impl Chart {
             return;
         }
         let x = self.x.at(stretch(known as f64 / self.samples as f64));
-        let (width, height) = (WIDTH - RIGHT - x, HEIGHT - BOTTOM - TOP);
+        let width = WIDTH - RIGHT - x;
+        let height = HEIGHT - BOTTOM - TOP;
         let words = format!("{} never recovered", plural(censored, "run"));
         self.drawing.rect_titled("hatch-never", (x, TOP), (width, height), &words);
         self.drawing.text("note end", WIDTH - RIGHT - 4.0, TOP + 14.0, &words);
@@ -132,7 +134,8 @@ impl Chart {
         ];
         for (share, value, label, left) in marked.into_iter().chain(tail) {
             let Some(value) = value else { continue };
-            let (x, y) = (self.x.at(stretch(share)), self.y.at(value));
+            let x = self.x.at(stretch(share));
+            let y = self.y.at(value);
             self.drawing.dot("point", x, y, 3.5);
             let (class, dx) = if left { ("label end", -7.0) } else { ("label", 7.0) };
             let dy = if left { -7.0 } else { 16.0 };

@@ -29,7 +29,9 @@ pub struct Drawing {
 impl Drawing {
     /// An empty drawing. `id` must be unique in the page; title and description are what a screen reader says.
     pub fn new(id: &str, title: &str, description: &str, width: f64, height: f64) -> Drawing {
-        let (id, title, description) = (id.to_owned(), title.to_owned(), description.to_owned());
+        let id = id.to_owned();
+        let title = title.to_owned();
+        let description = description.to_owned();
         Drawing { id, title, description, width, height, body: String::new() }
     }
 
@@ -46,7 +48,8 @@ impl Drawing {
 
     /// A straight line.
     pub fn line(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
-        let ((x1, y1), (x2, y2)) = (from, to);
+        let (x1, y1) = from;
+        let (x2, y2) = to;
         let _ = write!(
             self.body,
             r#"<path class="{class}" d="M{} {}L{} {}"/>"#,
@@ -113,7 +116,8 @@ impl Drawing {
 
     /// What `draw` adds becomes a link inside the page, which a keyboard reaches too.
     pub fn link(&mut self, anchor: &str, label: &str, draw: impl FnOnce(&mut Drawing)) {
-        let (anchor, label) = (escape(anchor), escape(label));
+        let anchor = escape(anchor);
+        let label = escape(label);
         let _ = write!(self.body, r##"<a href="#{anchor}" aria-label="{label}"><title>{label}</title>"##);
         draw(self);
         self.body.push_str("</a>");
@@ -122,7 +126,8 @@ impl Drawing {
     /// The finished element.
     pub fn finish(self) -> String {
         let Drawing { id, title, description, width, height, body } = self;
-        let (width, height) = (unit(width), unit(height));
+        let width = unit(width);
+        let height = unit(height);
         format!(
             "<svg role=\"img\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\" \
              aria-labelledby=\"{id}-t {id}-d\"><title id=\"{id}-t\">{}</title><desc id=\"{id}-d\">{}</desc>{body}</svg>",

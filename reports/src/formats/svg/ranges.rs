@@ -39,13 +39,15 @@ pub fn range(id: &str, rto: &RtoSummary, end: f64) -> String {
 }
 
 fn bar(drawing: &mut Drawing, rto: &RtoSummary, scale: &Scale) {
-    let (start, p99) = (scale.at(rto.p50.unwrap_or(0.0)), scale.at(rto.p99.unwrap_or(0.0)));
+    let start = scale.at(rto.p50.unwrap_or(0.0));
+    let p99 = scale.at(rto.p99.unwrap_or(0.0));
     drawing.rect("bar", start, MIDDLE - 4.0, p99 - start, 8.0);
     if rto.censored == 0 {
         drawing.line("whisker", (p99, MIDDLE), (scale.at(rto.max.unwrap_or(0.0)), MIDDLE));
     } else {
         // An arrow to the right: some runs never recovered, the maximum is not known.
-        let (tip, back) = (WIDTH - 1.0, WIDTH - 9.0);
+        let tip = WIDTH - 1.0;
+        let back = WIDTH - 9.0;
         drawing.line("whisker", (p99, MIDDLE), (tip, MIDDLE));
         drawing.line("whisker", (back, MIDDLE - 5.0), (tip, MIDDLE));
         drawing.line("whisker", (back, MIDDLE + 5.0), (tip, MIDDLE));

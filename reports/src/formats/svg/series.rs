@@ -150,7 +150,8 @@ mod tests {
         values[3_210] = 9_999.0;
         let records = records(&values);
         let series = &Series::of(&records)[0];
-        let (x, y) = (Scale::new((0.0, 1.0), (0.0, 1.0)), Scale::new((0.0, 9_999.0), (0.0, 1_000.0)));
+        let x = Scale::new((0.0, 1.0), (0.0, 1.0));
+        let y = Scale::new((0.0, 9_999.0), (0.0, 1_000.0));
         let steps = series.steps(x, y, 1.0);
         assert!(steps.matches('L').count() < 900 && steps.contains(" 1000"), "the peak is drawn");
     }

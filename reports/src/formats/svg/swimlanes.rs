@@ -61,7 +61,8 @@ pub fn swimlanes(id: &str, scenario: &str, run: &StoredRun) -> Vec<Picture> {
 
 /// A small drawing of a run, with its data nodes and two of its clients, and without the steps of the failover.
 pub(crate) fn brief(id: &str, scenario: &str, run: &StoredRun) -> String {
-    let (mut drawn, mut clients) = (lanes(&run.records), 0..2);
+    let mut drawn = lanes(&run.records);
+    let mut clients = 0..2;
     let whole = window(run, &drawn);
     drawn.lanes.retain(|it| {
         it.class == NodeClass::Data || it.class == NodeClass::Client && clients.next().is_some()
@@ -91,7 +92,8 @@ fn window(run: &StoredRun, drawn: &Lanes) -> Window {
 fn around(first: SimTime, last: SimTime, end: SimTime) -> Window {
     // More room after than before: labels stand to the right of their moment.
     let length = last.0.saturating_sub(first.0);
-    let (before, after) = ((length / 10).max(1_000_000), (length / 5).max(1_000_000));
+    let before = (length / 10).max(1_000_000);
+    let after = (length / 5).max(1_000_000);
     (SimTime(first.0.saturating_sub(before)), SimTime((last.0 + after).min(end.0.max(first.0 + 1))))
 }
 
@@ -169,7 +171,8 @@ impl Painter<'_> {
     /// The part of an interval inside the window, as left edge and width of at least one unit.
     fn part<T>(&self, interval: &Interval<T>) -> Option<(f64, f64)> {
         let outside = interval.until < self.window.0 || interval.from > self.window.1;
-        let (from, until) = (self.x(interval.from), self.x(interval.until));
+        let from = self.x(interval.from);
+        let until = self.x(interval.until);
         (!outside).then_some((from, (until - from).max(1.0)))
     }
 
@@ -261,7 +264,8 @@ impl Painter<'_> {
         }
         labels.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut rows: Vec<f64> = Vec::new();
-        let (mut row, mut deepest) = (0, 0);
+        let mut row = 0;
+        let mut deepest = 0;
         let mut out = Vec::new();
         for (x, words, class) in labels {
             let wide = (words.chars().count() as f64 + 1.0) * CHAR_WIDTH;
@@ -508,7 +512,8 @@ impl Painter<'_> {
     }
 
     fn axis(&mut self) {
-        let (from, until) = (self.window.0.0 as f64 / 1e6, self.window.1.0 as f64 / 1e6);
+        let from = self.window.0.0 as f64 / 1e6;
+        let until = self.window.1.0 as f64 / 1e6;
         let step = round_step(until - from, 10);
         let digits = if step < 0.01 {
             3

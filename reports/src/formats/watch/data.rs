@@ -159,7 +159,9 @@ fn messages(messages: &[MessageRecord]) -> Value {
     let mut links: Vec<(u16, u16)> = sorted.iter().map(|message| (message.from.0, message.to.0)).collect();
     links.sort_unstable();
     links.dedup();
-    let (mut flat, mut texts, mut before) = (Vec::new(), BTreeMap::new(), 0);
+    let mut flat = Vec::new();
+    let mut texts = BTreeMap::new();
+    let mut before = 0;
     for (index, message) in sorted.iter().enumerate() {
         let (count, kind) = kinds[&kind(&message.label)];
         let link = links.binary_search(&(message.from.0, message.to.0)).expect("all links are in the list");

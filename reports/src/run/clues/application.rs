@@ -33,29 +33,28 @@ fn longest_state(findings: &[Finding], from: SimTime, until: SimTime) -> Option<
 
 /// Returns the state that lasted longest, and the error of the checks. There are none if the application followed its database closely.
 pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
-    let (programs, measured) = (scene.records.programs.as_ref(), scene.measured.application.as_ref());
+    let programs = scene.records.programs.as_ref();
+    let measured = scene.measured.application.as_ref();
     let Some((recorded, measured)) = programs.and_then(|it| it.application.as_ref()).zip(measured) else {
         return Vec::new();
     };
-    let (from, until) =
-        (at(measured.possible_ms), at(measured.began_ms + measured.recovery.map_or(0.0, |it| it.ms)));
+    let from = at(measured.possible_ms);
+    let until = at(measured.began_ms + measured.recovery.map_or(0.0, |it| it.ms));
     let stalls =
         recorded.stalls.iter().chain(&recorded.open_stalls).filter(|it| it.member == measured.service);
     let stall = stalls.max_by_key(|it| (it.kind == "stays-down", it.until.0 - it.from.0));
     let longest = stall.filter(|_| measured.is_stall).or(longest_state(&recorded.findings, from, until));
     let node = |member: &str| scene.lanes.lanes.iter().find(|lane| lane.name == member).map(|lane| lane.node);
     let state = longest.map(|it| {
-        let (since, name) = (it.from.max(from), &it.member);
+        let since = it.from.max(from);
+        let name = &it.member;
         let mut found = clue(&it.kind, name, since, format!("At {}, {name} {}", time(since), it.text), ABOUT);
         let mut crashes = programs.into_iter().flat_map(|all| &all.crashes);
-        if let Some(crash) = crashes
-            .rfind(|own| own.node == *name && own.at <= it.from)
-            .filter(|_| ABSENCES.contains(&&*it.kind))
+        if let Some(crash) = crashes.rfind(|own| own.node == *name && own.at <= it.from)
+            && ABSENCES.contains(&&*it.kind)
         {
-            (found.text, found.line) = (
-                format!("{}. At {}, it had logged", found.text, time(crash.at)),
-                log.last_words(node(name), crash),
-            );
+            found.text = format!("{}. At {}, it had logged", found.text, time(crash.at));
+            found.line = log.last_words(node(name), crash);
         }
         found
     });
@@ -99,8 +98,10 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
 /// Quotes the answers that broke an invariant, or the wrong answers of another check while the database was back.
 fn wrong_answers(check: &Check, back: SimTime) -> Option<Clue> {
     let mut all = check.attempts.iter().filter(|it| it.is_wrong && (check.is_invariant || it.began >= back));
-    let (count, first) = (all.clone().count() as u64, all.next()?);
-    let (name, since) = (&check.service, time(first.ended));
+    let count = all.clone().count() as u64;
+    let first = all.next()?;
+    let name = &check.service;
+    let since = time(first.ended);
     let found = if check.is_invariant {
         let text = format!("From {since} on, {} of {name} broke its invariant", plural(count, "answer"));
         clue("broken-invariant", name, first.ended, text, &[Symptom::Inconsistency, Symptom::Application])
@@ -115,7 +116,8 @@ fn wrong_answers(check: &Check, back: SimTime) -> Option<Clue> {
 }
 
 fn rate_limit(check: &Check) -> Option<Clue> {
-    let (name, first) = (&check.service, *check.limited.first()?);
+    let name = &check.service;
+    let first = *check.limited.first()?;
     let text = format!("The rate limit of {name} slowed its check down from {} on", time(first));
     Some(Clue { is_trouble: true, ..clue("rate-limit", name, first, text, &[]) })
 }

@@ -38,8 +38,8 @@ fn repeated(scene: &Scene, all: &[Work], size: u64) -> Option<Clue> {
                 all.iter()
                     .filter(|it| (it.node, it.kind) == (first.node, first.kind) && it.from >= first.from),
             );
-            let (name, longest) =
-                (scene.name(NodeIndex(first.node)), attempts.iter().map(|it| it.ms()).fold(0.0, f64::max));
+            let name = scene.name(NodeIndex(first.node));
+            let longest = attempts.iter().map(|it| it.ms()).fold(0.0, f64::max);
             let text = format!(
                 "From {} on, {name} began {} its data {} times, and was stopped each time after at most {}",
                 time(first.from),
@@ -59,8 +59,8 @@ fn within(scene: &Scene, all: &[Work], outage: &Outage, size: u64) -> Option<Clu
     let ended = all.iter().filter(|it| it.until.0 <= outage.until.0 + 1_000_000 && !it.is_interrupted);
     let work =
         ended.max_by_key(|it| overlap(it)).filter(|it| overlap(it) > (outage.until.0 - outage.from.0) / 3)?;
-    let (name, bytes) =
-        (scene.name(NodeIndex(work.node)), if work.is_calculated { work.bytes } else { size });
+    let name = scene.name(NodeIndex(work.node));
+    let bytes = if work.is_calculated { work.bytes } else { size };
     let is_start = [WorkKind::Load, WorkKind::Replay].contains(&work.kind);
     let leads = scene.primary(outage.shard, outage.from).is_some_and(|it| it.node.0 == work.node);
     let is_replaced = scene

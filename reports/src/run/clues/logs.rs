@@ -226,7 +226,8 @@ impl<'a> Log<'a> {
             (has_any(lines[0].text, &OF_THE_NETWORK), !has_any(lines[0].text, &FATAL), lines[0].at)
         };
         let describe = |lines: Vec<Line>| {
-            let (first, name) = (lines[0], scene.name(lines[0].node));
+            let first = lines[0];
+            let name = scene.name(lines[0].node);
             let text = format!(
                 "{name} logged an error {}, and had not stopped at the end",
                 occurrences(first.at, lines.len())

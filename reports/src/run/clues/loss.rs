@@ -18,7 +18,8 @@ struct Lost {
 }
 
 pub(super) fn clue(scene: &Scene) -> Option<Clue> {
-    let (records, rpo) = (scene.records, &scene.measured.rpo);
+    let records = scene.records;
+    let rpo = &scene.measured.rpo;
     let options = MeterOptions::default();
     let writes = rpo.lost_any().then(|| lost_writes(records, &options))??;
     let all = writes.iter().filter_map(|write| {
@@ -131,7 +132,8 @@ impl Lost {
         });
         let nearest = starts.min_by_key(|event| event.instant.at.0.abs_diff(self.last.0));
         let start = own.filter(|_| self.is_interrupted(scene)).or(nearest)?;
-        let (name, at) = (scene.name(start.node), start.instant.at);
+        let name = scene.name(start.node);
+        let at = start.instant.at;
         let is_wiped = scene.is_wiped(start.node, at);
         let stayed =
             primary.is_some_and(|lane| lane.node == start.node) && scene.measured.failover.count == 0;

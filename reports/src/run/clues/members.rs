@@ -37,7 +37,9 @@ pub(super) fn exits(scene: &Scene, log: &Log, outage: Option<&Outage>, signs: &[
         .filter(|(at, it)| crashes[..*at].iter().all(|other| other.node != it.node));
     let describe = |(_, first): (usize, &Crash)| {
         let own: Vec<&Crash> = crashes.iter().filter(|crash| crash.node == first.node).collect();
-        let (name, how, at) = (&first.node, &first.how, time(first.at));
+        let name = &first.node;
+        let how = &first.how;
+        let at = time(first.at);
         let lane = scene.lanes.lanes.iter().find(|lane| lane.name == *name);
         let restarts = |node| starts(scene, node).any(|start| start > first.at);
         let (kind, text) = match own.len() {
@@ -90,7 +92,9 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
             journal.faults.iter().rfind(|it| it.began <= event.instant && it.targets.contains(&event.node));
         event.life == Life::Killed && fault.is_some_and(|fault| fault.kind == "terminate")
     });
-    if let Some(event) = killed.filter(|_| clues.iter().all(|clue| clue.kind != "grace-period")) {
+    if let Some(event) = killed
+        && clues.iter().all(|clue| clue.kind != "grace-period")
+    {
         let words = "had not stopped within its grace period, and was killed";
         clues.push(trouble("grace-period", event.node, event.instant.at, words, ""));
     }
@@ -100,7 +104,8 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
 /// Returns the first flaw at the end, and a new address if the deployment had a flaw. The `explained` members are not quoted again.
 pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue> {
     const ABOUT: &[Symptom] = &[Symptom::Redundancy];
-    let (measured, end) = (scene.measured, scene.records.end);
+    let measured = scene.measured;
+    let end = scene.records.end;
     let Some(flaw) = measured.whole.as_ref().and_then(|whole| whole.flaws.first()) else {
         let differ = |what| clue("not-whole", "", end, format!("At the end, {what}"), ABOUT);
         return measured.disagreement.iter().map(differ).collect();
@@ -123,8 +128,8 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
     if let Some(line) =
         unquoted.and_then(|lane| log.last_error(lane.node, start.unwrap_or(scene.first_fault)))
     {
-        (found.text, found.line) =
-            (format!("{}. At {}, it logged", found.text, time(line.at)), line.quoted());
+        found.text = format!("{}. At {}, it logged", found.text, time(line.at));
+        found.line = line.quoted();
     }
     let is_data = |node| scene.of_class(NodeClass::Data).any(|lane| lane.node == node);
     let moved =

@@ -65,7 +65,8 @@ pub struct Sign {
 pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Vec<Clue> {
     let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min().unwrap_or_default();
     let scene = Scene { records, measured, known, lanes: lanes(records), first_fault };
-    let (log, mut outage) = (logs::Log::of(&scene), outage::Outage::longest(&scene));
+    let log = logs::Log::of(&scene);
+    let mut outage = outage::Outage::longest(&scene);
     // The loss of a restore is intended, and has its own clue.
     let mut loss = loss::clue(&scene)
         .filter(|_| measured.restore.is_none())
@@ -76,7 +77,9 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         loss.explains.push(Symptom::Outage);
     }
     // A lost write breaks linearizability too, but does not explain a stale read.
-    if let Some(loss) = loss.as_mut().filter(|_| measured.reads.stale + measured.reads.probe_stale == 0) {
+    if let Some(loss) = loss.as_mut()
+        && measured.reads.stale + measured.reads.probe_stale == 0
+    {
         loss.explains.push(Symptom::Inconsistency);
     }
     let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
@@ -206,7 +209,8 @@ fn time(at: SimTime) -> String {
 }
 
 fn clue(kind: &str, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
-    let (kind, member) = (kind.to_owned(), member.to_owned());
+    let kind = kind.to_owned();
+    let member = member.to_owned();
     Clue { kind, member, at_ms: at.as_ms(), text, explains: explains.to_vec(), ..Clue::default() }
 }
 

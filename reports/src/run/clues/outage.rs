@@ -27,7 +27,8 @@ impl Outage {
         let mut acknowledged = BTreeMap::<u16, Vec<SimTime>>::new();
         let mut last_attempt = SimTime(0);
         for write in records.history.operations.iter().filter(|it| it.is_write()) {
-            let (at, is_final) = (write.invoked.at, matches!(write.purpose, Purpose::FinalRead { .. }));
+            let at = write.invoked.at;
+            let is_final = matches!(write.purpose, Purpose::FinalRead { .. });
             let is_cut = records
                 .cut_clients
                 .iter()
@@ -104,8 +105,8 @@ impl Outage {
             0 | 1 => String::new(),
             _ => format!(" of shard {}", self.shard),
         };
-        let (copies, arbiters) =
-            (scene.copies(self.shard), Vec::from_iter(scene.of_class(NodeClass::Arbiter)));
+        let copies = scene.copies(self.shard);
+        let arbiters = Vec::from_iter(scene.of_class(NodeClass::Arbiter));
         let mut clues = Vec::new();
         if let Some(mut away) = self.away(scene, &copies, copies.len()) {
             away.text = match copies.len() {
@@ -240,7 +241,8 @@ impl Outage {
     }
 
     fn last_step(&self, scene: &Scene, log: &Log, primary: LostPrimary<'_>) -> Option<Clue> {
-        let ((old, lost_at, _), lost) = (primary, loss_of(primary));
+        let (old, lost_at, _) = primary;
+        let lost = loss_of(primary);
         let step =
             |wanted: Mark| {
                 let is_about_old = |mark: &MarkAt| mark.about.is_none_or(|about| about == old.node);
@@ -315,7 +317,8 @@ impl Outage {
 
     fn with_complaint(&self, scene: &Scene, log: &Log, mut clue: Clue, from: SimTime) -> Clue {
         if let Some((client, line)) = log.complaint(from, self.until) {
-            (clue.text, clue.line) = (format!("{}, and {} reported", clue.text, scene.name(client)), line);
+            clue.text = format!("{}, and {} reported", clue.text, scene.name(client));
+            clue.line = line;
         }
         clue
     }

@@ -10,8 +10,8 @@ use firedrill_checkers::record::SimTime;
 pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     const ALL: &[Symptom] = &[Symptom::Loss, Symptom::Outage, Symptom::Redundancy];
     let failed = scene.records.runbooks.iter().find_map(|it| {
-        let (what, at) =
-            (if it.cycle.is_some() { "the restore" } else { "the runbook" }, it.ended.unwrap_or(it.began));
+        let what = if it.cycle.is_some() { "the restore" } else { "the runbook" };
+        let at = it.ended.unwrap_or(it.began);
         let text = format!("At {}, a command of {what} failed on {}", time(at), it.member);
         Some(Clue {
             line: it.error.clone()?,
@@ -41,11 +41,10 @@ fn unfenced(scene: &Scene) -> Option<Clue> {
 }
 
 fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
-    let (restore, began) = (
-        scene.measured.restore.as_ref()?,
-        scene.records.runbooks.iter().find(|it| it.cycle.is_some())?.began,
-    );
-    let (age, cycle) = (restore.age.filter(|_| !restore.has_failed)?, length(restore.cycle_ms));
+    let restore = scene.measured.restore.as_ref()?;
+    let began = scene.records.runbooks.iter().find(|it| it.cycle.is_some())?.began;
+    let age = restore.age.filter(|_| !restore.has_failed)?;
+    let cycle = length(restore.cycle_ms);
     let newest = SimTime(began.0.saturating_sub((age.ms * 1e3) as u64));
     let (kind, text) = match restore.holes {
         _ if restore.is_past_point => {

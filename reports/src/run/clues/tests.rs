@@ -29,7 +29,8 @@ impl Run {
             Records { end: at(100).at, programs: Some(Programs::default()), ..Records::default() };
         for (name, class) in NAMES.into_iter().zip([0, 0, 1, 1, 1, 2]) {
             let class = [NodeClass::Data, NodeClass::Arbiter, NodeClass::Client][class];
-            let (name, none) = (name.to_owned(), String::new);
+            let name = name.to_owned();
+            let none = String::new;
             records.topology.nodes.push(NodeInfo {
                 name,
                 class,
@@ -52,7 +53,8 @@ impl Run {
             outcome: Outcome::Ok(Returned::Done),
             answered_by: None,
         }));
-        let (kind, targets) = ("host_crash".to_owned(), down.iter().copied().map(NodeIndex).collect());
+        let kind = "host_crash".to_owned();
+        let targets = down.iter().copied().map(NodeIndex).collect();
         let fault = FaultRecord {
             kind,
             label: String::new(),
@@ -151,7 +153,9 @@ fn a_crash_loop_is_quoted_by_its_gravest_line_without_the_date() {
     );
     for second in [61, 62, 64] {
         let mut crash = Crash::default();
-        (crash.node, crash.at, crash.how) = ("db-1".to_owned(), at(second).at, "exit code 1".to_owned());
+        crash.node = "db-1".to_owned();
+        crash.at = at(second).at;
+        crash.how = "exit code 1".to_owned();
         run.records.programs.as_mut().unwrap().crashes.push(crash);
     }
     let expected =
@@ -176,7 +180,8 @@ fn an_error_is_trouble_only_if_it_began_with_the_fault_and_outlasts_it() {
 fn a_sign_explains_the_end_only_on_a_flawed_member_or_if_it_lasts() {
     let cause = |node, seconds: std::ops::Range<u64>| {
         let mut run = Run::new(&[0], 12).flawed("db-1").logs(seconds, node, "said NOAUTH");
-        let (texts, explains) = (vec!["NOAUTH".to_owned()], vec![Symptom::Redundancy]);
+        let texts = vec!["NOAUTH".to_owned()];
+        let explains = vec![Symptom::Redundancy];
         run.known.signs.push(Sign {
             kind: "no-login".to_owned(),
             texts,
@@ -219,8 +224,10 @@ fn each_symptom_gets_its_own_cause_or_is_said_to_have_none() {
 fn a_disk_that_stops_the_writes_is_their_cause_and_a_known_bug_needs_its_release() {
     let mut run = Run::new(&[], 61);
     let fault = &mut run.records.journal.faults[0];
-    (fault.kind, fault.label) = ("disk".to_owned(), "disk of db-1 is stuck".to_owned());
-    let (name, clue) = ("db/waits".to_owned(), "during-disk".to_owned());
+    fault.kind = "disk".to_owned();
+    fault.label = "disk of db-1 is stuck".to_owned();
+    let name = "db/waits".to_owned();
+    let clue = "during-disk".to_owned();
     run.known.bugs.push(KnownBug { name, clue, software: vec!["DB 1.2".to_owned()] });
     for (software, is_named) in [("db 1.2 with etcd 3", true), ("DB 1.20", false)] {
         run.records.programs.as_mut().unwrap().software = software.to_owned();

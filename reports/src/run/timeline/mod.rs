@@ -210,7 +210,8 @@ impl TimelineBuilder<'_> {
         }
         let mut by_role: BTreeMap<Role, Vec<String>> = BTreeMap::new();
         for ((node, _), role) in &roles {
-            let (names, name) = (by_role.entry(*role).or_default(), self.name(*node));
+            let names = by_role.entry(*role).or_default();
+            let name = self.name(*node);
             // One that moved to another shard has a role in both.
             if !names.contains(&name) {
                 names.push(name);
@@ -222,7 +223,9 @@ impl TimelineBuilder<'_> {
             .collect();
         // Told at the moment of the fault, whose own line sorts behind it.
         let told_at = self.first_fault.map(|fault| Instant { at: fault.at, seq: 0 }).or(at);
-        if let Some(told_at) = told_at.filter(|_| !words.is_empty()) {
+        if let Some(told_at) = told_at
+            && !words.is_empty()
+        {
             self.add(told_at, Weight::Key, words.join("; "));
         }
     }
@@ -288,7 +291,8 @@ impl TimelineBuilder<'_> {
         let mut primaries: BTreeMap<u16, NodeIndex> = BTreeMap::new();
         let (mut said, mut logged): (BTreeSet<&str>, BTreeSet<(NodeIndex, u64)>) = Default::default();
         for o in &self.records.observations {
-            let (name, before) = (self.name(o.node), self.lines.len());
+            let name = self.name(o.node);
+            let before = self.lines.len();
             match &o.fact {
                 Fact::Role(role) => {
                     let before = roles.insert((o.node, o.shard.0), *role);
@@ -664,7 +668,8 @@ mod tests {
             note.fact = Fact::Note(format!("note {i}"));
             records.observations.push(note);
         }
-        let (short, long) = (timeline(records, None, &[], false), timeline(records, None, &[], true));
+        let short = timeline(records, None, &[], false);
+        let long = timeline(records, None, &[], true);
         assert_eq!(short.lines.len(), LINES_MAX);
         assert_eq!(short.left_out + LINES_MAX, long.lines.len());
         assert!(short.to_text().contains("FAULT") && short.to_text().contains("minor events left out"));

@@ -177,5 +177,8 @@ pub fn enter(mut phase: Phase) {
 /// Announces the simulated time of this thread's run, and unwinds if runs are stopped.
 pub fn reach(time: Duration) {
     leave_if_stopped();
-    update(|activity| (activity.time, activity.is_computing) = (time, false));
+    update(|activity| {
+        activity.time = time;
+        activity.is_computing = false;
+    });
 }

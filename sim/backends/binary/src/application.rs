@@ -177,7 +177,8 @@ mod tests {
 
     #[test]
     fn a_refused_check_slows_to_below_the_rate_that_was_admitted() {
-        let (mut pace, at) = (Pace::default(), Duration::from_secs);
+        let mut pace = Pace::default();
+        let at = Duration::from_secs;
         (0..25).for_each(|second| pace.see(&Outcome::Passed, at(second)));
         (25..28).for_each(|second| pace.see(&Outcome::Limited(Some(at(9))), at(second)));
         assert_eq!([27, 40].map(|second| pace.next_after(at(second))), [at(36), at(43)]);

@@ -18,7 +18,8 @@ pub const VALUES_MAX: u64 = 1_024;
 /// Returns one value of the sample. Its letters need no quotes in SQL or JSON, and are too random for the servers' own compression.
 pub fn sample_value(number: u64) -> String {
     let letters = Vec::from_iter((b'#'..b'~').filter(|letter| !b"',\\".contains(letter)));
-    let (mut random, mut value) = (stream(number, 0, 0, 0), Vec::new());
+    let mut random = stream(number, 0, 0, 0);
+    let mut value = Vec::new();
     for mark in number * MARKS_PER_VALUE..(number + 1) * MARKS_PER_VALUE {
         value.extend(MARK);
         value.extend((0..DIGITS).map(|digit| b'0' + (mark >> (5 * digit) & 31) as u8));

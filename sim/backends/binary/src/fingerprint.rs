@@ -12,8 +12,9 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 pub fn file_fingerprint(path: &Path) -> Option<String> {
     static KNOWN: Mutex<BTreeMap<PathBuf, Option<String>>> = Mutex::new(BTreeMap::new());
     let digest = || {
-        let (mut file, mut hasher, mut piece) =
-            (std::fs::File::open(path).ok()?, Xxh3::new(), vec![0; 1 << 16]);
+        let mut file = std::fs::File::open(path).ok()?;
+        let mut hasher = Xxh3::new();
+        let mut piece = vec![0; 1 << 16];
         loop {
             match file.read(&mut piece).ok()? {
                 0 => return Some(format!("{:016x}", hasher.digest())),

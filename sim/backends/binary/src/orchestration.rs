@@ -152,7 +152,8 @@ impl Output {
         while self.bytes > Self::BYTES_MAX
             && let Some((_, oldest)) = self.lines.pop_front()
         {
-            (self.bytes, self.dropped) = (self.bytes - oldest.len() - 1, self.dropped + 1);
+            self.bytes = self.bytes - oldest.len() - 1;
+            self.dropped = self.dropped + 1;
         }
     }
 

@@ -48,7 +48,8 @@ fn sandbox() -> Sandbox {
 
 /// The output of `/program`, followed by the reason if it does not succeed.
 pub fn output(sandbox: &Sandbox, arguments: &[&str]) -> String {
-    let (command, mut text) = (Command::new(["/program"].iter().chain(arguments).copied()), String::new());
+    let command = Command::new(["/program"].iter().chain(arguments).copied());
+    let mut text = String::new();
     match run_container(sandbox, &command, 1, &mut |_, bytes| text += &String::from_utf8_lossy(bytes)) {
         Ok(Exit::Code(0)) => text,
         Ok(exit) => format!("{text}{exit}"),
@@ -70,7 +71,8 @@ fn users_permissions_mounts_and_process_1_behave_as_on_linux() {
     let memory = Mount::new(Source::Tmpfs { mode: 0o750, user: 5, group: 6 }, "/memory");
     sandbox.mounts = vec![volume("/fixed", true), volume("/volume", true), text_at("/bound", ""), memory];
     sandbox.mounts[0].is_read_only = true;
-    let (simulated, recorded) = (output(&sandbox, &[]), std::fs::read_to_string(ANSWERS).unwrap());
+    let simulated = output(&sandbox, &[]);
+    let recorded = std::fs::read_to_string(ANSWERS).unwrap();
     let differences: Vec<_> =
         simulated.lines().zip(recorded.lines()).filter(|(one, other)| one != other).collect();
     assert!(simulated == recorded, "{differences:#?}");
@@ -79,7 +81,8 @@ fn users_permissions_mounts_and_process_1_behave_as_on_linux() {
 #[test]
 #[ignore = "needs root, to make namespaces and to change users"]
 fn linux_gives_the_recorded_answers() {
-    let (root, program) = (tempfile::tempdir().unwrap(), compiled("container", &[]));
+    let root = tempfile::tempdir().unwrap();
+    let program = compiled("container", &[]);
     let arguments =
         [[root.path(), &program].map(|it| it.display().to_string()).into(), libraries_of(&program)].concat();
     let answers =
@@ -124,10 +127,11 @@ fn the_user_gets_the_groups_and_the_home_that_the_container_lists() {
 #[test]
 fn capabilities_and_limits_are_those_of_the_sandbox() {
     let mut sandbox = sandbox();
-    (sandbox.added_capabilities, sandbox.dropped_capabilities) =
-        (vec!["cap_net_admin".into()], vec!["ALL".into()]);
-    (sandbox.memory_limit, sandbox.cpu_limit, sandbox.has_read_only_root) =
-        (Some(1 << 20), Some(1_500), true);
+    sandbox.added_capabilities = vec!["cap_net_admin".into()];
+    sandbox.dropped_capabilities = vec!["ALL".into()];
+    sandbox.memory_limit = Some(1 << 20);
+    sandbox.cpu_limit = Some(1_500);
+    sandbox.has_read_only_root = true;
     assert!(output(&sandbox, &["who"]).contains("capabilities 1000 1000 0"));
     let text = output(&sandbox, &["cat", "/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/cpu.max", "/etc/mtab"]);
     assert!(text.starts_with("1048576\n150000 100000\noverlay / overlay ro,"), "{text}");
@@ -135,7 +139,8 @@ fn capabilities_and_limits_are_those_of_the_sandbox() {
 
 #[test]
 fn an_empty_volume_copies_the_image_and_a_bind_mount_has_a_fixed_owner() {
-    let (mut sandbox, host) = (sandbox(), tempfile::tempdir().unwrap());
+    let mut sandbox = sandbox();
+    let host = tempfile::tempdir().unwrap();
     for path in ["/copied", "/copied/sub", "/empty", "/empty/sub"] {
         entry(&mut sandbox, path).user = 70;
     }
@@ -184,5 +189,11 @@ fn a_container_that_cannot_start_says_why() {
         "nothing can be mounted at /program: a folder cannot",
     );
     fails(|it| it.mounts.push(volume("/etc/..", true)), "nothing can be mounted at /etc/..: it is the root");
-    fails(|it| (it.has_init, entry(it, "/program").mode) = (true, 0o644), "Permission denied");
+    fails(
+        |it| {
+            it.has_init = true;
+            entry(it, "/program").mode = 0o644;
+        },
+        "Permission denied",
+    );
 }

@@ -11,7 +11,8 @@ use std::process::{Command, Stdio};
 
 /// Runs a program that tries to reach this port and the files of this folder, until it has tried everything.
 fn try_to_escape(port: u16, folder: &Path) -> Stage {
-    let (file, path) = (folder.join("file"), folder.to_str().unwrap());
+    let file = folder.join("file");
+    let path = folder.to_str().unwrap();
     let mut escaping =
         program(&compiled("odd", &[]), &["escape", &port.to_string(), file.to_str().unwrap(), path]);
     escaping.mounts.push((folder.to_owned(), folder.to_owned()));
@@ -62,7 +63,8 @@ fn root_in_a_container_reaches_no_socket_and_changes_no_file_of_the_host() {
 #[test]
 fn a_container_sees_no_file_of_the_host_beside_its_bind_mounts() {
     let folder = tempfile::tempdir().unwrap();
-    let (inside, outside) = (folder.path().join("inside"), folder.path().join("outside"));
+    let inside = folder.path().join("inside");
+    let outside = folder.path().join("outside");
     std::fs::create_dir(&inside).unwrap();
     std::fs::write(inside.join("file"), "inside").unwrap();
     std::fs::write(&outside, "outside").unwrap();

@@ -30,13 +30,15 @@ impl Promises {
         for (_, line) in std::mem::take(&mut stage.said) {
             match line.split_once(' ').map(|(word, number)| (word, number.parse::<u32>())) {
                 Some(("committed", Ok(number))) => {
-                    (self.last, self.commits) = (Some(number), self.commits + 1)
+                    self.last = Some(number);
+                    self.commits = self.commits + 1;
                 }
                 // The transaction that the power loss has interrupted may have survived.
                 Some(("found", Ok(number)))
                     if self.last.is_none_or(|last| [last, last + 1].contains(&number)) =>
                 {
-                    (self.last, self.starts) = (Some(number), self.starts + 1);
+                    self.last = Some(number);
+                    self.starts = self.starts + 1;
                 }
                 _ => return Some(format!("`{line}` with {} committed,", self.last.unwrap_or(0))),
             }
@@ -60,7 +62,9 @@ fn first_alarm(settings: &str, disk_mode: DiskMode) -> Option<String> {
     let mut engine = program(&compiled("engines", &["-lsqlite3", "-llmdb"]), &[settings]);
     engine.set_up.push(Command::new(["/opt/test/program", settings, "create"]));
     let mut stage = Stage::with(vec![engine], 1, Deployment { disk_mode, ..Deployment::default() });
-    let (mut random, mut now, mut promises) = (stream(1, 0, 0, 0), 0, Promises::default());
+    let mut random = stream(1, 0, 0, 0);
+    let mut now = 0;
+    let mut promises = Promises::default();
     for loss in 0..=POWER_LOSSES {
         // The last start has time to check what all power losses have left.
         now += if loss < POWER_LOSSES { random.between(15, 45) } else { 100 };

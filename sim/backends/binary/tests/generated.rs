@@ -50,7 +50,8 @@ fn differences(generator: &str, seeds: RangeInclusive<u64>) -> Vec<String> {
         (lines, stage.digest())
     });
     assert_eq!(digest, slow_digest, "the fast path changes {generator} {seeds:?}");
-    let (native, simulated) = (sequences(&native), sequences(&simulated));
+    let native = sequences(&native);
+    let simulated = sequences(&simulated);
     assert_eq!([native.len(), simulated.len()], [seeds.count(); 2], "{generator}");
     // Only the generator of signals ends sequences early, and only by a signal that it has sent.
     let has_ended_well = |lines: &&[String]| {

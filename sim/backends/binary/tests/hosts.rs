@@ -24,7 +24,8 @@ fn print_the_runs() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn runs_are_the_same_under_the_filters_of_other_hosts_and_from_another_folder() {
     let files = PROGRAMS.map(|name| compiled(name, &[]));
-    let (here, folder) = (runs(&files), tempfile::tempdir().unwrap());
+    let here = runs(&files);
+    let folder = tempfile::tempdir().unwrap();
     for kind in ["docker", "docker-20", "wsl", "deadly", "legacy-layout"] {
         let mut confined = std::process::Command::new(compiled("filter", &[]));
         confined.arg(kind).arg(std::env::current_exe().unwrap());

@@ -75,7 +75,8 @@ fn linux_gives_the_recorded_answers() {
 
 #[test]
 fn an_address_outlives_its_process_and_goes_with_the_power() {
-    let (node, address) = (NodeIndex(0), [10, 1, 9, 9].into());
+    let node = NodeIndex(0);
+    let address = [10, 1, 9, 9].into();
     let start = || Action::Start { node, data: Data::Kept };
     let mut stage = Stage::with(vec![of_case("hold")], 1, privileged(&[0]));
     stage.until(1_000).act(1, Action::Kill(node)).act(2, start()).until(2_000);

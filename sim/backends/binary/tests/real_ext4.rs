@@ -92,11 +92,14 @@ fn pick<T: Copy>(choices: &[T], random: &mut ChaCha8Rng) -> T {
 /// Returns steps that all succeed, and the same steps with what Linux or another program may do between them at any time.
 fn sequence(seed: u64) -> (Vec<Step>, Vec<Step>) {
     let random = &mut stream(seed, 0, 0, 0);
-    let (mut steps, mut disturbed, mut files) = (Vec::new(), Vec::new(), [Some('A'), Some('B'), None]);
+    let mut steps = Vec::new();
+    let mut disturbed = Vec::new();
+    let mut files = [Some('A'), Some('B'), None];
     let length = random.between(3, 8) as usize;
     while steps.len() < length {
         let call = if random.chance(1, 3) { pick(&SYNCS, random) } else { pick(&CHANGES, random) };
-        let (name, other) = (pick(&[0, 0, 1, 2], random), pick(&[0, 1, 2], random));
+        let name = pick(&[0, 0, 1, 2], random);
+        let other = pick(&[0, 1, 2], random);
         let mark = char::from(b'C' + steps.len() as u8);
         let (from, count) = match call {
             "rename" | "link" => (other as u64, 0),
@@ -228,7 +231,8 @@ impl Record {
 
     /// The values that a part of the state has had since it first had the stored one. Nothing is promised if it never had that.
     fn since<T: PartialEq>(&self, stored: &State, part: impl Fn(&State) -> Option<T>) -> Option<Vec<T>> {
-        let (stored, mut values) = (part(stored)?, Vec::from_iter(self.seen.iter().filter_map(&part)));
+        let stored = part(stored)?;
+        let mut values = Vec::from_iter(self.seen.iter().filter_map(&part));
         Some(values.split_off(values.iter().position(|value| *value == stored)?))
     }
 
@@ -272,7 +276,8 @@ fn simulated(steps: &[Step], disk_mode: DiskMode, wanted: &BTreeSet<State>) -> (
         ["cycle".to_owned()].into_iter().chain(steps.iter().map(Step::to_string)).collect();
     let cycle = program(&sequence_program(), &Vec::from_iter(words.iter().map(String::as_str)));
     let mut stage = Stage::with(vec![cycle], 1, Deployment { disk_mode, ..Deployment::default() });
-    let (mut states, mut losses) = (BTreeSet::new(), 0);
+    let mut states = BTreeSet::new();
+    let mut losses = 0;
     stage.until(100);
     while losses < LOSSES_AT_LEAST || (losses < LOSSES_AT_MOST && !wanted.is_subset(&states)) {
         losses += 1;

@@ -57,7 +57,8 @@ fn simulated(case: &str) -> Figures {
         settings.latencies = vec![Latency::constant(Duration::from_micros(30))];
         settings.syn_linear_timeouts = syn_linear_timeouts();
     });
-    let (inbound, outbound) = ((HostIndex(1), HostIndex(0)), (HostIndex(0), HostIndex(1)));
+    let inbound = (HostIndex(1), HostIndex(0));
+    let outbound = (HostIndex(0), HostIndex(1));
     let loss = Degradation { loss_ppm: 100_000, ..Degradation::default() };
     let mut lines = Vec::new();
     for millis in (10..200_000).step_by(10) {

@@ -31,7 +31,9 @@ fn seeds_differ_in_their_random_numbers_and_in_the_order_of_threads() {
 
 #[test]
 fn the_fast_path_changes_nothing_in_a_stream_under_loss_and_cuts() {
-    let (file, (a, b)) = (compiled("streams", &[]), (HostIndex(0), HostIndex(1)));
+    let file = compiled("streams", &[]);
+    let a = HostIndex(0);
+    let b = HostIndex(1);
     for seed in 1..=4 {
         let [fast, slow] = [false, true].map(|without_fast_path| {
             let programs = vec![program(&file, &[]), program(&file, &["10.1.0.0"])];

@@ -87,8 +87,10 @@ fn survive(
     let client = program(&compiled("servers", &[]), &[protocol, "10.1.0.0"]);
     let mut stage =
         Stage::with(vec![server, client], seed, Deployment { disk_mode, ..Deployment::default() });
-    let (mut random, mut promises, mut now, mut start_takes) =
-        (stream(seed, 0, 0, 0), Promises::default(), 0, 0);
+    let mut random = stream(seed, 0, 0, 0);
+    let mut promises = Promises::default();
+    let mut now = 0;
+    let mut start_takes = 0;
     for loss in 0..=losses {
         // Some power losses interrupt the recovery from the one before.
         if loss > 0 && loss < losses && random.chance(1, 5) {

@@ -13,10 +13,12 @@ fn branch(
     (seed, at): (u64, u64),
     shares: bool,
 ) -> StageIn<'_> {
-    let ((layout, settings, deployment), mut branching) =
-        (parts(programs, 1, Deployment::default()), Branching::default());
-    (branching.seed, branching.at) = (seed, Duration::from_micros(at));
-    (branching.deployment, branching.bytes_max) = (shares.then(String::new), u64::MAX);
+    let (layout, settings, deployment) = parts(programs, 1, Deployment::default());
+    let mut branching = Branching::default();
+    branching.seed = seed;
+    branching.at = Duration::from_micros(at);
+    branching.deployment = shares.then(String::new);
+    branching.bytes_max = u64::MAX;
     StageIn::of(snapshots.start(layout, &settings, None, deployment, &branching).unwrap())
 }
 
@@ -31,7 +33,8 @@ fn copied(arguments: &[&str]) -> Vec<Program> {
 
 #[test]
 fn copies_keep_threads_and_mappings_and_do_not_see_each_other() {
-    let (mut snapshots, mut digests) = (Snapshots::default(), std::collections::BTreeSet::new());
+    let mut snapshots = Snapshots::default();
+    let mut digests = std::collections::BTreeSet::new();
     for seed in 1..=20 {
         let mut copy = branch(&mut snapshots, copied(&[]), (seed, 1_200_000), true);
         copy.finish();
@@ -93,11 +96,12 @@ fn runs_that_differ_late_share_all_before_and_memory_stays_bounded() {
         stage.until(7_200).act(2, Action::LoseHost(HostIndex(0))).finish();
         ((stage.digest(), stage.said.clone()), stage.world.report().usage.stops)
     };
-    let (mut snapshots, mut first_size) = (Snapshots::default(), None);
+    let mut snapshots = Snapshots::default();
+    let mut first_size = None;
     for at in [6_800, 2_900, 5_100, 6_800, 100] {
         for seed in 1..=4 {
-            let (copy, whole) =
-                (run(&mut snapshots, (at, seed), true), run(&mut Snapshots::default(), (at, seed), false));
+            let copy = run(&mut snapshots, (at, seed), true);
+            let whole = run(&mut Snapshots::default(), (at, seed), false);
             assert_eq!(copy.0, whole.0, "seed {seed} from {at} ms");
             assert!(at != 6_800 || seed < 3 || 5 * copy.1 < whole.1, "{} of {} stops", copy.1, whole.1);
             assert!(snapshots.bytes() < 4 * *first_size.get_or_insert(snapshots.bytes()));

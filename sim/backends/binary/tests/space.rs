@@ -14,8 +14,8 @@ fn a_volume_and_a_tmpfs_fill_as_on_linux() {
         Mount::new(Source::Tmpfs { mode: 0o1777, user: 0, group: 0 }, "/memory"),
     ];
     sandbox.mounts.iter_mut().for_each(|mount| mount.size = Some(1 << 20));
-    let (simulated, recorded) =
-        (output(&sandbox, &["disk", "memory"]), std::fs::read_to_string(ANSWERS).unwrap());
+    let simulated = output(&sandbox, &["disk", "memory"]);
+    let recorded = std::fs::read_to_string(ANSWERS).unwrap();
     let differences: Vec<_> =
         (1..).zip(simulated.lines().zip(recorded.lines())).filter(|(_, (one, other))| one != other).collect();
     assert!(simulated == recorded, "{differences:#?}");

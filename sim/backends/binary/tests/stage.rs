@@ -171,7 +171,8 @@ impl<'a> StageIn<'a> {
     /// Runs until this many milliseconds, or until the world ends. With `to_the_end`, it also stops when no program runs.
     fn run(&mut self, millis: u64, to_the_end: bool) {
         self.world.alarm(SimTime(millis * 1_000), millis);
-        let (mut happenings, mut is_done) = (Vec::new(), false);
+        let mut happenings = Vec::new();
+        let mut is_done = false;
         while !is_done && self.world.advance(&mut happenings) {
             for happening in happenings.drain(..) {
                 match happening {

@@ -38,8 +38,11 @@ impl Client {
     pub fn begin(&mut self, request: Request, deadline: Duration) {
         let mut router = self.router.take().expect("a client works on one request at a time");
         let mut state = self.io.0.borrow_mut();
-        (state.deadline, state.is_in_doubt) = (deadline, false);
-        (state.request, state.is_repeatable, state.was_in_doubt) = (state.request + 1, false, false);
+        state.deadline = deadline;
+        state.is_in_doubt = false;
+        state.request = state.request + 1;
+        state.is_repeatable = false;
+        state.was_in_doubt = false;
         self.task = Some(Box::pin(async move {
             let answer = router.answer(&request).await;
             (router, answer)
@@ -57,7 +60,8 @@ impl Client {
         self.io.0.borrow_mut().now = now;
         let polled = self.task.as_mut()?.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         let Poll::Ready((router, answer)) = polled else { return None };
-        (self.router, self.task) = (Some(router), None);
+        self.router = Some(router);
+        self.task = None;
         Some(answer)
     }
 
@@ -83,7 +87,8 @@ impl Client {
 
     /// Ends the client, and returns the effects that close its connections.
     pub fn close(mut self) -> Vec<Effect> {
-        (self.router, self.task) = (None, None);
+        self.router = None;
+        self.task = None;
         self.take_effects()
     }
 }

@@ -35,7 +35,8 @@ impl Session {
     /// Returns null for a key that does not exist.
     async fn call(&mut self, method: &str, path: &str, body: &str) -> Result<Value> {
         let token = (!self.token.is_empty()).then(|| ("X-Consul-Token".to_owned(), self.token.clone()));
-        let (method, path) = (method.to_owned(), format!("/v1/{path}"));
+        let method = method.to_owned();
+        let path = format!("/v1/{path}");
         let message = Message { method, path, headers: Vec::from_iter(token), body: body.to_owned() };
         let response = self.link.exchange(&message).await?;
         match response.status {

@@ -39,7 +39,8 @@ impl Session {
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {
-        let (link, login) = (Link::open(io, to, &settings.login).await?, &settings.login);
+        let link = Link::open(io, to, &settings.login).await?;
+        let login = &settings.login;
         let reads_own_copy =
             purpose == Purpose::Inspection || matches!(settings.protocol, crate::Protocol::EtcdSerializable);
         let mut session = Session { link, token: None, reads_own_copy };
@@ -117,7 +118,8 @@ impl Session {
     }
 
     pub(crate) async fn perform(&mut self, operation: &Operation) -> Result<Reply> {
-        let ((method, request), action) = (self.request(operation), &operation.action);
+        let (method, request) = self.request(operation);
+        let action = &operation.action;
         self.link.connection.begin_operation(action.is_write())?;
         let reply = self.call(method, &request).await?;
         if action.is_write() {

@@ -59,7 +59,8 @@ async fn is_greeted(connection: &Connection) -> Result<bool> {
 
 impl Session {
     pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
-        let (login, connection) = (&settings.login, io.connect_plainly(to, b"").await?);
+        let login = &settings.login;
+        let connection = io.connect_plainly(to, b"").await?;
         let is_tls_first = login.tls.is_some() && !is_greeted(&connection).await?;
         if is_tls_first {
             connection.secure(to, login).await?;
@@ -79,7 +80,10 @@ impl Session {
         match (&*login.user, &*login.password) {
             (_, "") => {}
             ("", token) => options["auth_token"] = token.into(),
-            (user, password) => (options["user"], options["pass"]) = (user.into(), password.into()),
+            (user, password) => {
+                options["user"] = user.into();
+                options["pass"] = password.into();
+            }
         }
         let inbox = format!("_INBOX.{}", crate::scram::md5_in_hex(&io.nonce()));
         connection.send(format!("CONNECT {options}\r\nSUB {inbox}.* 1\r\nPING\r\n").into_bytes());
@@ -114,7 +118,8 @@ impl Session {
 
     /// Sends the requests together, and returns the replies in their order.
     async fn request_all(&mut self, subject: &str, bodies: &[String]) -> Result<Vec<Option<Value>>> {
-        let (mut open, mut lines) = (BTreeMap::new(), String::new());
+        let mut open = BTreeMap::new();
+        let mut lines = String::new();
         for (at, body) in bodies.iter().enumerate() {
             self.requests += 1;
             let inbox = format!("{}.{}", self.inbox, self.requests);
@@ -197,7 +202,8 @@ impl Session {
     /// Reads up to the message that is the last one now. Each query before it must find a message, so no error ends the list early.
     async fn read_list(&mut self, subject: &str) -> Result<Vec<String>> {
         let Some((last, _)) = self.last_message(subject).await? else { return Ok(Vec::new()) };
-        let (mut values, mut next) = (BTreeMap::new(), 1);
+        let mut values = BTreeMap::new();
+        let mut next = 1;
         while next <= last {
             let query = |from: u64| json!({ "seq": from, "next_by_subj": subject }).to_string();
             let queries = Vec::from_iter((next..=last).take(BATCH).map(query));

@@ -90,7 +90,8 @@ impl Router {
 
     async fn perform(&mut self, operation: &Operation, only: Option<&Address>) -> Result<Reply> {
         let purpose = if only.is_some() { Purpose::Inspection } else { Purpose::Work };
-        let (mut redirect, mut attempts) = (None::<Box<Redirect>>, 0);
+        let mut redirect = None::<Box<Redirect>>;
+        let mut attempts = 0;
         loop {
             let server = match redirect.as_ref().map(|redirect| &redirect.to).or(only) {
                 Some(server) => server.clone(),
@@ -239,7 +240,8 @@ impl Router {
     /// As the official drivers do, it asks the routers of its last table before the servers that it was given. A router that fails goes last.
     async fn ask_routers(&mut self) -> Result<Address> {
         let given = self.settings.servers.iter().filter(|server| !self.routers.contains(server));
-        let (all, mut failures) = (Vec::from_iter(self.routers.iter().chain(given).cloned()), Vec::new());
+        let all = Vec::from_iter(self.routers.iter().chain(given).cloned());
+        let mut failures = Vec::new();
         for router in all {
             self.io.allow_login();
             let table =

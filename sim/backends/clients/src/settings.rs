@@ -22,7 +22,8 @@ pub struct Settings {
 impl Settings {
     /// Settings without servers, for the protocol's default user and database.
     pub fn new(protocol: Protocol) -> Settings {
-        let (login, database) = (Login::default(), String::new());
+        let login = Login::default();
+        let database = String::new();
         Settings { protocol, servers: Vec::new(), login, database, keeps_sessions: false }
     }
 }

@@ -78,10 +78,12 @@ fn quoted(text: &str) -> String {
 }
 
 fn statement<D: Database>(table: &str, Operation { key, action }: &Operation) -> String {
-    let ([first, last], prefix) = (POSITIONS, quoted(&format!("{key}n")));
+    let [first, last] = POSITIONS;
+    let prefix = quoted(&format!("{key}n"));
     let [from, to] = [first, last].map(|position| quoted(&format!("{key}n{position}")));
     let elements = format!("from {table} where k between {from} and {to}");
-    let (key, on_duplicate) = (quoted(key), D::ON_DUPLICATE);
+    let key = quoted(key);
+    let on_duplicate = D::ON_DUPLICATE;
     let insert = |value: &str| format!("insert into {table} (k, v) values ({key}, {})", quoted(value));
     match action {
         Action::Read => format!("select v from {table} where k = {key}"),
@@ -122,7 +124,8 @@ async fn execute<D: Database>(database: &mut D, operation: &Operation) -> Result
 }
 
 pub(crate) async fn perform(database: &mut impl Database, operation: &Operation) -> Result<Reply> {
-    let (action, mut answer) = (&operation.action, execute(database, operation).await?);
+    let action = &operation.action;
+    let mut answer = execute(database, operation).await?;
     if action.is_write() && answer.as_ref().is_err_and(|refusal| refusal.kind == Kind::NoTable) {
         // Another client may create the table at the same moment.
         match database.create_table().await? {

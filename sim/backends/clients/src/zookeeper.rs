@@ -153,7 +153,8 @@ impl Session {
 
     async fn read_list(&mut self, path: &str) -> Result<Vec<String>> {
         let Some(reply) = self.call(GET_CHILDREN, path, &[0]).await? else { return Ok(Vec::new()) };
-        let (mut at, mut children) = (4, std::collections::BTreeSet::new());
+        let mut at = 4;
+        let mut children = std::collections::BTreeSet::new();
         for _ in 0..number_at(&reply, 0)? {
             let end = at + 4 + number_at(&reply, at)?.max(0) as usize;
             let name = text(reply.get(at + 4..end).ok_or_else(garbled)?);

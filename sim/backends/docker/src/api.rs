@@ -82,7 +82,8 @@ impl Api {
             let mut socket = UnixStream::connect(&self.socket)?;
             socket.set_read_timeout(Some(ANSWER_WITHIN))?;
             socket.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())?;
-            let (mut stream, mut line) = (BufReader::new(socket), String::new());
+            let mut stream = BufReader::new(socket);
+            let mut line = String::new();
             stream.read_line(&mut line)?;
             // The status 304 says that a container is in the wanted state already.
             let is_ok =

@@ -116,8 +116,9 @@ mod tests {
 
     #[test]
     fn a_missing_folder_behind_a_link_is_not_created_among_the_users_files() {
-        let (user, data, own) =
-            (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let user = tempfile::tempdir().unwrap();
+        let data = tempfile::tempdir().unwrap();
+        let own = tempfile::tempdir().unwrap();
         symlink(data.path(), user.path().join("data")).unwrap();
         let bind = |name: &str| json!({ "type": "bind", "source": user.path().join(name) });
         let mut project = json!({ "services": { "a": { "volumes": [bind(""), bind("data/new")] } } });
@@ -127,7 +128,8 @@ mod tests {
 
     #[test]
     fn a_new_container_gets_new_copies_of_the_folders_that_only_it_mounts() {
-        let (user, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let user = tempfile::tempdir().unwrap();
+        let own = tempfile::tempdir().unwrap();
         fs::write(user.path().join("both"), "text").unwrap();
         let bind = |name: &str| json!({ "type": "bind", "source": user.path().join(name) });
         let original = json!({ "services": { "a": { "volumes": [bind("both"), bind("data")] }, "b": { "volumes": [bind("both")] } } });

@@ -90,7 +90,8 @@ impl Engine {
 
     /// The clients join last, so that the containers get the addresses that they would get without them.
     pub(crate) fn add_clients(&mut self, networks: &[String], count: usize) -> Result<()> {
-        let (project, first) = (&self.project, self.project.containers.len());
+        let project = &self.project;
+        let first = self.project.containers.len();
         project.launcher.admit(&self.observer, networks)?;
         for node in first..first + count {
             let (agent, replies) = project.launcher.start(&Place::Client(networks))?;
@@ -104,7 +105,9 @@ impl Engine {
         let inspected = project.api.inspect(&self.observer.id)?;
         locked(&project.known).see_addresses(first + count, &inspected);
         for node in 0..first {
-            let ((jobs, queue), project, news) = (mpsc::channel(), project.clone(), self.sender.clone());
+            let (jobs, queue) = mpsc::channel();
+            let project = project.clone();
+            let news = self.sender.clone();
             self.members
                 .push((jobs, std::thread::spawn(move || Member::serve(project, node, &queue, &news))));
         }
@@ -162,7 +165,8 @@ impl Engine {
     }
 
     fn exec_in_background(&self, ticket: Ticket, node: usize, command: Command) {
-        let (api, news) = (self.project.api.clone(), self.sender.clone());
+        let api = self.project.api.clone();
+        let news = self.sender.clone();
         let id = locked(&self.project.known).ids.get(node).cloned().unwrap_or_default();
         std::thread::spawn(move || {
             let code = exec(&api, &id, &command, &mut |is_error, bytes| {
@@ -234,7 +238,8 @@ impl ContainerEngine for Engine {
     }
 
     fn read_file(&mut self, node: usize, path: &str) -> Option<Vec<u8>> {
-        let (id, mut content) = (locked(&self.project.known).ids[node].clone(), Vec::new());
+        let id = locked(&self.project.known).ids[node].clone();
+        let mut content = Vec::new();
         let code = exec(&self.project.api, &id, &Command::new(["cat", "--", path]), &mut |_, bytes| {
             content.extend(bytes)
         });

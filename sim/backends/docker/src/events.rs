@@ -30,7 +30,8 @@ pub(crate) struct Known {
 
 impl Known {
     pub(crate) fn new(containers: usize) -> Known {
-        let (empty, changed_at) = (vec![String::new(); containers], Instant::now());
+        let empty = vec![String::new(); containers];
+        let changed_at = Instant::now();
         Known {
             ids: empty.clone(),
             names: empty,
@@ -106,8 +107,9 @@ pub(crate) fn follow(
 
 impl Follower {
     fn see(&mut self, event: &Value) {
-        let (id, about, action) =
-            (text(&event["Actor"]["ID"]), &event["Actor"]["Attributes"], text(&event["Action"]));
+        let id = text(&event["Actor"]["ID"]);
+        let about = &event["Actor"]["Attributes"];
+        let action = text(&event["Action"]);
         if !["start", "die"].contains(&action) && !action.starts_with("health_status") {
             return;
         }
@@ -154,7 +156,8 @@ impl Follower {
             .filter(|node| about["com.docker.compose.service"] == self.services[*node]);
         let is_free = |node: &usize| known.ids[*node].is_empty();
         let node = own.clone().nth(number.saturating_sub(1)).filter(is_free).or_else(|| own.find(is_free))?;
-        (known.ids[node], known.names[node]) = (id.to_owned(), text(&about["name"]).to_owned());
+        known.ids[node] = id.to_owned();
+        known.names[node] = text(&about["name"]).to_owned();
         Some(node)
     }
 
@@ -164,15 +167,15 @@ impl Follower {
         known.changed_at = Instant::now();
         let _ = self.news.send(News::Started(node, known.address(node)));
         let since = self.ended_at.get(&node).copied().unwrap_or(0);
-        let (since, has_terminal) = (
-            format!("{}.{:09}", since / 1_000_000_000, since % 1_000_000_000),
-            inspected["Config"]["Tty"] == true,
-        );
+        let since = format!("{}.{:09}", since / 1_000_000_000, since % 1_000_000_000);
+        let has_terminal = inspected["Config"]["Tty"] == true;
         let path = format!(
             "/containers/{id}/logs?follow=1&stdout=1&stderr=1&since={since}&timestamps={}",
             !has_terminal
         );
-        let (api, news, own) = (self.api.clone(), self.news.clone(), Arc::<Mutex<Vec<u8>>>::default());
+        let api = self.api.clone();
+        let news = self.news.clone();
+        let own = Arc::<Mutex<Vec<u8>>>::default();
         let earlier = self.last_lines.insert(node, own.clone()).unwrap_or_default();
         let (is_reading, log) = mpsc::channel::<()>();
         self.logs.insert(node, log);

@@ -113,14 +113,18 @@ fn network(original: &Value, key: &str, labels: &Value) -> Result<Value> {
 fn with_gateway(mut subnet: Value) -> Value {
     let first =
         text(&subnet["subnet"]).split_once('/').and_then(|(address, _)| address.parse::<Ipv4Addr>().ok());
-    if let Some(first) = first.filter(|_| subnet["gateway"].is_null() && subnet["ip_range"].is_null()) {
+    if let Some(first) = first
+        && subnet["gateway"].is_null()
+        && subnet["ip_range"].is_null()
+    {
         subnet["gateway"] = Ipv4Addr::from_bits(first.to_bits() | 1).to_string().into();
     }
     subnet
 }
 
 fn service(project: &Value, name: &str, request: &Request) -> Result<Map<String, Value>> {
-    let (original, place) = (&project["services"][name], format!("the service `{name}`"));
+    let original = &project["services"][name];
+    let place = format!("the service `{name}`");
     let mut service =
         original.as_object().cloned().ok_or_else(|| format!("Compose does not know {place}"))?;
     service.retain(|key, _| !key.starts_with("x-") && !is_among(DROPPED, key));
@@ -202,8 +206,8 @@ mod tests {
 
     fn rewritten(service: Value, rest: Value) -> Result<Value> {
         let mut project = rest;
-        (project["name"], project["services"]) =
-            ("shop".into(), json!({ "db": service, "ignored": { "privileged": true } }));
+        project["name"] = "shop".into();
+        project["services"] = json!({ "db": service, "ignored": { "privileged": true } });
         let db = Container { service: "db".to_owned(), image: "redis:8".to_owned(), ..Container::default() };
         rewrite(&project, &Request { containers: vec![db], ..Request::default() }, "own")
     }

@@ -105,7 +105,8 @@ impl Member {
             }
             Job::Stop => {
                 // The drill kills the container when its grace period is over. The reply comes only when it has ended.
-                let (api, id) = (self.project.api.clone(), self.id());
+                let api = self.project.api.clone();
+                let id = self.id();
                 std::thread::spawn(move || api.post(&format!("/containers/{id}/stop?t=86400")));
                 Ok(())
             }

@@ -197,7 +197,8 @@ impl Project {
 
     /// Starts a new container for a node, with new volumes in the place of those that no other container uses.
     pub(crate) fn replace(&self, node: usize) -> Result<()> {
-        let (service, mut copy) = (&self.containers[node].service, locked(&self.copy));
+        let service = &self.containers[node].service;
+        let mut copy = locked(&self.copy);
         let id = std::mem::take(&mut locked(&self.known).ids[node]);
         self.api.delete(&format!("/containers/{id}?force=1&v=1"))?;
         for mount in copy["services"][service]["volumes"]

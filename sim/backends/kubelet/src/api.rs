@@ -33,7 +33,8 @@ fn open(runtime: &mut dyn Runtime, from: usize, method: &str, path: &str, body: 
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let format =
         if method == "PATCH" { "application/strategic-merge-patch+json" } else { "application/json" };
-    let (host, length) = (GATEWAY.to_string(), body.len().to_string());
+    let host = GATEWAY.to_string();
+    let length = body.len().to_string();
     let headers =
         [("Host", &*host), ("User-Agent", "kubelet"), ("Content-Type", format), ("Content-Length", &length)];
     runtime.send(from, GATEWAY, wire::request(method, path, HTTP_1_0, &headers, &body))
@@ -134,8 +135,8 @@ impl Mirror {
                 self.path,
                 body["metadata"]["resourceVersion"].text()
             );
-            (self.watch, has_changed) =
-                (Some(open(runtime, self.client.from, "GET", &path, &Value::Null)), true);
+            self.watch = Some(open(runtime, self.client.from, "GET", &path, &Value::Null));
+            has_changed = true;
         }
         if let Some(transfer) = self.watch.map(|handle| runtime.transfer(handle)) {
             let complete = memchr::memrchr(b'\n', &transfer.bytes).map_or(0, |at| at + 1);

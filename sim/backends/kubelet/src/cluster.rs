@@ -127,7 +127,8 @@ impl Cluster {
     #[doc(hidden)]
     pub fn unready(&self, pod: &Value) -> Option<Unready> {
         // A Job may form the cluster, so it must complete.
-        let (owner, scheduling) = (view::Pod(pod).owner(), view::Pod(pod).condition("PodScheduled"));
+        let owner = view::Pod(pod).owner();
+        let scheduling = view::Pod(pod).condition("PodScheduled");
         let completes_job = |it: view::Pod<'_>| it.owner().uid() == owner.uid() && it.phase() == "Succeeded";
         let is_done = match owner.kind() == "Job" {
             true => has_ended(pod) && self.pods().map(view::Pod).any(completes_job),
@@ -149,7 +150,8 @@ impl Cluster {
 
     fn follow_api_server(&mut self, runtime: &mut dyn Runtime) {
         let Common { settings, nodes, services, storage, .. } = &mut self.common;
-        let (api_server, mut all) = (settings.process(API_SERVER), Vec::new());
+        let api_server = settings.process(API_SERVER);
+        let mut all = Vec::new();
         let power_losses = runtime.state(api_server).power_losses;
         if std::mem::replace(&mut self.power_losses, power_losses) != power_losses {
             [&mut self.pods, &mut *nodes, &mut services.services, &mut services.slices, &mut storage.claims]

@@ -91,7 +91,8 @@ fn records_of(services: &Services, name: &str) -> Vec<Record> {
 
 /// Returns all records that a Service causes, with their names.
 fn zone_of(services: &Services, service: &Value) -> Vec<(String, Record)> {
-    let (host, mut zone) = (host_of(service), Vec::new());
+    let host = host_of(service);
+    let mut zone = Vec::new();
     let mut add = |target: String, ip: Ipv4Addr, ports: Option<&[Value]>| {
         zone.push((target.clone(), Record::Address(ip)));
         zone.push((
@@ -134,10 +135,8 @@ mod tests {
     #[test]
     fn a_headless_service_names_only_its_ready_pods() {
         let headless = services("None", &[json!({ "ready": true }), json!({ "ready": false })]);
-        let (address, server) = (
-            Record::Address([10, 244, 1, 0].into()),
-            Record::Service { target: FIRST.to_owned(), port: 8080 },
-        );
+        let address = Record::Address([10, 244, 1, 0].into());
+        let server = Record::Service { target: FIRST.to_owned(), port: 8080 };
         assert_eq!(records_of(&headless, "db.default.svc.cluster.local"), [address.clone(), server.clone()]);
         assert_eq!(records_of(&headless, FIRST), [address]);
         assert_eq!(records_of(&headless, "_web._tcp.db.default.svc.cluster.local"), [server]);
@@ -147,10 +146,11 @@ mod tests {
 
     #[test]
     fn a_node_gets_look_ups_until_it_is_known_to_be_lost() {
-        let (mut dns, mut settings) =
-            (Dns::default(), Settings::new(0, (3, 3), Box::new(|_| Err(String::new()))));
+        let mut dns = Dns::default();
+        let mut settings = Settings::new(0, (3, 3), Box::new(|_| Err(String::new())));
         assert_eq!(dns.node_for(&settings, 2, 0, SECOND), None);
-        (settings.dns_pods, settings.proxy_delay) = (2, SECOND);
+        settings.dns_pods = 2;
+        settings.proxy_delay = SECOND;
         dns.note_node(3, false, SECOND * 50);
         let nodes = |at: u32| [0, 1].map(|choice| dns.node_for(&settings, 2, choice, SECOND * at));
         assert_eq!([50, 51, 350].map(nodes), [[Some(3), Some(1)], [Some(1), Some(1)], [None, Some(1)]]);

@@ -115,7 +115,8 @@ fn after_attempt(
     is_server_side: bool,
 ) -> Option<Installation> {
     let transfer = runtime.transfer(command);
-    let (result, output) = (transfer.end.clone()?, String::from_utf8_lossy(&transfer.bytes).into_owned());
+    let result = transfer.end.clone()?;
+    let output = String::from_utf8_lossy(&transfer.bytes).into_owned();
     runtime.close(command);
     // A large definition does not fit into the annotation in which `kubectl apply` keeps a copy.
     let is_too_long = !is_server_side && output.contains("metadata.annotations: Too long");

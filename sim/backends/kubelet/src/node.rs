@@ -63,10 +63,8 @@ pub(crate) struct Kubelet {
 
 impl Kubelet {
     pub(crate) fn new(settings: &Settings, number: u8) -> Kubelet {
-        let ((name, _, address), process) = (
-            node_place(number, settings.zones),
-            settings.first_process + PROCESSES.len() + usize::from(number - 1),
-        );
+        let (name, _, address) = node_place(number, settings.zones);
+        let process = settings.first_process + PROCESSES.len() + usize::from(number - 1);
         let mut labels = standard_labels(number, settings.zones);
         for (key, values) in &settings.node_labels {
             let value = values.iter().cycle().nth(usize::from(number - 1));
@@ -88,7 +86,8 @@ impl Kubelet {
             self.client.close(runtime);
             self.bound.close(runtime);
             self.server.close(runtime);
-            (self.client, self.heartbeat) = (Client::new(self.machine.process), Heartbeat::Register);
+            self.client = Client::new(self.machine.process);
+            self.heartbeat = Heartbeat::Register;
             let context = &mut Context { runtime, common, machine: &mut self.machine };
             std::mem::take(&mut self.pods).into_values().for_each(|mut pod| pod.discard(context));
         }

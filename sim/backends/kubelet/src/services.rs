@@ -105,7 +105,8 @@ impl Services {
             };
             usable.filter_map(|(ip, _, ports)| Some(SocketAddrV4::new(ip, target(ports)?))).collect()
         };
-        let (ready, address) = (backends(|it| it["ready"] != false), address_of(service));
+        let ready = backends(|it| it["ready"] != false);
+        let address = address_of(service);
         let selector = &service["spec"]["selector"];
         Some(ServicePort {
             host: host_of(service),
@@ -142,7 +143,8 @@ impl Services {
         while self.coming.front().is_some_and(|(at, _)| is_due(runtime, *at)) {
             let (at, routes) = self.coming.pop_front().expect("one is due");
             changed.extend(routes.difference(&self.routes).cloned());
-            (self.routes, self.distributes_at) = (routes, Some(at));
+            self.routes = routes;
+            self.distributes_at = Some(at);
         }
         while self.distributes_at.is_some_and(|at| is_due(runtime, at)) {
             let entrances = self.routes.iter().flat_map(|route| route.entrances(settings.nodes));

@@ -47,7 +47,8 @@ pub struct Slot {
 impl Slot {
     /// The StatefulSet, Deployment or DaemonSet of its pod, as `kubectl` names it.
     pub fn workload(&self) -> Option<String> {
-        let (pod, owner) = (view::Pod(&self.pod), view::Pod(&self.pod).owner());
+        let pod = view::Pod(&self.pod);
+        let owner = view::Pod(&self.pod).owner();
         match owner.kind() {
             "ReplicaSet" if pod.template_hash().is_some() => {
                 Some(format!("deployment/{}", stem(&self.pod).0))
@@ -165,7 +166,10 @@ pub(crate) fn take(
     }
     let at = free.unwrap_or(slots.len() - 1);
     let slot = &mut slots[at];
-    (slot.is_taken, slot.pod, slot.start_time, slot.ready_time) = (true, pod.clone(), None, None);
+    slot.is_taken = true;
+    slot.pod = pod.clone();
+    slot.start_time = None;
+    slot.ready_time = None;
     for container in view::Pod(pod).containers().skip(slot.names.len() + slot.further_nodes.len()) {
         let node = runtime.extend_slot(slot.first_node, &format!("{}.{}", slot.names[0], container.name()));
         slot.further_nodes.push(node.expect("the world of pods can add nodes"));
@@ -208,7 +212,9 @@ fn may_overlap(slot: &Slot, runtime: &dyn Runtime, settings: &Settings, pod: &Va
 
 /// Prepares the spare of a slot and returns its index, if there is one and it is free.
 fn spare_of(slots: &mut Vec<Slot>, main: usize, runtime: &mut dyn Runtime) -> Option<usize> {
-    if let Some(first_node) = slots[main].spare.take().filter(|_| slots[main].is_checked) {
+    if let Some(first_node) = slots[main].spare.take()
+        && slots[main].is_checked
+    {
         slots.push(Slot {
             first_node,
             further_nodes: Vec::new(),
@@ -225,12 +231,14 @@ fn spare_of(slots: &mut Vec<Slot>, main: usize, runtime: &mut dyn Runtime) -> Op
 
 /// Frees a slot. If the successor of its pod runs in the spare, the two slots exchange their parts.
 pub(crate) fn release(slots: &mut [Slot], runtime: &mut dyn Runtime, at: usize) {
-    (slots[at].is_taken, slots[at].addresses) = (false, None);
+    slots[at].is_taken = false;
+    slots[at].addresses = None;
     runtime.vacate(slots[at].first_node);
     if let Some(spare) = slots.iter().position(|it| it.is_spare && it.is_taken && it.group == slots[at].group)
     {
         runtime.promote_spare(slots[spare].first_node);
-        (slots[at].is_spare, slots[spare].is_spare) = (true, false);
+        slots[at].is_spare = true;
+        slots[spare].is_spare = false;
     }
 }
 

@@ -64,7 +64,9 @@ impl Storage {
             !self.served.contains(claim.uid())
                 && claim["metadata"]["annotations"]["volume.kubernetes.io/storage-provisioner"].is_string()
         };
-        if let Some(claim) = self.claims.all().find(is_open).filter(|_| self.client.is_free(runtime)) {
+        if let Some(claim) = self.claims.all().find(is_open)
+            && self.client.is_free(runtime)
+        {
             // A class that binds at once names no node, so the nodes take turns.
             let next_node =
                 crate::node_place((self.served.len() % usize::from(settings.nodes)) as u8 + 1, 1).0;
@@ -93,11 +95,9 @@ impl Storage {
         let claim =
             self.claims.named(pod.namespace(), name).filter(|claim| claim["status"]["phase"] == "Bound");
         let claim = claim.ok_or_else(|| format!("the claim {name} is not bound"))?;
-        let (volume, node, now) = (
-            claim["spec"]["volumeName"].text().to_owned(),
-            view::Pod(pod).node_name().unwrap_or_default(),
-            runtime.now(),
-        );
+        let volume = claim["spec"]["volumeName"].text().to_owned();
+        let node = view::Pod(pod).node_name().unwrap_or_default();
+        let now = runtime.now();
         let Some(time) = settings.attach_time.filter(|_| !is_shared(claim)) else { return Ok(volume) };
         let new = || Attachment {
             node: node.to_owned(),
@@ -134,7 +134,8 @@ fn is_shared(claim: &Value) -> bool {
 }
 
 fn volume_for(claim: &Value, node: Option<&str>) -> Value {
-    let (name, spec) = (format!("pvc-{}", claim.uid()), &claim["spec"]);
+    let name = format!("pvc-{}", claim.uid());
+    let spec = &claim["spec"];
     let affinity = |node| {
         let term = json!({ "matchExpressions": [{ "key": "kubernetes.io/hostname", "operator": "In", "values": [node] }] });
         json!({ "required": { "nodeSelectorTerms": [term] } })

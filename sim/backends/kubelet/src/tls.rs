@@ -135,7 +135,8 @@ mod tests {
 
     #[test]
     fn a_session_can_be_copied_at_each_step_of_its_handshake() {
-        let (mut ends, mut plain) = ([Session::new(false), Session::new(true)], Vec::new());
+        let mut ends = [Session::new(false), Session::new(true)];
+        let mut plain = Vec::new();
         let mut bytes = ends[0].take(Input::ToSend(b"hello"[..].into()), &mut plain).unwrap();
         for turn in [1, 0, 1] {
             ends = ends.clone();

@@ -195,7 +195,10 @@ impl View {
     pub fn lived(&mut self, node: NodeIndex, life: Life) {
         let member = &mut self.members[usize::from(node.0)];
         match life {
-            Life::Up => (member.up, member.starts) = (true, member.starts + 1),
+            Life::Up => {
+                member.up = true;
+                member.starts = member.starts + 1;
+            }
             Life::Exited | Life::Killed | Life::HostLost => {
                 member.up = false;
                 member.roles.clear();

@@ -48,8 +48,8 @@ impl Names<'_> {
                 "service_completed_successfully" => Some(Condition::CompletedSuccessfully),
                 _ => None,
             })?;
-            let (condition, required) =
-                (condition.unwrap_or(Condition::Started), flag(at.get("required"), true)?);
+            let condition = condition.unwrap_or(Condition::Started);
+            let required = flag(at.get("required"), true)?;
             if self.runs(at, name, required)? {
                 service.depends_on.push(Dependency { service: name.to_owned(), condition, required });
             }
@@ -58,7 +58,8 @@ impl Names<'_> {
     }
 
     fn add_implied(&self, service: &mut Service) -> Result<(), Error> {
-        let (node, mut implied) = (self.defined.get(&service.name), BTreeSet::new());
+        let node = self.defined.get(&service.name);
+        let mut implied = BTreeSet::new();
         for item in distinct(node.get("links").items(), |item| item.text()) {
             let text = item.text().unwrap_or_default();
             let (name, alias) = text.split_once(':').unwrap_or((text, text));

@@ -119,7 +119,8 @@ fn active_services(
 }
 
 fn add_omissions(ledger: &Ledger, project: &mut Project) {
-    let (account, secrets) = (ledger.account(), ledger.secrets());
+    let account = ledger.account();
+    let secrets = ledger.secrets();
     let omission = |place, name: &str, reason: &str| Omission {
         place,
         name: secrets.hide(name),

@@ -114,7 +114,9 @@ impl<'a> Loader<'a> {
         let mut name = lookup(PROJECT_NAME).unwrap_or_default();
         let written =
             documents.iter().map(|(_, document)| document.cursor().get("name")).rfind(|at| at.exists());
-        if let Some(at) = written.filter(|_| name.is_empty()) {
+        if let Some(at) = written
+            && name.is_empty()
+        {
             name = Interpolation { ledger: self.ledger, place: &at.place(), lookup: &lookup }
                 .apply(at.text().unwrap_or_default())?;
         }
@@ -273,8 +275,8 @@ impl<'a> Loader<'a> {
                     .map(|path| self.path(item, path))
                     .collect()
             };
-            let (files, env_files) =
-                (paths(if item.is_map() { item.get("path") } else { item }), paths(item.get("env_file")));
+            let files = paths(if item.is_map() { item.get("path") } else { item });
+            let env_files = paths(item.get("env_file"));
             if let Some(missing) = files.iter().chain(&env_files).find(|path| !path.is_file()) {
                 self.missing(
                     item,
@@ -373,10 +375,8 @@ fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
                 let (name, value) =
                     text.split_once('=').map_or((&**text, None), |(name, value)| (name, Some(value)));
                 item.entry.rename(&unknown::shown(name));
-                let (name, value) = (
-                    name.to_owned(),
-                    value.map_or(Value::Null, |value| Value::Scalar(value.to_owned(), Style::Quoted)),
-                );
+                let name = name.to_owned();
+                let value = value.map_or(Value::Null, |value| Value::Scalar(value.to_owned(), Style::Quoted));
                 fields
                     .insert(name, Node { value, ..item })
                     .into_iter()

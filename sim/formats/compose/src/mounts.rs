@@ -24,7 +24,8 @@ pub(crate) fn read(
     root: Cursor<'_>,
     service: Cursor<'_>,
 ) -> Result<Vec<Mount>, Error> {
-    let (reader, mut mounts) = (Reader { ledger, loader, root }, BTreeMap::new());
+    let reader = Reader { ledger, loader, root };
+    let mut mounts = BTreeMap::new();
     for key in ["tmpfs", "volumes", "configs", "secrets"] {
         for item in service.get(key).items() {
             let mount = match key {
@@ -101,8 +102,8 @@ impl<'a> Reader<'a> {
             }
             Some("bind") => Source::Bind { path: self.existing(item, source)? },
             Some("tmpfs") => {
-                let (size, mode) =
-                    (values::size(item.at("tmpfs/size"))?, values::mode(item.at("tmpfs/mode"))?);
+                let size = values::size(item.at("tmpfs/size"))?;
+                let mode = values::mode(item.at("tmpfs/mode"))?;
                 Source::Tmpfs { size, mode, uid: 0, gid: 0 }
             }
             _ => {
@@ -127,7 +128,9 @@ impl<'a> Reader<'a> {
         let options = definition.get("driver_opts");
         let is_bind =
             options.get("o").text().is_some_and(|all| all.split(',').any(|option| option.ends_with("bind")));
-        if let Some(device) = options.get("device").text().filter(|_| is_bind) {
+        if let Some(device) = options.get("device").text()
+            && is_bind
+        {
             let path = self.path(options, device);
             // Docker fills an empty folder from the image, like any other volume.
             if path.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
@@ -142,7 +145,8 @@ impl<'a> Reader<'a> {
     /// Reads the use of a config or a secret. `kind` is the key of the list.
     fn file(&self, kind: &str, item: Cursor<'_>) -> Result<Mount, Error> {
         let key = item.text().or_else(|| item.get("source").text()).unwrap_or_default();
-        let (definition, is_secret) = (self.definition(item, kind, key)?, kind == "secrets");
+        let definition = self.definition(item, kind, key)?;
+        let is_secret = kind == "secrets";
         let target = Path::new(if is_secret { "/run/secrets" } else { "/" })
             .join(item.get("target").text().unwrap_or(key));
         if let Some(file) = text(definition.get("file")) {
@@ -172,7 +176,8 @@ impl<'a> Reader<'a> {
         if is_secret {
             self.learn(&text);
         }
-        let (uid, gid) = (item.get("uid").number()?.unwrap_or(0), item.get("gid").number()?.unwrap_or(0));
+        let uid = item.get("uid").number()?.unwrap_or(0);
+        let gid = item.get("gid").number()?.unwrap_or(0);
         let source =
             Source::Content { text, mode: values::mode(item.get("mode"))?.unwrap_or(0o444), uid, gid };
         mount(item, &target.to_string_lossy(), source, false)

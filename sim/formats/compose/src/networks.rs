@@ -20,7 +20,8 @@ pub(crate) fn add(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> 
     service.extra_hosts = extra_hosts(node.get("extra_hosts"))?;
     service.ports = ports(node.get("ports"))?;
     service.expose = ports(node.get("expose"))?;
-    let (mode, joined) = (node.get("network_mode"), node.get("networks"));
+    let mode = node.get("network_mode");
+    let joined = node.get("networks");
     match text(mode).as_deref() {
         None => service.networks = attachments(joined)?,
         Some(_) if joined.fields().next().is_some() => {
@@ -40,7 +41,8 @@ fn attachments(joined: Cursor<'_>) -> Result<Vec<Attachment>, Error> {
     let mut all = Vec::new();
     for (key, at) in joined.fields() {
         let priority = parsed(at.get("priority"), "a whole number", |text| text.parse::<i64>().ok())?;
-        let (aliases, address) = (distinct_texts(at.get("aliases")), address(at.get("ipv4_address"))?);
+        let aliases = distinct_texts(at.get("aliases"));
+        let address = address(at.get("ipv4_address"))?;
         all.push((priority.unwrap_or(0), Attachment { network: key.to_owned(), aliases, address }));
     }
     if all.is_empty() {
@@ -117,11 +119,13 @@ pub(crate) fn definitions(
     project: &str,
     services: &[Service],
 ) -> Result<BTreeMap<String, Network>, Error> {
-    let (mut networks, mut taken) = (BTreeMap::new(), BTreeSet::new());
+    let mut networks = BTreeMap::new();
+    let mut taken = BTreeSet::new();
     let node = |service: &Service| root.get("services").get(&service.name);
     for service in services {
         for Attachment { network: key, address, .. } in &service.networks {
-            let (at, defined) = (node(service).get("networks").get(key), root.get("networks").get(key));
+            let at = node(service).get("networks").get(key);
+            let defined = root.get("networks").get(key);
             if !defined.exists() && key != DEFAULT {
                 return Err(at.error("this network is not defined", "add it to the project's `networks`"));
             }

@@ -106,7 +106,8 @@ fn add_environment(
     node: Cursor<'_>,
     service: &mut Service,
 ) -> Result<(), Error> {
-    let (mut variables, own) = (Variables::new(), node.get("environment"));
+    let mut variables = Variables::new();
+    let own = node.get("environment");
     let mut files = Vec::new();
     for item in node.get("env_file").items() {
         let path = loader.path(item, item.text().or_else(|| item.get("path").text()).unwrap_or_default());

@@ -21,10 +21,16 @@ type Split = (Vec<(String, usize)>, Option<char>);
 /// Splits a command as Compose does, with release 1.0.14 of the Go package shellwords. It knows no comments and no variables, and ends
 /// at an operator. `$(..)` and backticks are not run, but keep their spaces. An error has the problem and its cure.
 fn split(text: &str) -> Result<Split, (&'static str, &'static str)> {
-    let (mut words, mut word, mut quote, mut line) = (Vec::new(), None::<(String, usize)>, None, 0);
-    let (mut chars, mut in_backticks, mut in_parentheses) = (text.chars(), false, false);
+    let mut words = Vec::new();
+    let mut word = None::<(String, usize)>;
+    let mut quote = None;
+    let mut line = 0;
+    let mut chars = text.chars();
+    let mut in_backticks = false;
+    let mut in_parentheses = false;
     while let Some(c) = chars.next() {
-        let (mut kept, is_bare) = (Some(c), quote.is_none() && !in_backticks && !in_parentheses);
+        let mut kept = Some(c);
+        let is_bare = quote.is_none() && !in_backticks && !in_parentheses;
         match c {
             '\\' if quote != Some('\'') => {
                 let next = chars.next().ok_or(("it ends with a backslash", "remove it"))?;
@@ -35,7 +41,8 @@ fn split(text: &str) -> Result<Split, (&'static str, &'static str)> {
                 });
             }
             '"' | '\'' if is_bare || quote == Some(c) => {
-                (quote, kept) = (quote.xor(Some(c)), None);
+                quote = quote.xor(Some(c));
+                kept = None;
             }
             '`' if quote.is_none() && !in_parentheses => in_backticks = !in_backticks,
             '(' if is_bare && word.as_ref().is_some_and(|(word, _)| word.ends_with('$')) => {

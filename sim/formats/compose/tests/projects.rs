@@ -75,7 +75,8 @@ services:
     x-firedrill: {port: 80, args: [a=b, no]}
 ";
     let project = honoured(text, &[]);
-    let (db, check) = (&project.services[0], &project.services[0].healthcheck);
+    let db = &project.services[0];
+    let check = &project.services[0].healthcheck;
     assert_eq!((db.restart, db.replicas), (Restart::OnFailure(Some(4)), 3));
     assert_eq!(db.stop_grace_period, Some(Duration::from_millis(61_500)));
     assert_eq!(

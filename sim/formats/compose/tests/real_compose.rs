@@ -19,7 +19,8 @@ const COMPOSE_REFUSES: &str = "are refused only by Compose";
 fn resolved(file: &Path, home: &Path) -> Result<String, String> {
     let program =
         std::env::var_os("FIREDRILL_COMPOSE").expect("the case compose/values sets FIREDRILL_COMPOSE");
-    let (mut command, folder) = (Command::new(program), file.parent().expect("the path is absolute"));
+    let mut command = Command::new(program);
+    let folder = file.parent().expect("the path is absolute");
     command.current_dir(folder).env_clear().env("HOME", home).env("PWD", folder);
     command.env("DOCKER_HOST", format!("unix://{}/absent.sock", home.display())).arg("-f").arg(file);
     // Compose looks for an override file only if no file is named.
@@ -112,7 +113,8 @@ fn compare(file: &Path, home: &Path) -> (&'static str, String) {
 #[ignore = "needs Compose"]
 fn projects_have_the_values_that_compose_gives_them() {
     let list = std::env::var("FIREDRILL_COMPOSE_FILES").expect("the case compose/values lists the files");
-    let (home, mut counts) = (tempfile::tempdir().expect("there is room"), BTreeMap::<&str, usize>::new());
+    let home = tempfile::tempdir().expect("there is room");
+    let mut counts = BTreeMap::<&str, usize>::new();
     for file in list.lines().map(PathBuf::from) {
         let (outcome, why) = compare(&file, home.path());
         *counts.entry(outcome).or_default() += 1;

@@ -56,14 +56,17 @@ impl Bundle {
     /// Reads only the headers of an uncompressed archive.
     pub(crate) fn archive(mut file: File) -> io::Result<Bundle> {
         file.rewind()?;
-        let (guard, length) = (HeaderGuard::default(), file.metadata()?.len());
+        let guard = HeaderGuard::default();
+        let length = file.metadata()?.len();
         let mut archive = tar::Archive::new(streams::watched(&file, |bytes, _| guard.count(bytes)));
         let mut entries = archive.entries_with_seek()?;
-        let (mut members, mut name_bytes) = (BTreeMap::new(), 0);
+        let mut members = BTreeMap::new();
+        let mut name_bytes = 0;
         while let Some(entry) = guard.next(&mut entries)? {
-            let (name, target) =
-                (clean_path(&entry.path_bytes())?, entry.link_name_bytes().unwrap_or_default());
-            let (start, size) = (entry.raw_file_position(), entry.size());
+            let name = clean_path(&entry.path_bytes())?;
+            let target = entry.link_name_bytes().unwrap_or_default();
+            let start = entry.raw_file_position();
+            let size = entry.size();
             let member = match entry.header().entry_type() {
                 tar::EntryType::Regular if start.saturating_add(size) > length => {
                     return Err(invalid(format!("the archive is truncated in {}", quoted(&name))));
@@ -108,7 +111,8 @@ impl Bundle {
     }
 
     pub(crate) fn document(&self, name: &str) -> io::Result<Vec<u8>> {
-        let (mut file, mut bytes) = (self.file(name)?, Vec::new());
+        let mut file = self.file(name)?;
+        let mut bytes = Vec::new();
         limits::DOCUMENT.check(file.limit())?;
         file.read_to_end(&mut bytes)?;
         Ok(bytes)

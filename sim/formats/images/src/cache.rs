@@ -98,7 +98,8 @@ impl Cache {
         let names = self.names();
         let describe = |path: &PathBuf| {
             let id = Digest::from_digits(path.file_name()?.to_str()?)?;
-            let ((_, layers), mut usage) = (self.image(&id)?, Usage::default());
+            let (_, layers) = self.image(&id)?;
+            let mut usage = Usage::default();
             layers.iter().try_for_each(|layer| usage.add(layer)).ok()?;
             let names = names.iter().filter(|named| named.id == id).map(|named| named.name.clone()).collect();
             Some(CachedImage { names, digest: id.to_string(), layers: layers.len(), bytes: usage.bytes })

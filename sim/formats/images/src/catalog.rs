@@ -154,7 +154,8 @@ fn index<T: DeserializeOwned>(bundle: &Bundle, name: &str) -> io::Result<Option<
 fn list_oci(bundle: &Bundle, top: Vec<Descriptor>) -> io::Result<Vec<Listed>> {
     let mut count = top.len();
     let mut queue: VecDeque<_> = top.into_iter().map(|descriptor| (descriptor, None, Vec::new())).collect();
-    let (mut images, mut variants) = (Vec::new(), Vec::new());
+    let mut images = Vec::new();
+    let mut variants = Vec::new();
     while let Some((mut descriptor, name, mut digests)) = queue.pop_front() {
         limits::MANIFESTS.check(count)?;
         let platform = descriptor.platform.take().unwrap_or_default();
@@ -206,7 +207,8 @@ fn content(bundle: &Bundle, config: Blob, layers: Vec<Blob>) -> io::Result<Conte
     if let Some(platform) = document.platform.foreign() {
         return Ok(Content::Foreign(platform));
     }
-    let (listed, configured) = (layers.len(), document.layers().len());
+    let listed = layers.len();
+    let configured = document.layers().len();
     limits::LAYERS.check(listed)?;
     if listed != configured {
         return Err(invalid(format!(

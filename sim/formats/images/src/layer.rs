@@ -96,7 +96,8 @@ impl Layer {
     /// Writes an uncompressed layer into an empty folder. `usage` is that of the lower layers.
     pub(crate) fn unpack(source: &mut dyn Read, folder: &Path, mut usage: Usage) -> io::Result<()> {
         // `umoci insert` omits the padding after the last file. The digest still reveals a truncated layer.
-        let (padded, guard) = (source.chain(&[0; 1024][..]), HeaderGuard::default());
+        let padded = source.chain(&[0; 1024][..]);
+        let guard = HeaderGuard::default();
         let mut archive = tar::Archive::new(streams::watched(padded, |bytes, _| guard.count(bytes)));
         let mut entries = archive.entries()?;
         let mut layer = Layer { folder: folder.to_owned(), changes: Vec::new() };
@@ -151,7 +152,8 @@ fn change_of(entry: &mut tar::Entry<impl Read>) -> io::Result<Change> {
         Some(name) => (clean_path(&[folder, name].join(&b'/'))?, Action::Whiteout),
         None => (path, action_of(entry)?),
     };
-    let (header, fields) = (entry.header(), entry.header().as_old());
+    let header = entry.header();
+    let fields = entry.header().as_old();
     Ok(Change {
         path,
         action,

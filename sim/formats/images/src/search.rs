@@ -62,7 +62,8 @@ impl<'a> Search<'a> {
         }
         let is_collection = path.is_dir() && !catalog::is_layout(path);
         let files = if is_collection { cache::paths_in(path) } else { Ok([path.to_owned()].into()) };
-        let (mut found, mut damaged) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut damaged = None;
         for file in files.map_err(|error| unreadable(path, error))? {
             match self.in_bundle(&file) {
                 Ok(one) => found.extend(one),
@@ -104,14 +105,17 @@ impl<'a> Search<'a> {
 
     fn best(&self, found: Vec<Found>) -> Result<Option<(Found, Parts)>, Error> {
         let fit = found.iter().map(|one| one.fit).max();
-        let (mut best, mut problem) = (None::<(Found, Parts)>, None);
+        let mut best = None::<(Found, Parts)>;
+        let mut problem = None;
         for one in found.into_iter().filter(|one| Some(one.fit) == fit) {
             match (self.usable(&one.images, &one.path.to_string_lossy()), &best) {
                 (Err(error), _) => problem = Some(error),
                 (Ok(parts), None) => best = Some((one, parts)),
                 (Ok(parts), Some((_, same))) if parts.id == same.id => {}
                 (Ok(_), Some((first, _))) => {
-                    let (first, second, wanted) = (first.path.display(), one.path.display(), self.wanted);
+                    let first = first.path.display();
+                    let second = one.path.display();
+                    let wanted = self.wanted;
                     return Err(Error::new(format!(
                         "{first} and {second} have different images named {wanted}"
                     ))
@@ -124,7 +128,9 @@ impl<'a> Search<'a> {
 
     /// Chooses the host's platform among those of one image.
     pub(crate) fn usable(&self, images: &[Listed], source: &str) -> Result<Parts, Error> {
-        let (wanted, mut platforms, mut problem) = (self.wanted, Vec::new(), None);
+        let wanted = self.wanted;
+        let mut platforms = Vec::new();
+        let mut problem = None;
         let mut missing = None;
         for image in images {
             match &image.content {
@@ -180,7 +186,8 @@ impl<'a> Search<'a> {
         if let Some((_, error)) = self.unusable {
             return error.notes(self.answers);
         }
-        let (wanted, short) = (self.wanted, self.wanted.last_name());
+        let wanted = self.wanted;
+        let short = self.wanted.last_name();
         self.seen.extend(self.cache.names().into_iter().map(|named| named.name));
         self.seen.remove(&wanted.to_string());
         let (similar, others): (Vec<String>, _) = self.seen.into_iter().partition(|name| {

@@ -105,7 +105,8 @@ impl Store {
 
     /// Returns the image with this [`Image::digest`], if the cache has it.
     pub fn image_by_digest(&self, digest: &str) -> Option<Arc<Image>> {
-        let (id, (cache, mut memory)) = (Digest::parse(digest)?, self.enter().ok()?);
+        let id = Digest::parse(digest)?;
+        let (cache, mut memory) = self.enter().ok()?;
         memory.load(cache, &id).then(|| memory.images[&id].clone())
     }
 
@@ -238,7 +239,8 @@ impl Memory {
     fn unpack(&mut self, search: &Search, bundle: &Bundle, parts: &Parts) -> io::Result<()> {
         let config = parts.config.read(bundle)?;
         let document = Document::parse(&config)?;
-        let (mut layers, mut usage) = (Vec::new(), Usage::default());
+        let mut layers = Vec::new();
+        let mut usage = Usage::default();
         for (blob, digest) in parts.layers.iter().zip(document.layers()) {
             let which = format!("layer {} of {}", layers.len() + 1, parts.layers.len());
             let layer = search.cache.layer(digest, search.progress, |folder| {

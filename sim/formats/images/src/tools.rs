@@ -72,10 +72,13 @@ struct Capture {
 
 impl Capture {
     fn start(pipe: Option<impl Read + AsFd + Send + 'static>, mut file: File) -> io::Result<Capture> {
-        let (mut pipe, (is_running, end)) = (pipe.expect("the output is piped"), mpsc::channel());
+        let mut pipe = pipe.expect("the output is piped");
+        let (is_running, end) = mpsc::channel();
         rustix::io::ioctl_fionbio(&pipe, true)?;
         let copy = move || {
-            let (mut buffer, mut has_ended, mut pause) = (vec![0; 1 << 16], false, PAUSES.start);
+            let mut buffer = vec![0; 1 << 16];
+            let mut has_ended = false;
+            let mut pause = PAUSES.start;
             loop {
                 match pipe.read(&mut buffer) {
                     Ok(0) => return Ok(file),
@@ -152,7 +155,8 @@ impl<'a> Tool<'a> {
             }
         })?;
         // A full disk makes the program fail too, with a broken pipe, so the error of the copy comes first.
-        let (output, messages) = (output.finish()?, messages.finish()?);
+        let output = output.finish()?;
+        let messages = messages.finish()?;
         if status.success() {
             return Ok(output);
         }
@@ -194,7 +198,8 @@ impl<'a> Tool<'a> {
     /// Has skopeo download an image into an empty folder. Its format `dir` is the only one that converts nothing, and so
     /// keeps both the image's id and its health check.
     pub(crate) fn copy(&self, image: &Reference, folder: &Path) -> io::Result<Bundle> {
-        let (from, to) = (format!("docker://{}", image.full()), format!("dir:{}", folder.display()));
+        let from = format!("docker://{}", image.full());
+        let to = format!("dir:{}", folder.display());
         let mut arguments = vec!["--override-os", "linux", "--override-arch", ARCHITECTURE, "copy"];
         arguments.extend(image.is_on_loopback().then_some("--src-tls-verify=false"));
         arguments.extend([&*from, &*to]);

@@ -61,7 +61,8 @@ impl Tree {
     fn resolve(&self, path: &[u8]) -> io::Result<Vec<Name>> {
         let is_slash = |byte: &u8| *byte == b'/';
         let mut ahead: Vec<&[u8]> = path.rsplit(is_slash).collect();
-        let (mut walked, mut links) = (Vec::<(&[u8], Option<&Entry>)>::new(), 0);
+        let mut walked = Vec::<(&[u8], Option<&Entry>)>::new();
+        let mut links = 0;
         while let Some(name) = ahead.pop() {
             let folder = walked.last().map_or(Some(&self.root), |(_, entry)| *entry);
             match (name, folder.and_then(|folder| child(folder, name))) {

@@ -35,7 +35,8 @@ pub fn parse(
     outer: &dyn Fn(&str) -> Option<String>,
     variables: &mut Variables,
 ) -> Result<(), Error> {
-    let (mut rest, mut line) = (text, 1);
+    let mut rest = text;
+    let mut line = 1;
     while !rest.is_empty() {
         let place = file.at(line);
         let first = rest.split('\n').next().unwrap_or(rest);
@@ -106,7 +107,8 @@ fn parse_value(text: &str, interpolation: &Interpolation<'_>) -> Result<(String,
         let line = text.split('\n').next().unwrap_or(text);
         return Ok((interpolation.apply(line.split(" #").next().unwrap_or(line).trim_end())?, line.len()));
     };
-    let (mut value, mut chars) = (String::new(), text.char_indices().skip(1));
+    let mut value = String::new();
+    let mut chars = text.char_indices().skip(1);
     while let Some((at, c)) = chars.next() {
         match c {
             _ if c == quote => {

@@ -21,7 +21,8 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
         [0xff, 0xfe, ..] => return Ok(wide(u16::from_le_bytes)),
         [0xfe, 0xff, ..] => return Ok(wide(u16::from_be_bytes)),
         [0x1f, 0x8b, ..] => {
-            let (what, help) = ("this file is packed".to_owned(), "unpack it first, with `gunzip`");
+            let what = "this file is packed".to_owned();
+            let help = "unpack it first, with `gunzip`";
             return Err(NotText { text: String::new(), line: 1, column: 1, what, help });
         }
         _ => {}

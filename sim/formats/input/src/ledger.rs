@@ -196,13 +196,15 @@ impl Ledger {
     pub fn account(&self) -> Account {
         let records = self.0.records.borrow();
         // A parent precedes its children, so one pass in each direction is enough.
-        let (mut has_children, mut has_mark_below) = (vec![false; records.len()], vec![false; records.len()]);
+        let mut has_children = vec![false; records.len()];
+        let mut has_mark_below = vec![false; records.len()];
         for (index, record) in records.iter().enumerate().rev() {
             let Some(parent) = record.parent else { continue };
             has_children[parent] = true;
             has_mark_below[parent] |= has_mark_below[index] || !matches!(record.mark, Mark::None);
         }
-        let (mut account, mut inherited) = (Account::default(), Vec::<Mark>::with_capacity(records.len()));
+        let mut account = Account::default();
+        let mut inherited = Vec::<Mark>::with_capacity(records.len());
         for (index, record) in records.iter().enumerate() {
             let above = record.parent.map_or(Mark::None, |parent| inherited[parent].clone());
             // The keys of a document are named one by one, because the document itself has no name.
@@ -349,11 +351,13 @@ mod tests {
 
     #[test]
     fn what_has_no_mark_is_reported_by_its_highest_unread_key() {
-        let (ledger, place) = (Ledger::default(), Place::default());
+        let ledger = Ledger::default();
+        let place = Place::default();
         let add = |parent: &Entry, name: &str| parent.child(place.clone(), name).expect("below the limit");
         let document = ledger.add(place.clone(), "").expect("below the limit");
-        let (read, unread, labels) =
-            (add(&document, "read"), add(&document, "unread"), add(&document, "labels"));
+        let read = add(&document, "read");
+        let unread = add(&document, "unread");
+        let labels = add(&document, "labels");
         add(&read, "known").mark_used();
         // A mark on a mapping does not cover its keys.
         read.mark_used();

@@ -30,10 +30,15 @@ pub struct Matcher<'r>(Vec<(&'r Rule, usize)>);
 
 /// Parses lists.
 pub fn parse(lists: &[&'static str]) -> Vec<Rule> {
-    let (mut rules, mut reason, mut matters) = (Vec::new(), "", false);
+    let mut rules = Vec::new();
+    let mut reason = "";
+    let mut matters = false;
     for line in lists.iter().flat_map(|list| list.lines()).filter(|line| !line.starts_with('#')) {
         match line.split_once(": ").filter(|_| !line.starts_with(' ')) {
-            Some((kind, text)) => (reason, matters) = (text, kind == "matters"),
+            Some((kind, text)) => {
+                reason = text;
+                matters = kind == "matters";
+            }
             None => rules.extend(line.split_whitespace().map(|pattern| {
                 let (path, value) =
                     pattern.split_once('=').map_or((pattern, None), |(path, value)| (path, Some(value)));

@@ -30,7 +30,8 @@ pub(crate) fn hide_words(text: &str, expected: &mut bool, hidden: impl Fn(&str) 
     let has_rules = text.split_whitespace().any(is_rule);
     // In a command that changes a user, a password may look like anything.
     let is_acl = has_rules && text.to_ascii_lowercase().contains("setuser");
-    let (mut shown, mut rest) = (String::new(), text);
+    let mut shown = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find(|letter: char| !letter.is_whitespace()) {
         shown += &rest[..start];
         rest = &rest[start..];
@@ -72,7 +73,8 @@ fn blank_after(text: &str, from: usize) -> usize {
 fn quoted_len(text: &str, word: &str) -> usize {
     let Some(opens) = word.find(['"', '\'']) else { return word.len() };
     let backslashes = |at: usize| at - text[..at].trim_end_matches('\\').len();
-    let (quote, depth) = (&text[opens..=opens], backslashes(opens));
+    let quote = &text[opens..=opens];
+    let depth = backslashes(opens);
     let closes = |at: &usize| match quote {
         "'" => backslashes(*at) == 0,
         _ => backslashes(*at) % (2 * depth + 2) == depth,

@@ -7,7 +7,8 @@ use std::mem::take;
 /// Returns a line of a scenario as an error shows it. A star replaces each character of a password, also in an address
 /// such as `mysql://app:secret@db-1`, so the mark below the line stays in its place.
 pub fn excerpt_of(line: &str) -> String {
-    let (line, mut found) = (line_without_passwords(line), Vec::new());
+    let line = line_without_passwords(line);
+    let mut found = Vec::new();
     // Each quoted text is searched alone, because the colon after a key begins no password.
     line.split(['"', ' ']).for_each(|word| in_urls(word, &mut found));
     let mut is_secret = vec![false; line.len()];

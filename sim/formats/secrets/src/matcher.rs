@@ -34,8 +34,11 @@ impl Matcher {
                 let fallback = if parent == 0 { 0 } else { matcher.step(matcher.0[parent].fallback, byte) };
                 let State { long, words, ordinary, begun, .. } = matcher.0[fallback];
                 let own = &mut matcher.0[child];
-                (own.fallback, own.long, own.begun) = (fallback, own.long.max(long), own.begun.max(begun));
-                (own.words, own.ordinary) = (own.words | words, own.ordinary | ordinary);
+                own.fallback = fallback;
+                own.long = own.long.max(long);
+                own.begun = own.begun.max(begun);
+                own.words = own.words | words;
+                own.ordinary = own.ordinary | ordinary;
                 queue.push_back(child);
             }
         }
@@ -43,7 +46,8 @@ impl Matcher {
     }
 
     fn add(&mut self, password: &str) {
-        let (mut at, is_distinctive) = (0, is_distinctive(password));
+        let mut at = 0;
+        let is_distinctive = is_distinctive(password);
         for (length, byte) in (1..).zip(password.bytes().map(|byte| byte.to_ascii_lowercase())) {
             at = self.child(at, byte).unwrap_or_else(|| {
                 let new = self.0.len();

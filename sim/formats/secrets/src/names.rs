@@ -58,7 +58,8 @@ pub fn is_secret_name(name: &str) -> bool {
 
 /// Splits a name at all that is no letter, and where a capital follows a small letter. The words are in lower case.
 fn words_of(name: &str) -> Vec<String> {
-    let (mut words, mut before) = (Vec::<String>::new(), ' ');
+    let mut words = Vec::<String>::new();
+    let mut before = ' ';
     for letter in name.chars() {
         let continues = before.is_ascii_alphabetic() && !(before.is_lowercase() && letter.is_uppercase());
         match words.last_mut() {

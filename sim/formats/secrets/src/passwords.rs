@@ -139,7 +139,8 @@ impl Passwords {
             }
             hidden.extend((start < end).then_some(start..end));
         }
-        let (mut shown, mut end) = (String::with_capacity(text.len()), 0);
+        let mut shown = String::with_capacity(text.len());
+        let mut end = 0;
         for place in hidden {
             shown.extend([&text[end..place.start], MASK]);
             end = place.end;

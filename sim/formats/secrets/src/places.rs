@@ -109,7 +109,8 @@ pub(crate) fn in_urls<'a>(word: &'a str, found: &mut Vec<&'a str>) {
         // The password should have `@` and `/` encoded, but often has not.
         let last_before_path = part.split('/').next().and_then(|authority| authority.rfind('@'));
         for end in [last_before_path, scheme.and(part.find('@'))].into_iter().flatten() {
-            let (login, host) = (&part[..end], &part[end + 1..]);
+            let login = &part[..end];
+            let host = &part[end + 1..];
             let is_number = |text: &str| text.starts_with(|c: char| c.is_ascii_digit());
             match (login.split_once(':'), scheme) {
                 // These are the tag and digest of an image, and the two ports of a node of Redis Cluster.
@@ -131,9 +132,12 @@ pub(crate) fn in_urls<'a>(word: &'a str, found: &mut Vec<&'a str>) {
 
 /// `name=value` or `name: value`, as in variables, connection strings, INI, YAML and JSON.
 fn in_assignments<'a>(line: &'a str, found: &mut Vec<&'a str>) {
-    let (mut start, mut word_end, mut value_end) = (0, 0, 0);
+    let mut start = 0;
+    let mut word_end = 0;
+    let mut value_end = 0;
     for (at, sign) in line.match_indices(['=', ':']) {
-        let (before, after) = (&line[start..at], &line[at + 1..]);
+        let before = &line[start..at];
+        let after = &line[at + 1..];
         start = at + 1;
         let name = name_at_end(before.trim_end());
         let lead = &before[..offset_in(before, name)];
@@ -142,7 +146,8 @@ fn in_assignments<'a>(line: &'a str, found: &mut Vec<&'a str>) {
             continue;
         }
         if let Some(rest) = assigned(lead, before, sign, after) {
-            let (from, count) = (offset_in(line, rest), found.len());
+            let from = offset_in(line, rest);
+            let count = found.len();
             word_end = word_end.max(from + add_value(rest, from >= word_end, found));
             value_end = from + found.get(count).map_or(0, |value| value.len());
         }
@@ -278,7 +283,9 @@ impl<'a, 'b> Arguments<'a, 'b> {
 
     /// Returns how many words after this one the password stands, if this word announces one.
     fn distance(&self, at: usize, name: &str) -> Option<usize> {
-        let (word, next, left) = (&self.words[at], self.words.get(at + 1)?.text, self.words.len() - at - 1);
+        let word = &self.words[at];
+        let next = self.words.get(at + 1)?.text;
+        let left = self.words.len() - at - 1;
         let is_of_group = self.follows(at, 1, &["sentinel"]);
         let is_named = match name.trim_start_matches('-') {
             _ if next.len() == 2 && next.starts_with('-') => false,

@@ -33,7 +33,8 @@ impl Catalog {
 
     /// Returns the servers of the gallery, and those in [`OWN_FOLDERS`] beside this file.
     pub fn beside(file: &Path) -> Result<Catalog, Error> {
-        let (root, mut reader) = (file.with_file_name(OWN_FOLDERS), Reader::default());
+        let root = file.with_file_name(OWN_FOLDERS);
+        let mut reader = Reader::default();
         let mut products = Catalog::built_in().products.clone();
         for folder in own_folders(&root)? {
             let same = products.iter().position(|it| it.folder.file_name() == folder.file_name());

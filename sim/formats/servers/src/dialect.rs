@@ -54,7 +54,8 @@ impl Dialect {
     }
 
     pub(crate) fn read(mapping: Cursor<'_>) -> Result<Dialect, Error> {
-        let (mut fields, mut dialect) = (Fields::of(Some(mapping))?, Dialect::default());
+        let mut fields = Fields::of(Some(mapping))?;
+        let mut dialect = Dialect::default();
         for (key, text) in dialect.fields() {
             *text = fields.text(key)?.unwrap_or_default();
         }

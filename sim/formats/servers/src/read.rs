@@ -90,7 +90,8 @@ impl Reader {
     /// Reads the product in a folder. Its fields replace those in `base`.
     pub fn product(&mut self, folder: &Path, base: Option<&Path>) -> Result<Product, Error> {
         let documents = base.into_iter().chain([folder]).map(|it| self.document(&it.join(PRODUCT)));
-        let (documents, mut fields) = (documents.collect::<Result<Vec<Node>, Error>>()?, Fields::of(None)?);
+        let documents = documents.collect::<Result<Vec<Node>, Error>>()?;
+        let mut fields = Fields::of(None)?;
         documents.iter().try_for_each(|document| fields.replace(document.cursor()))?;
         let product = Product {
             folder: folder.to_owned(),
@@ -143,7 +144,8 @@ impl Reader {
 
     /// The patterns of `log` replace those of the process that `log_from` names.
     fn log(&mut self, fields: &mut Fields<'_>) -> Result<Option<Part>, Error> {
-        let (from, own) = (fields.get("log_from"), fields.get("log"));
+        let from = fields.get("log_from");
+        let own = fields.get("log");
         let mut patterns = from.map(|process| self.steps_of(process)).transpose()?.unwrap_or_default();
         let mut steps = Fields::of(own)?;
         for step in STEPS.into_iter().chain(ROLES_IN_LOG) {
@@ -154,7 +156,8 @@ impl Reader {
     }
 
     fn steps_of(&mut self, process: Cursor<'_>) -> Result<Map<String, Value>, Error> {
-        let (name, described) = (fields::text(process)?, self.json(&beside(process, DEPLOYMENT))?);
+        let name = fields::text(process)?;
+        let described = self.json(&beside(process, DEPLOYMENT))?;
         let mut machines = described["programs"]["machines"].as_object().into_iter().flat_map(Map::values);
         let log = machines.find_map(|machine| machine["processes"][&name]["log"].as_object());
         let mut log = log.cloned().ok_or_else(|| {
@@ -176,7 +179,8 @@ fn beside(field: Cursor<'_>, name: &str) -> PathBuf {
 }
 
 fn recognition(fields: &mut Fields<'_>) -> Result<Product, Error> {
-    let (name, role) = (fields.required("name")?, fields.choice("role", &ROLES.map(|(word, _)| word))?);
+    let name = fields.required("name")?;
+    let role = fields.choice("role", &ROLES.map(|(word, _)| word))?;
     let protocol = fields.choice("protocol", &PROTOCOLS.map(|(word, _)| word))?.map(|at| PROTOCOLS[at].1);
     let purpose = match (role.map(|at| ROLES[at].1), protocol) {
         (None | Some(Purpose::Store(_)), Some(protocol)) => Purpose::Store(protocol),
@@ -285,7 +289,8 @@ fn formulas(fields: &mut Fields<'_>) -> Vec<(&'static str, Formula, String)> {
 
 fn release(mapping: Option<Cursor<'_>>) -> Result<Release, Error> {
     let mut fields = Fields::of(mapping)?;
-    let (flag, http) = (fields.text("flag")?, fields.text("http")?);
+    let flag = fields.text("flag")?;
+    let http = fields.text("http")?;
     let http = http.map(|path| fields.required("at").map(|at| (path, at))).transpose()?;
     fields.finish().map(|()| Release { flag, http })
 }
@@ -335,7 +340,8 @@ fn library(mapping: Option<Cursor<'_>>) -> Result<Library, Error> {
 
 fn state(mapping: Cursor<'_>) -> Result<Value, Error> {
     let mut fields = Fields::of(Some(mapping))?;
-    let (log, reason) = (fields.required("log")?, fields.required("reason")?);
+    let log = fields.required("log")?;
+    let reason = fields.required("reason")?;
     let state =
         json!({ "log": log, "reason": reason, "after_power_loss": fields.switch("after_power_loss")? });
     fields.finish().map(|()| state)
@@ -393,7 +399,9 @@ fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
         };
         fields.get(key).map(number).transpose()
     };
-    let (above, below, find) = (limit("above")?, limit("below")?, fields.text("find")?);
+    let above = limit("above")?;
+    let below = limit("below")?;
+    let find = fields.text("find")?;
     let edit = match find {
         Some(_) => Edit { to: fields.text("to")?.unwrap_or_default(), find, ..Edit::default() },
         None => Edit {
@@ -420,8 +428,9 @@ fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
 
 fn known_bug(mapping: Cursor<'_>) -> Result<crate::product::KnownBug, Error> {
     let mut fields = Fields::of(Some(mapping))?;
-    let (name, clue, releases) =
-        (fields.required("name")?, fields.required("clue")?, fields.texts("releases")?);
+    let name = fields.required("name")?;
+    let clue = fields.required("clue")?;
+    let releases = fields.texts("releases")?;
     fields.finish()?;
     match releases.is_empty() {
         true => Err(fields.error("releases", "`releases` needs the releases that have the bug")),
@@ -431,7 +440,8 @@ fn known_bug(mapping: Cursor<'_>) -> Result<crate::product::KnownBug, Error> {
 
 fn sign(mapping: Cursor<'_>) -> Result<Sign, Error> {
     let mut fields = Fields::of(Some(mapping))?;
-    let (kind, means) = (fields.required("kind")?, fields.required("means")?);
+    let kind = fields.required("kind")?;
+    let means = fields.required("means")?;
     let sign = Sign { kind, means, log: fields.texts("log")?, explains: fields.texts("explains")? };
     fields.finish()?;
     let is_known = |word: &String| ["loss", "outage", "redundancy"].contains(&word.as_str());

@@ -126,7 +126,8 @@ fn a_folder_with_a_built_in_name_replaces_single_fields() {
 #[test]
 fn a_deployment_promises_only_what_the_settings_of_each_node_do() {
     let promised = |all: &[&Value]| {
-        let (mut timing, redis) = (Timing::default(), &**Catalog::built_in().by_id("redis").unwrap());
+        let mut timing = Timing::default();
+        let redis = &**Catalog::built_in().by_id("redis").unwrap();
         timing.add_promises(&Vec::from_iter(all.iter().map(|told| (redis, (*told).clone())))).unwrap();
         json!([timing.fields.get("unsynced"), timing.fields.get("fencing")])
     };

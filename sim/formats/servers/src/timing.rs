@@ -100,7 +100,8 @@ impl Timing {
 
     /// The quickest way of fencing stops a primary, and the slowest sync decides what a failure takes.
     fn promise(&mut self, name: String, time: Value) {
-        let (new, old) = (seconds_in(&time).unwrap_or_default(), self.fields.get(&name).and_then(seconds_in));
+        let new = seconds_in(&time).unwrap_or_default();
+        let old = self.fields.get(&name).and_then(seconds_in);
         let wins = match name.as_str() {
             FENCING => new > 0.0 && old.is_none_or(|old| new < old),
             _ => Some(new) > old,

@@ -38,7 +38,8 @@ pub fn with_notes(log: Log) -> Log {
 /// Adds the notes that say why no failover takes place.
 fn with_reasons(mut log: Log) -> Log {
     Box::new(move |line| {
-        let (mut facts, message) = (log(line), message_of(line));
+        let mut facts = log(line);
+        let message = message_of(line);
         facts.extend(blocks_failover(&message).then(|| (Shard(0), failover_blocked(&message))));
         facts
     })

@@ -69,7 +69,8 @@ impl Entry {
     }
 
     fn question(self, member: &Member) -> Result<Question, String> {
-        let (query, is_counted) = (self.query(member)?, self.counts.is_some());
+        let query = self.query(member)?;
+        let is_counted = self.counts.is_some();
         let pattern = match (&self.lacks, &self.counts, self.at_least) {
             (Some(pattern), None, None) | (None, Some(pattern), _) => pattern,
             _ => {
@@ -86,7 +87,8 @@ impl Entry {
                 Minimum::Others => members.saturating_sub(1),
                 Minimum::Replicas => data.saturating_sub(1),
             });
-        let (is_redis, is_http) = (self.redis.is_some(), self.http.is_some());
+        let is_redis = self.redis.is_some();
+        let is_http = self.http.is_some();
         Ok(Question::new(member.node, Way::Ask(query), &self.flaw, move |reply| {
             if let Some(refusal) = refusal_in(reply, is_redis, is_http) {
                 return Answer::Useless(refusal.to_owned());
@@ -169,7 +171,9 @@ fn lines_of_commands(words: &str) -> String {
 
 /// Returns the way in which a member gets the commands that begin with `redis:`.
 pub(crate) fn console(member: &Member) -> Console {
-    let (port, login, group) = (member.port, member.login.clone(), quoted(&member.group));
+    let port = member.port;
+    let login = member.login.clone();
+    let group = quoted(&member.group);
     let query =
         move |words: &str| exchange(port, &login, &lines_of_commands(words).replace("{group}", &group));
     Console::new(member.node, query, |reply| refusal_in(reply, true, false))
@@ -205,7 +209,8 @@ impl FirstStart {
 
     fn member(&self, node: usize, port: u16) -> Member {
         let login = Login { password: self.setting("requirepass "), ..Login::default() };
-        let (group, environment) = (self.setting("sentinel monitor "), self.command.environment.clone());
+        let group = self.setting("sentinel monitor ");
+        let environment = self.command.environment.clone();
         Member { node, port, login, group, environment, ..Member::default() }
     }
 }
@@ -218,7 +223,8 @@ pub fn questions_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -
 }
 
 fn questions_for_program(node: usize, port: u16, program: &Program) -> Vec<Question> {
-    let (start, catalog) = (FirstStart::of(program), Catalog::built_in());
+    let start = FirstStart::of(program);
+    let catalog = Catalog::built_in();
     let parts = start.command.words.iter().chain(&start.command.path);
     let words: Vec<String> = parts.flat_map(|word| word.split([' ', ';', '\n'])).map(str::to_owned).collect();
     let mut products: Vec<_> = words.iter().filter_map(|word| catalog.by_process(word, &words)).collect();

@@ -141,7 +141,8 @@ pub(crate) fn start(
     let _listed =
         activity::begin_run(Activity { name: format!("survey seed {SEED}"), ..Activity::default() });
     let _masking = run::begin(Passwords::default());
-    let (mut loops, kept) = (Vec::new(), KEPT.with_borrow_mut(|kept| kept.as_mut().map(std::mem::take)));
+    let mut loops = Vec::new();
+    let kept = KEPT.with_borrow_mut(|kept| kept.as_mut().map(std::mem::take));
     // The runs of a campaign read the logs.
     let settings = Settings { notes: kept.is_some(), ..Settings::usual(SEED) };
     let mut world = kept.unwrap_or_default();

@@ -32,7 +32,8 @@ pub(crate) fn load(path: &Path) -> Result<Value, Error> {
 }
 
 fn load_with_bases(path: &Path, bases_left: usize) -> Result<Value, Error> {
-    let (place, folder) = (Place::of(path), path.parent().unwrap_or(Path::new("")));
+    let place = Place::of(path);
+    let folder = path.parent().unwrap_or(Path::new(""));
     let mut system: Value = serde_json::from_str(&read(path)?)
         .map_err(|error| place.at(error.line()).error(&error.to_string(), "correct this JSON"))?;
     // A scenario has its system in a field.
@@ -80,8 +81,8 @@ pub(crate) fn copy_files(parts: Vec<&mut Value>) -> Result<Vec<(String, String)>
     let mut copies = BTreeMap::new();
     for name in parts.into_iter().flat_map(included) {
         let path = Path::new(name);
-        let (copy, text) =
-            (format!("{COPIES}/{}", path.file_name().unwrap_or_default().display()), read(path)?);
+        let copy = format!("{COPIES}/{}", path.file_name().unwrap_or_default().display());
+        let text = read(path)?;
         if *copies.entry(copy.clone()).or_insert_with(|| text.clone()) != text {
             return Err(
                 Place::of(path).error("another included file has the same name", "rename one of them")

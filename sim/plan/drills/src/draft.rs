@@ -87,7 +87,8 @@ impl Draft {
 
     /// Takes the services of a description for the application, unless they share a machine with the database or a proxy.
     pub(crate) fn test_services(&mut self, mut application: TestedApplication) -> Result<(), Error> {
-        let (members, proxies) = (&self.topology.members, self.fit(Objectives::default()).proxies());
+        let members = &self.topology.members;
+        let proxies = self.fit(Objectives::default()).proxies();
         let of_database =
             members.iter().filter(|it| it.role != NodeRole::Service || proxies.contains(&&*it.name));
         let taken = Vec::from_iter(of_database.map(|member| &member.place));
@@ -146,7 +147,10 @@ impl Draft {
                         .to_owned(),
                 ));
             }
-            zones.into_iter().for_each(|zones| (sites.members, sites.are_zones) = (zones.clone(), true));
+            zones.into_iter().for_each(|zones| {
+                sites.members = zones.clone();
+                sites.are_zones = true;
+            });
             sites.check_members().map_err(|why| Error::BadInput(why.to_owned()))?;
         }
         let unknown = self.profile.only.iter().find(|start| !catalog::offers(&self.fit(objectives), start));
@@ -198,7 +202,8 @@ impl Draft {
     fn standard_drills(&mut self, objectives: Objectives, prefix: &str) -> Files {
         let fit = Fit::new(&self.topology, &self.profile, objectives);
         let selection = catalog::select(&fit);
-        (self.omitted, self.untested) = (selection.omitted, catalog::untested(&fit));
+        self.omitted = selection.omitted;
+        self.untested = catalog::untested(&fit);
         let experiments = self.experiments.iter().filter_map(|it| fit.file_of_experiment(it, prefix));
         selection.plans.iter().map(|(name, plan)| fit.file(name, plan, prefix)).chain(experiments).collect()
     }

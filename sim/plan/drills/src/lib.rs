@@ -98,7 +98,9 @@ fn draft(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Erro
         None => read(ledger, options)?,
     };
     deployment.read_description(&options.out)?;
-    if let Some(application) = options.application()?.filter(|_| options.system.is_some()) {
+    if let Some(application) = options.application()?
+        && options.system.is_some()
+    {
         deployment.test_services(application)?;
     }
     options.upgrade_to.iter().try_for_each(|release| deployment.upgrade_to(release))?;
@@ -119,7 +121,8 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     of_user.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
     // Earlier releases wrote drills of containers for a run without marking them.
     if of_user.is_some() && given.least_detection_ms.is_some() && !runs_containers {
-        let (folder, help) = (options.out.display(), "name another folder with --out, or run those drills");
+        let folder = options.out.display();
+        let help = "name another folder with --out, or run those drills";
         return Err(Error::Usage(format!(
             "{folder} has drills of `firedrill new`, which this would replace\n  help: {help}"
         )));

@@ -10,7 +10,8 @@ impl Objectives {
     /// Adds the objectives to the report, or the targets that stand in for them.
     pub(crate) fn report(self, deployment: &mut Draft) {
         let time = |ms: u64| text::ms(ms as f64);
-        let (usual, detection) = (deployment.usual_recovery_ms(), deployment.detection_ms);
+        let usual = deployment.usual_recovery_ms();
+        let detection = deployment.detection_ms;
         let is_managed = deployment.topology.managed.is_some();
         match self.rto_ms {
             Some(rto) => deployment.used.push(format!("RTO {}", time(rto))),

@@ -70,11 +70,11 @@ impl Request {
         all.chart = all.chart.or_else(|| record.chart.clone());
         all.namespace = all.namespace.or_else(|| record.namespace.clone());
         all.upgrade_to = all.upgrade_to.or_else(|| record.upgrade_to.clone());
-        (all.data_size, all.write_rate) =
-            (all.data_size.or(record.data_size), all.write_rate.or(record.write_rate));
+        all.data_size = all.data_size.or(record.data_size);
+        all.write_rate = all.write_rate.or(record.write_rate);
         if all.check.is_empty() && all.test.is_empty() {
-            (all.check, all.test) =
-                (moved_files(&record.check, |path| normalized(&self.out.join(path))), record.test.clone());
+            all.check = moved_files(&record.check, |path| normalized(&self.out.join(path)));
+            all.test = record.test.clone();
         }
         if all.invariant.is_empty() {
             all.invariant = moved_files(&record.invariant, |path| normalized(&self.out.join(path)));
@@ -143,13 +143,15 @@ impl Request {
 
     pub(crate) fn size(&self) -> Size {
         let mut size = Size::default();
-        (size.data_size, size.write_rate) = (self.data_size.map(Bytes), self.write_rate.map(ByteRate::new));
+        size.data_size = self.data_size.map(Bytes);
+        size.write_rate = self.write_rate.map(ByteRate::new);
         size
     }
 
     /// Fails if the drills would hold a password, or would ignore the checks.
     pub(crate) fn check_stored_checks(&self, secrets: &Secrets, topology: &Topology) -> Result<(), Error> {
-        let (runs_containers, passwords) = (topology.runs_containers(), secrets.passwords());
+        let runs_containers = topology.runs_containers();
+        let passwords = secrets.passwords();
         // Many projects use the name of a service as a password, and the drills hold that name anyway.
         let names =
             passwords.iter().filter(|it| topology.members.iter().any(|member| member.name.contains(it)));

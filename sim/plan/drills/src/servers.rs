@@ -49,8 +49,10 @@ impl Server {
 
     fn at(path: &Path) -> Result<Server, Error> {
         let file = if gallery::is_folder(path) { path.join(DEPLOYMENT) } else { path.to_owned() };
-        let (system, beside) = (description::load(&file)?, file.with_file_name(SERVER));
-        let (mut profile, mut usual) = (None, Map::new());
+        let system = description::load(&file)?;
+        let beside = file.with_file_name(SERVER);
+        let mut profile = None;
+        let mut usual = Map::new();
         if let Some(product) = Product::of_description(&file)? {
             usual = product.drills_with(&system["programs"]["settings"])?;
             // A description may let its client read in a way for which the server promises less.
@@ -83,7 +85,8 @@ impl Server {
         let mut parts = vec![&mut self.system];
         parts.extend(self.profile.iter_mut().flat_map(Profile::patches));
         let copies = description::copy_files(parts)?;
-        let (programs, profile) = (&self.system["programs"], self.profile.clone().unwrap_or_default());
+        let programs = &self.system["programs"];
+        let profile = self.profile.clone().unwrap_or_default();
         let topology = description::topology(&self.system).unwrap_or_default();
         let nodes = plural(topology.names(NodeRole::Data).len() as u64, "data node");
         let origin = match self.profile {

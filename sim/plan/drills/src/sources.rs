@@ -35,7 +35,8 @@ pub(crate) fn digests(ledger: &Ledger, folder: &Path) -> BTreeMap<String, String
 /// A file has changed.
 #[doc(hidden)]
 pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Error> {
-    let (folder, ledger) = (&given.out, Ledger::default());
+    let folder = &given.out;
+    let ledger = Ledger::default();
     let unknown = |why: Error| {
         let why = ledger.secrets().hide(why.to_string().lines().next().unwrap_or_default());
         Ok(Some(format!("the drills in {} may be out of date: {why}", folder.display())))
@@ -51,7 +52,8 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
     else {
         return Ok(None);
     };
-    let (draft, now) = (read(&ledger, &request), digests(&ledger, folder));
+    let draft = read(&ledger, &request);
+    let now = digests(&ledger, folder);
     let is_new = |digest: &String| record.sources.values().all(|old| old != digest);
     let new = now.iter().filter(|(name, digest)| {
         record.sources.get(*name).map_or_else(|| is_new(digest), |old| old != *digest)

@@ -66,7 +66,8 @@ impl Standard {
             Standard::DiskFull => ("disk", json!({ "harm": "full", "for": span })),
             Standard::Switchover => ("command", json!({})),
         };
-        (fields["target"], fields["at"]) = (json!(target), json!(at));
+        fields["target"] = json!(target);
+        fields["at"] = json!(at);
         json!({ kind: fields })
     }
 }

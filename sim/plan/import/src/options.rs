@@ -119,15 +119,28 @@ impl Options {
             least_detection_ms,
         } = self.clone();
         request.least_detection_ms = least_detection_ms;
-        (request.from, request.system, request.out, request.prefix) = (from, system, out, prefix);
-        (request.version, request.chart) = (version.map(|it| it.text), chart.map(|it| it.text));
-        (request.rto, request.rpo, request.update, request.forget_options) =
-            (rto, rpo, update, forget_options);
-        (request.profiles, request.env_files, request.environment) = (profiles, env_files, environment);
-        (request.real, request.images, request.namespace) = (real, images, namespace);
-        (request.check, request.test, request.upgrade_to) = (check, test, upgrade_to);
+        request.from = from;
+        request.system = system;
+        request.out = out;
+        request.prefix = prefix;
+        request.version = version.map(|it| it.text);
+        request.chart = chart.map(|it| it.text);
+        request.rto = rto;
+        request.rpo = rpo;
+        request.update = update;
+        request.forget_options = forget_options;
+        request.profiles = profiles;
+        request.env_files = env_files;
+        request.environment = environment;
+        request.real = real;
+        request.images = images;
+        request.namespace = namespace;
+        request.check = check;
+        request.test = test;
+        request.upgrade_to = upgrade_to;
         request.invariant = invariant;
-        (request.data_size, request.write_rate) = (data_size, write_rate);
+        request.data_size = data_size;
+        request.write_rate = write_rate;
         request
     }
 }

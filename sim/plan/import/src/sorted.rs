@@ -9,11 +9,13 @@ use firedrill_input::{Error, Ledger, Place, text};
 use std::path::{Path, PathBuf};
 
 pub(crate) fn sort(ledger: &Ledger, inputs: &Request) -> Result<Sorted, Error> {
-    let (mut documents, mut texts, mut env_files) =
-        (Documents::default(), Vec::new(), inputs.env_files.clone());
+    let mut documents = Documents::default();
+    let mut texts = Vec::new();
+    let mut env_files = inputs.env_files.clone();
     let mut stray_variables = None;
     for path in &inputs.from {
-        let (text, place) = (text::read(ledger, path)?, Place::of(path));
+        let text = text::read(ledger, path)?;
+        let place = Place::of(path);
         let text = session::without_noise(ledger, &text, &place)?;
         match kind::of_text(path, &text, &place)? {
             TextKind::Empty => {}
@@ -63,7 +65,10 @@ impl Documents {
     pub fn files_to_run(&self, inputs: &Request) -> Result<Option<Vec<PathBuf>>, Error> {
         let mut files: Vec<PathBuf> = self.compose.iter().map(|(path, _)| path.clone()).collect();
         files.dedup();
-        if let Some(document) = self.values.first().filter(|_| inputs.real && files.is_empty()) {
+        if let Some(document) = self.values.first()
+            && inputs.real
+            && files.is_empty()
+        {
             return Err(Error::Usage(format!(
                 "{}: --real runs Compose files and manifests, and these look like the values of a chart\n  help: render the chart: \
                  `helm template NAME CHART -f VALUES | firedrill new --from - --real --out drills`",

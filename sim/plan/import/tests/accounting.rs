@@ -98,11 +98,12 @@ fn text_of(documents: &[Yaml]) -> String {
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_unknown_key_is_named_at_every_level_of_every_yaml_file() {
-    let (mut blocking, mut too_mild) = (0, Vec::new());
+    let mut blocking = 0;
+    let mut too_mild = Vec::new();
     for sample in &SAMPLES {
         for (file, text) in sample.files().iter().filter(|(file, _)| file.ends_with(".yaml")) {
-            let (project, documents) =
-                (sample.project(), YamlLoader::load_from_str(text).expect("it is YAML"));
+            let project = sample.project();
+            let documents = YamlLoader::load_from_str(text).expect("it is YAML");
             for at in 0..documents.len() {
                 for (path, document) in with_key(&documents[at]) {
                     let changed = [&documents[..at], &[document], &documents[at + 1..]].concat();
@@ -124,7 +125,8 @@ fn an_unknown_key_is_named_at_every_level_of_every_yaml_file() {
 fn an_unknown_line_is_named_wherever_it_stands_in_every_other_file() {
     for sample in SAMPLES.iter().filter(|sample| sample.name != "client-output") {
         for (file, text) in sample.files().iter().filter(|(file, _)| !file.ends_with(".yaml")) {
-            let (project, lines) = (sample.project(), text.lines().collect::<Vec<_>>());
+            let project = sample.project();
+            let lines = text.lines().collect::<Vec<_>>();
             let line = match &**file {
                 _ if file.ends_with(".env") => format!("{KEY}=7"),
                 "pika.conf" => format!("{KEY} : 7"),
@@ -146,7 +148,8 @@ fn an_unknown_line_is_named_in_every_script_and_embedded_file() {
     // A later file removes the only block of that sample.
     for sample in SAMPLES.iter().filter(|sample| sample.name != "values-bitnami") {
         for (file, text) in sample.files().iter().filter(|(file, _)| file.ends_with(".yaml")) {
-            let (project, lines) = (sample.project(), text.lines().collect::<Vec<_>>());
+            let project = sample.project();
+            let lines = text.lines().collect::<Vec<_>>();
             for at in (1..lines.len()).filter(|at| lines[at - 1].trim_end_matches('-').ends_with(" |")) {
                 let indent = lines[at].len() - lines[at].trim_start().len();
                 let line = format!("{:indent$}{KEY} 7", "");

@@ -59,7 +59,8 @@ impl Random {
 fn mutated(text: &str, random: &mut Random) -> String {
     let mut lines: Vec<Vec<char>> = text.lines().map(|line| line.chars().collect()).collect();
     for _ in 0..=random.below(3) {
-        let (at, other) = (random.below(lines.len()), random.below(lines.len()));
+        let at = random.below(lines.len());
+        let other = random.below(lines.len());
         let start = random.below(lines[at].len() + 1);
         let piece = PIECES[random.below(PIECES.len())].chars();
         let is_part = |c: &&char| c.is_alphanumeric();
@@ -84,9 +85,11 @@ fn mutated(text: &str, random: &mut Random) -> String {
 fn no_mutation_of_a_sample_makes_the_importer_panic() {
     let rounds: u64 =
         std::env::var("FIREDRILL_FUZZ_ROUNDS").map_or(40, |text| text.parse().expect("it is a number"));
-    let (mut accepted, mut panicked) = (0, Vec::new());
+    let mut accepted = 0;
+    let mut panicked = Vec::new();
     for sample in &SAMPLES {
-        let (project, files) = (sample.project(), sample.files());
+        let project = sample.project();
+        let files = sample.files();
         for seed in 0..rounds {
             let mut random = Random(ChaCha8Rng::seed_from_u64(seed));
             let (file, text) = &files[random.below(files.len())];

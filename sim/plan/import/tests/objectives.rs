@@ -49,7 +49,8 @@ fn an_update_does_not_bring_back_an_entry_that_the_user_has_reviewed() {
 fn objectives_replace_every_assumed_target() {
     let project = project();
     let mut options = project.options(&FILES);
-    (options.rto, options.rpo) = (Some(Duration::from_secs(90)), Some(Duration::from_millis(1_500)));
+    options.rto = Some(Duration::from_secs(90));
+    options.rpo = Some(Duration::from_millis(1_500));
     let report = report(&options);
     assert!(!report["assumed"].to_string().contains("target"), "{report}");
     let allowed = [
@@ -128,7 +129,8 @@ fn an_update_keeps_edits_deletions_and_own_scenarios() {
     project.write("sentinel.conf", SENTINEL.replace("5000", "3000"));
     for _ in 0..2 {
         report(&update(&project));
-        let (frozen, system) = (project.output("frozen.json"), project.output("deployment.json"));
+        let frozen = project.output("frozen.json");
+        let system = project.output("deployment.json");
         assert_eq!(frozen["expect"], json!(["rto.max <= 7s", "converged", "failovers >= 1"]));
         assert_eq!(frozen["seeds"], "1..5");
         assert_eq!(system["sentinel"]["client"]["library"], "lettuce-6");

@@ -10,7 +10,8 @@ const NODE: &str = "scope: shop\nrestapi: {listen: '10.0.0.1:8008'}\n";
 
 #[test]
 fn the_copy_keeps_what_decides_a_failover_and_nothing_of_the_machine() {
-    let (sample, project) = (Sample::named("patroni"), Sample::named("patroni").project());
+    let sample = Sample::named("patroni");
+    let project = Sample::named("patroni").project();
     let report = project.import(sample.from).expect("it is valid");
     assert_says(&report, "warnings", "nothing is archived");
     let copy = project.copy("patroni.yml");

@@ -184,7 +184,8 @@ fn options_are_accepted_and_refused_as_by_the_servers() {
     let mut names: Vec<&str> =
         rows.filter_map(|row| row.split(' ').next()).filter(|name| !OF_MACHINE.contains(name)).collect();
     names.dedup();
-    let (project, mut differences) = (Project::new(&[("redis.conf", "")]), Vec::new());
+    let project = Project::new(&[("redis.conf", "")]);
+    let mut differences = Vec::new();
     for version in ["redis-6.2", "redis-7.0", "redis-7.2", "redis-7.4", "redis-8", "valkey-9"] {
         let server =
             tool(version, if version.starts_with("valkey") { "valkey-server" } else { "redis-server" });

@@ -24,7 +24,8 @@ fn watched(server: &str, sentinel: &str, line: &str) -> String {
 fn named(text: &str, version: &str, chart: &str) -> (Value, Value) {
     let project = Project::new(&[("input", text)]);
     let mut options = project.options(&["input"]);
-    (options.version, options.chart) = (version.parse().ok(), chart.parse().ok());
+    options.version = version.parse().ok();
+    options.chart = chart.parse().ok();
     assert!(options.version.is_some() || options.chart.is_some(), "{version}{chart} is refused");
     (project.import_with(&options).expect("it is valid"), project.output("deployment.json"))
 }

@@ -66,7 +66,8 @@ impl Sample {
 
     /// Returns a copy in which a text is replaced in all files.
     pub fn edited(&self, old: &str, new: &str) -> Project {
-        let (project, files) = (Project::new(&[]), self.files());
+        let project = Project::new(&[]);
+        let files = self.files();
         assert!(files.iter().any(|(_, text)| text.contains(old)), "{} lacks {old:?}", self.name);
         files.iter().for_each(|(name, text)| project.write(name, text.replace(old, new)));
         project

@@ -72,7 +72,8 @@ fn a_password_is_not_shown_in_any_place_where_options_can_stand() {
         "services:\n  a: {image: redis}\n  b:\n    image: redis\n    command: >-\n      redis-cli config set OPTION\n",
         "image: {repository: memgraph}\nmemgraphConfig:\n  - >-\n    --OPTION\n",
     ];
-    let (project, mut shown) = (Project::new(&[]), Vec::new());
+    let project = Project::new(&[]);
+    let mut shown = Vec::new();
     for (place, option) in places.iter().flat_map(|place| options.map(|option| (place, option))) {
         let text = place.replace("OPTION", &option.replacen('@', PASSWORD, 1));
         project.write("input", &text);

@@ -82,8 +82,9 @@ fn an_update_fits_the_drills_to_new_objectives_and_keeps_the_adapted_files() {
     report(&options(&project, "mongodb"));
     project.write("out/real/mongod.conf", "# mine\n");
     let mut again = project.options(&[]);
-    (again.update, again.rto, again.rpo) =
-        (true, Some(Duration::from_secs(90)), Some(Duration::from_secs(1)));
+    again.update = true;
+    again.rto = Some(Duration::from_secs(90));
+    again.rpo = Some(Duration::from_secs(1));
     report(&again);
     let drill = project.output("long-cut.json");
     assert_eq!(
@@ -149,7 +150,8 @@ fn the_files_that_only_a_drill_includes_are_copied() {
         let peer = json!({ "processes": { "peer": { "files": { "a.conf": { "from": file } } } } });
         json!({ "system": { "programs": { "machines": { "peer": peer } } } })
     };
-    let (slow, risky) = (with("slow.conf"), with("risky.conf"));
+    let slow = with("slow.conf");
+    let risky = with("risky.conf");
     let profile =
         format!("drills:\n  frozen: {slow}\nunsafe_settings:\n  drill: long-cut\n  changes: {risky}\n");
     let project = Project::new(&[

@@ -63,7 +63,8 @@ pub(super) fn inserted(text: String, path: &Path) -> Result<String, LoadError> {
 
 /// Reads a deployment's file, which may itself change another one.
 fn read(file: &Path, bases_left: usize) -> Result<Value, LoadError> {
-    let (shown, folder) = (file.display().to_string(), file.parent().unwrap_or(Path::new("")));
+    let shown = file.display().to_string();
+    let folder = file.parent().unwrap_or(Path::new(""));
     let unreadable = |source| LoadError::Missing { path: shown.clone(), source };
     let content = decode(&gallery::read(file).map_err(unreadable)?, &shown)?;
     let mut system: Value = parse(&content, &shown)?;

@@ -340,7 +340,8 @@ impl Scenario {
     /// Fails if the merged text is not a valid scenario.
     pub fn remedied(&self) -> Result<Option<Scenario>, LoadError> {
         let Some(remedy) = &self.remedy else { return Ok(None) };
-        let (mut merged, mut remedy) = (self.to_value(), serde_json::Value::Object(remedy.clone()));
+        let mut merged = self.to_value();
+        let mut remedy = serde_json::Value::Object(remedy.clone());
         form::rename_old(&mut remedy, form::form());
         merge(&mut merged, &remedy);
         let text = serde_json::to_string_pretty(&merged).expect("a value is JSON");

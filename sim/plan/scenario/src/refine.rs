@@ -21,7 +21,9 @@ fn message(text: &str) -> Option<String> {
 /// The same diagnosis with a more exact place, and with the names that may stand there.
 pub(super) fn refine(mut diagnosis: Diagnosis, text: &str) -> Diagnosis {
     let name = quoted(&diagnosis.what).map(str::to_owned);
-    if let Some(name) = name.filter(|_| diagnosis.what.starts_with("unknown field")) {
+    if let Some(name) = name
+        && diagnosis.what.starts_with("unknown field")
+    {
         let object = match diagnosis.place.strip_suffix(&name) {
             Some(object) if object.is_empty() || object.ends_with('.') => object.trim_end_matches('.'),
             _ => &diagnosis.place,

@@ -48,7 +48,8 @@ pub struct Risk {
 /// # Errors
 /// The file cannot be read, or a risk is invalid.
 pub fn read(path: &Path) -> Result<Risks, Error> {
-    let (ledger, place) = (Ledger::default(), Place::of(path));
+    let ledger = Ledger::default();
+    let place = Place::of(path);
     let documents = yaml::documents(&ledger, &text::read(&ledger, path)?, &place)?;
     let top = documents.first().filter(|_| documents.len() == 1).map(|it| it.cursor());
     let all = top.map(|top| {

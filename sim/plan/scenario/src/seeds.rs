@@ -143,7 +143,8 @@ impl Seeds {
             return Ok(());
         }
         let (from, to) = part.split_once("..").unwrap_or((part, part));
-        let (from, to) = (number(from).ok_or_else(form)?, number(to).ok_or_else(form)?);
+        let from = number(from).ok_or_else(form)?;
+        let to = number(to).ok_or_else(form)?;
         if to.checked_sub(from).ok_or_else(form)? >= SEEDS_MAX {
             return Err(too_many());
         }

@@ -49,8 +49,8 @@ impl SystemUnderTest for Config {
         let on = |port: u16| {
             members.iter().zip(&hosts).map(|(member, host)| (*member, build.address(*host, port))).collect()
         };
-        let (clients_at, peers_at): (std::collections::BTreeMap<_, _>, std::collections::BTreeMap<_, _>) =
-            (on(PORT_CLIENT), on(PORT_PEER));
+        let clients_at: std::collections::BTreeMap<_, _> = on(PORT_CLIENT);
+        let peers_at: std::collections::BTreeMap<_, _> = on(PORT_PEER);
         for (member, host) in members.iter().zip(&hosts) {
             let config = ServerConfig {
                 raft: self.raft.clone(),

@@ -53,7 +53,8 @@ impl Simulated for Version {
         let (name, digits) = text.rsplit_once('-').unwrap_or(("redis", text));
         let products = [Product::Redis, Product::Valkey, Product::Pika];
         let product = products.into_iter().find(|product| product.name().eq_ignore_ascii_case(name))?;
-        let (simulated, given) = (Version::of(product, digits), parts(digits)?);
+        let simulated = Version::of(product, digits);
+        let given = parts(digits)?;
         // A newer minor release of Redis or Valkey fails over as the others of its major one do.
         let is_of = |known: Vec<u32>| given[0] == known[0] && (given[0] >= 8 || given.get(1) == known.get(1));
         let is_known = matches!(given.len(), 2 | 3)

@@ -93,8 +93,11 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
         .chain(catalog.general_advice(system.name()).filter(|_| system.needs_real_programs()))
         .cloned()
         .map(|mut advice| {
-            if let Some(change) = advice.with_one_replica.take().filter(|_| has_one_replica) {
-                (advice.change, advice.edits) = (change, Vec::new());
+            if let Some(change) = advice.with_one_replica.take()
+                && has_one_replica
+            {
+                advice.change = change;
+                advice.edits = Vec::new();
             }
             advice
         })
@@ -104,12 +107,15 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
 /// Returns what the folders of the servers know about the clues of a run.
 #[doc(hidden)]
 pub fn knowledge(system: &SystemConfig) -> Knowledge {
-    let (catalog, mut known) = (catalog(system).unwrap_or_default(), Knowledge::default());
+    let catalog = catalog(system).unwrap_or_default();
+    let mut known = Knowledge::default();
     known.needs_majority = products(system, &catalog).iter().any(|it| it.needs_majority);
     // A container may run several servers, so the signs of all folders apply.
     for own in catalog.products().iter().flat_map(|it| &it.signs) {
         let mut sign = Sign::default();
-        (sign.kind, sign.texts, sign.means) = (own.kind.clone(), own.log.clone(), own.means.clone());
+        sign.kind = own.kind.clone();
+        sign.texts = own.log.clone();
+        sign.means = own.means.clone();
         sign.explains = own
             .explains
             .iter()
@@ -120,7 +126,8 @@ pub fn knowledge(system: &SystemConfig) -> Knowledge {
     for product in catalog.products() {
         for own in &product.known_bugs {
             let mut bug = firedrill_reports::clues::KnownBug::default();
-            (bug.name, bug.clue) = (own.name.clone(), own.clue.clone());
+            bug.name = own.name.clone();
+            bug.clue = own.clue.clone();
             bug.software = own.releases.iter().map(|release| format!("{} {release}", product.name)).collect();
             known.bugs.push(bug);
         }

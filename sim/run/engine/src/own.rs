@@ -163,7 +163,8 @@ impl Drill {
 
     /// Describes where two runs of a seed diverge, and how to fix that.
     fn difference(&self, seed: u64) -> String {
-        let (one, other) = (self.one(seed, true).events, self.one(seed, true).events);
+        let one = self.one(seed, true).events;
+        let other = self.one(seed, true).events;
         let parted = one.iter().zip(&other).find(|(one, other)| one != other);
         let parted =
             parted.map_or(String::new(), |(one, other)| format!("\n  one:   {one}\n  other: {other}"));
@@ -207,7 +208,8 @@ impl Drill {
         let SystemConfig::Own(system) = &scenario.system else { unreachable!("checked when it was made") };
         let layout = layout_of(scenario, &**system, SIMULATED);
         let setup = Setup::new(scenario, &**system, &layout);
-        let (server, client) = (Make::Server(self.server.clone()), Make::Client(self.client.clone()));
+        let server = Make::Server(self.server.clone());
+        let client = Make::Client(self.client.clone());
         let settings = kernel_settings(scenario, &layout, seed, &Detail::default());
         let mut world = OwnWorld::with_disks(&layout, settings, scenario.disk.mode, server, client);
         scenario.network.mtu.into_iter().for_each(|mtu| world.set_mtu(mtu));

@@ -22,7 +22,8 @@ impl Passwords {
     /// Finds the passwords in the settings, variables, commands and files of a scenario's system, and in its faults.
     pub fn of(scenario: &Scenario) -> Passwords {
         let whole = scenario.to_value();
-        let (system, none) = (&whole["system"], Map::new());
+        let system = &whole["system"];
+        let none = Map::new();
         let settings = system["programs"]["settings"].as_object().unwrap_or(&none);
         let mut search = Search { settings, used: Vec::new(), found: Default::default() };
         search.value(system, Place::default());
@@ -108,7 +109,8 @@ impl Search<'_> {
 
     /// Replaces each expression of a template with the position in `used` of the setting that it begins with.
     fn marked(&mut self, template: &str) -> String {
-        let (mut marked, mut rest) = (String::new(), template);
+        let mut marked = String::new();
+        let mut rest = template;
         while let Some((before, (expression, after))) =
             rest.split_once("{{").and_then(|(before, rest)| Some((before, rest.split_once("}}")?)))
         {

@@ -23,7 +23,8 @@ impl Dice {
         let allowed = KINDS.into_iter().filter(|it| variant.kinds.contains(it));
         let weighted = Vec::from_iter(allowed.flat_map(|kind| vec![kind; kind.weight()]));
         let mild = Vec::from_iter(weighted.iter().copied().filter(|it| !it.restarts()));
-        let (mut kinds, mild) = (self.some(&weighted, 3), self.some(&mild, 3));
+        let mut kinds = self.some(&weighted, 3);
+        let mild = self.some(&mild, 3);
         let is_survey = self.is_survey;
         // Only a restart shows what a command has stored, and a kill leaves most of that.
         if is_survey && variant.kinds.contains(&Crash) {
@@ -39,8 +40,10 @@ impl Dice {
         let count = if variant.majority_may_fail && !is_survey { 1 + self.below(3) } else { 1 };
         let targets = Vec::from_iter((0..count).map(|_| self.member(variant)));
         let rest = variant.detection.min(REST_MAX_MS);
-        let (pace, mut at) = (self.scale(100, rest / 2), self.below(500));
-        let (mut steps, mut starts) = (Vec::new(), 0);
+        let pace = self.scale(100, rest / 2);
+        let mut at = self.below(500);
+        let mut steps = Vec::new();
+        let mut starts = 0;
         let rounds = self.scale(ROUNDS[0], ROUNDS[1]) as usize;
         // In the order of the description, a command finds the things that it changes. In a random order, many are refused.
         let first = if commands.len() > rounds { self.below(commands.len() as u64) as usize } else { 0 };
@@ -56,7 +59,8 @@ impl Dice {
             if among.is_empty() {
                 continue;
             }
-            let (kind, target) = (**self.pick(among), self.pick(&targets));
+            let kind = **self.pick(among);
+            let target = self.pick(&targets);
             let stretch = if kind.restarts() { 1 } else { (variant.detection / USUAL_DETECTION_MS).max(1) };
             let lasts = stretch * self.scale(20, pace);
             starts += usize::from(kind.restarts());

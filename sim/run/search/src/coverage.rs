@@ -76,7 +76,8 @@ fn name_of(words: &str) -> String {
 
 impl Coverage {
     pub fn of(plan: &Plan, ran: &Ran) -> Coverage {
-        let (records, origin) = (&ran.outcome.records, &ran.origin);
+        let records = &ran.outcome.records;
+        let origin = &ran.origin;
         let digests = u64::from(ran.measurement.extra.contains_key("digests"));
         let mut own = Coverage { classes: Classes::of(plan, ran), digests, ..Coverage::default() };
         own.judged = ran.judged.iter().map(|symptom| (symptom.clone(), 1)).collect();
@@ -128,7 +129,8 @@ impl Coverage {
                 }
             }
             let known = self.templates.entry(text).or_default();
-            (known.runs, known.strikes) = (known.runs + new.runs, known.strikes + new.strikes);
+            known.runs = known.runs + new.runs;
+            known.strikes = known.strikes + new.strikes;
             known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
         }
         for (call, mut points) in other.durable_steps {

@@ -204,7 +204,8 @@ fn add_folder(
     files: &mut Vec<PathBuf>,
 ) -> Result<(), Error> {
     let present = |name: &str| Some(folder.join(name)).filter(|file| gallery::is_file(file));
-    let (server, search) = (present(SERVER), present(FILE));
+    let server = present(SERVER);
+    let search = present(FILE);
     let mut profile = server.as_deref().map(read).transpose()?;
     let mut formulas = Fields::new();
     if let SystemConfig::Programs(config) = system
@@ -256,7 +257,8 @@ fn read_with_includes(file: &Path, gallery: &Path, files: &mut Vec<PathBuf>) -> 
 }
 
 fn read(file: &Path) -> Result<Fields, Error> {
-    let (place, shown) = (Place::of(file), file.display().to_string());
+    let place = Place::of(file);
+    let shown = file.display().to_string();
     let bytes =
         gallery::read(file).map_err(|error| Error::Missing(format!("cannot read {shown}: {error}")))?;
     let text = decode(&bytes, &shown).map_err(|error| Error::BadInput(error.to_string()))?;
@@ -279,7 +281,8 @@ fn read(file: &Path) -> Result<Fields, Error> {
 /// Translates the fields of a `server.yaml`. Its times are objectives for the usual case, so a promise needs a wide margin.
 fn of_profile(profile: &Value) -> Fields {
     let seconds = |name: &str, usual| seconds_in(&profile[name]).unwrap_or(usual);
-    let (failover, rejoins) = (seconds("recovery", 30.0), seconds("rejoins", 20.0));
+    let failover = seconds("recovery", 30.0);
+    let rejoins = seconds("rejoins", 20.0);
     let mut all = fields(json!({
         "failover": format!("{} if data_nodes > 2 or data_nodes > 1 and arbiters > 0", 3.0 * failover),
         "recovery": 3.0 * (failover + rejoins),

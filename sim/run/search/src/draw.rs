@@ -158,7 +158,8 @@ impl Dice {
         } else {
             self.some(&variant.commands, COMMANDS_MAX)
         };
-        let (mut target, mut steps) = (self.node(variant), Vec::<Step>::new());
+        let mut target = self.node(variant);
+        let mut steps = Vec::<Step>::new();
         let most = STEPS_PER_KIND_MAX * (kinds.len() + commands.len()) as u64;
         for _ in 0..self.scale(length.start, length.end).min(most) {
             if variant.majority_may_fail && (steps.is_empty() || self.one_in(odds::TARGET_CHANGES)) {
@@ -184,8 +185,8 @@ impl Dice {
             let is_down = |it: &&Step| {
                 it.stops() && it.target() == step.target() && (it.at..it.at + it.lasts).contains(&step.at)
             };
-            if let Some(stop) =
-                steps.iter().find(is_down).filter(|_| step.stops() || step.is_command() || !self.one_in(3))
+            if let Some(stop) = steps.iter().find(is_down)
+                && (step.stops() || step.is_command() || !self.one_in(3))
             {
                 step.at = stop.at + stop.lasts + self.scale(5, 1_000);
             }
@@ -210,7 +211,8 @@ impl Dice {
     pub fn uniform_storm(&mut self, variant: &Variant) -> Vec<Step> {
         let lasts = 2 * variant.detection + 1_000;
         let step = |turn: u64| {
-            let (kind, node) = (*self.pick(&variant.kinds), self.node(variant));
+            let kind = *self.pick(&variant.kinds);
+            let node = self.node(variant);
             Step { at: 2 * turn * lasts, lasts, ..kind.step(&node, variant, self) }
         };
         (0..4).filter(|_| !variant.kinds.is_empty()).map(step).collect()

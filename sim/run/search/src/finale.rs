@@ -38,7 +38,8 @@ fn switchovers(variant: &Variant) -> Vec<&Command> {
 /// Returns the events for which the system promises something, each as often as it is to be drawn.
 fn events(variant: &Variant) -> Vec<Event> {
     let fails_over = variant.failover.is_some() && !kinds_among(&Kind::CLEAN, variant).is_empty();
-    let (switches, stops) = (!switchovers(variant).is_empty(), !kinds_among(&STOPS, variant).is_empty());
+    let switches = !switchovers(variant).is_empty();
+    let stops = !kinds_among(&STOPS, variant).is_empty();
     let can_cut_off =
         !variant.arbiters.is_empty() && variant.kinds.contains(&PartialCut) && variant.has_primary;
     let weights = [
@@ -122,7 +123,8 @@ impl Dice {
     }
 
     fn manual_failover(&mut self, variant: &Variant, stops: &[Kind]) -> Vec<Step> {
-        let (primary, command) = (self.primary(variant), self.pick(&variant.manual_failovers));
+        let primary = self.primary(variant);
+        let command = self.pick(&variant.manual_failovers);
         let mut loss = self.pick(stops).step(&primary, variant, self);
         loss.fields["forever"] = true.into();
         let mut order = Step { at: self.scale(50, variant.detection / 2), ..self.command(variant, command) };

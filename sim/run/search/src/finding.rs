@@ -97,7 +97,8 @@ impl Finding {
     /// Returns the same finding with the smaller run, if there is one.
     pub(crate) fn shown_by(&self, smaller: Option<&Shown>, lab: &Lab<'_>) -> Finding {
         let Some(shown) = smaller else { return self.clone() };
-        let (is_due_at, first_faults) = (self.is_due_at, self.first_faults.clone());
+        let is_due_at = self.is_due_at;
+        let first_faults = self.first_faults.clone();
         Finding { is_due_at, first_faults, ..Finding::new(shown, self.run, lab) }
     }
 

@@ -145,7 +145,9 @@ impl Folder {
     pub fn merge(folders: &[PathBuf], out: &Path) -> Result<Search, Error> {
         let parts = in_order(folders)?;
         let mut whole = parts[0].1.clone();
-        (whole.part, whole.findings, whole.inputs) = (None, Vec::new(), format!("merged {}", whole.inputs));
+        whole.part = None;
+        whole.findings = Vec::new();
+        whole.inputs = format!("merged {}", whole.inputs);
         let (folder, _) = Folder::open(out, whole.clone())?;
         for (_, part) in &parts[1..] {
             whole.runs += part.runs;
@@ -176,7 +178,8 @@ impl Folder {
                 for ending in ["capsule", "json"] {
                     write(file(out, to, ending), &read(&file(path, from, ending))?)?;
                 }
-                let (old, new) = (replay(path, from, finding), replay(out, to, finding));
+                let old = replay(path, from, finding);
+                let new = replay(out, to, finding);
                 let page = page::with_replay(&read(&file(path, from, "html"))?, &new);
                 write(file(out, to, "html"), &page::with_timeline(&page, &timeline(from), &timeline(to)))?;
                 // Earlier releases wrote no timeline.

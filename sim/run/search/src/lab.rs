@@ -138,17 +138,16 @@ impl<'a> Lab<'a> {
             if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
                 return Err(format!("these settings do not allow `{}`", step.source).into());
             }
-            let (rules, of_storm) = (
-                rules::of(plan, &variant),
-                rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant),
-            );
+            let rules = rules::of(plan, &variant);
+            let of_storm = rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant);
             let more = of_storm.iter().filter(|rule| !rules.contains(rule));
             let scenario = plan.scenario(
                 &variant,
                 &Vec::from_iter(rules.iter().chain(more).map(|rule| rule.expect.as_str())),
             )?;
             let (outcome, durable_steps) = self.outcome(&scenario, plan, variant.first_fault);
-            let (measurement, records) = (run::measure(&scenario, &outcome.records), &outcome.records);
+            let measurement = run::measure(&scenario, &outcome.records);
+            let records = &outcome.records;
             let finale_began = verdict::finale_began(plan, &variant, records);
             let rules = if finale_began.is_some() { rules } else { of_storm };
             let Verdict { judged, broken } =

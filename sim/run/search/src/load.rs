@@ -19,7 +19,8 @@ fn load(label: &str, changes: Value) -> Setting {
 pub(crate) fn settings_of_start(all: &[Vec<Setting>], seed: u64, start: u64) -> Vec<Setting> {
     let value = |(values, purpose): (&Vec<Setting>, u16)| {
         let mut left = Vec::from_iter(0..=values.len());
-        let (round, turn) = (start / left.len() as u64, start % left.len() as u64);
+        let round = start / left.len() as u64;
+        let turn = start % left.len() as u64;
         let mut dice = Dice::new(seed, purpose, round);
         let chosen = (0..=turn).map(|_| left.swap_remove(dice.below(left.len() as u64) as usize)).last()?;
         values.get(chosen).cloned()

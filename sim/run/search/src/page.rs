@@ -27,7 +27,8 @@ pub(crate) fn of(
     replay: &str,
     timeline: &str,
 ) -> [String; 2] {
-    let (records, measurement) = (&ran.outcome.records, &ran.measurement);
+    let records = &ran.outcome.records;
+    let measurement = &ran.measurement;
     let run = StoredRun {
         seed: Seed(finding.plan.seed),
         why: finding.title(),
@@ -38,7 +39,8 @@ pub(crate) fn of(
     };
     let story = story_within(TIMELINE_MAX, records, Some(measurement), &run.violations);
     let software = measurement.programs.as_ref().map_or("a model", |programs| &programs.software);
-    let (load, log) = (&measurement.load, log(records));
+    let load = &measurement.load;
+    let log = log(records);
     let cause = cause_of(scenario, finding.plan.seed, records, measurement, &finding.rule.expect).sentences();
     let cause = finding.scene.as_ref().and_then(Scene::cause).map_or(cause, |own| vec![printable(&own)]);
     let content = html! {
@@ -122,7 +124,8 @@ fn log(records: &Records) -> Vec<(SimTime, String)> {
         .collect();
     // The second before the first fault has the line that triggered it.
     let from = edges.iter().min().map_or(0, |first| first.at.0.saturating_sub(1_000_000));
-    let (mut shown, mut lines) = (BTreeSet::new(), Vec::new());
+    let mut shown = BTreeSet::new();
+    let mut lines = Vec::new();
     for seen in records.observations.iter().filter(|seen| seen.instant.at.0 >= from) {
         let Fact::Note(line) = &seen.fact else { continue };
         let period = edges.iter().filter(|edge| **edge < seen.instant).count();

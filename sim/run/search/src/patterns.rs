@@ -85,7 +85,9 @@ impl Dice {
             }
         }
         let switchovers = self.shuffled(variant.commands.iter().filter(|it| it.switchover));
-        if let Some(command) = switchovers.first().filter(|_| self.one_in(2)) {
+        if let Some(command) = switchovers.first()
+            && self.one_in(2)
+        {
             let place = 1 + self.below(steps.len() as u64) as usize;
             steps.insert(place, self.command(variant, command));
         }
@@ -110,7 +112,8 @@ impl Dice {
             lasts,
             ..self.fault_among(&[&STOPS[..], &[Cut, Pause]].concat(), &replica, variant)?
         };
-        let (begins, returns) = (absence.at, absence.end());
+        let begins = absence.at;
+        let returns = absence.end();
         let mut steps = vec![absence];
         if variant.majority_may_fail && !self.one_in(3) {
             let target = *self.pick(&[&replica, &primary]);
@@ -147,8 +150,9 @@ impl Dice {
         if !variant.majority_may_fail || variant.nodes().count() < 2 {
             return None;
         }
-        let (failover, mut at, mut steps) =
-            (variant.detection + variant.detection.min(5_000) + 1_000, self.below(500), Vec::new());
+        let failover = variant.detection + variant.detection.min(5_000) + 1_000;
+        let mut at = self.below(500);
+        let mut steps = Vec::new();
         for _ in 0..2 + self.below(2) {
             let target = match self.below(4) {
                 0 => self.node(variant),

@@ -109,7 +109,8 @@ impl Plan {
     /// Returns the part that a strike at this time repeats.
     pub fn until(&self, at: u64) -> Plan {
         let storm = self.storm.iter().filter(|step| step.at <= at).cloned().collect();
-        let (settings, restarted) = (self.settings.clone(), self.restarted.clone());
+        let settings = self.settings.clone();
+        let restarted = self.restarted.clone();
         Plan { storm, settings, restarted, finale: Vec::new(), purpose: Purpose::Storm, ..*self }
     }
 
@@ -222,13 +223,15 @@ impl Plan {
             scenario["linearizability_budget"] = 0.into();
         }
         // Real programs let a fault begin a little late, and its end must not be cut off.
-        let (mut heal_at, mut tail) = (end + 100, if faults.is_empty() { MARGIN } else { wait });
+        let mut heal_at = end + 100;
+        let mut tail = if faults.is_empty() { MARGIN } else { wait };
         if variant.checks_whole && !faults.is_empty() {
             let (until_whole, longest) = self.pace(variant, wait);
             let pace =
                 Setting { label: String::new(), patch: json!({ "load": { "until_whole": until_whole } }) };
             pace.apply(&mut scenario)?;
-            (heal_at, tail) = (heal_at + 2 * START_WITHIN, longest + START_WITHIN);
+            heal_at = heal_at + 2 * START_WITHIN;
+            tail = longest + START_WITHIN;
         }
         let own = json!({ "faults": faults, "heal_at": span(heal_at), "duration": span(heal_at + tail), "expect": expect, "seeds": self.seed.to_string() });
         merge(&mut scenario, &own);
@@ -241,7 +244,9 @@ impl Plan {
         if gap.is_none() && self.kind_of_finale() != Some(Finale::Restart) {
             return (end, 0);
         }
-        let (is_first, mut earlier, mut lasts) = (faults.is_empty(), None, 0);
+        let is_first = faults.is_empty();
+        let mut earlier = None;
+        let mut lasts = 0;
         let origin = if is_first { end } else { end + wait };
         for step in &self.finale {
             // A primary that clients still reach serves them until it has noticed the cut, and only then does the gap begin.
@@ -256,14 +261,16 @@ impl Plan {
                 }
             };
             faults.push(step.starting_at(at));
-            (end, lasts) = (end.max(origin + step.end()), step.lasts);
+            end = end.max(origin + step.end());
+            lasts = step.lasts;
         }
         (end, lasts)
     }
 
     /// Returns the field `until_whole`, and the longest time for which it lets the load go on after the last fault.
     fn pace(&self, variant: &Variant, wait: u64) -> (Value, u64) {
-        let (finale, gap) = (self.kind_of_finale(), self.allowed_gap(variant).unwrap_or(0));
+        let finale = self.kind_of_finale();
+        let gap = self.allowed_gap(variant).unwrap_or(0);
         // A roll call can pass on old writes, and a member that has returned may drop all new ones. So at least one more must follow.
         let stays = self.lingers.max(variant.probes_every).max(match finale {
             // The system is still whole for a moment after the command.

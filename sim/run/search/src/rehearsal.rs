@@ -28,7 +28,8 @@ impl Subject {
         }
         if let Err(Doubt::NotWholeAtStart { flaw }) = &ran {
             subject.left_out.push(format!("the rule `not_whole`: even without faults, {flaw}"));
-            (subject.description.whole, subject.is_unproven) = (Default::default(), true);
+            subject.description.whole = Default::default();
+            subject.is_unproven = true;
             ran = subject.rehearse();
         }
         if let Err(Doubt::NoDigest { node, error }) = &ran {

@@ -13,7 +13,8 @@ const RECONNECTS_WITHIN: u64 = 1_500;
 impl Dice {
     /// A node fails in the middle of a command, or just after it. A slow disk stretches the steps of that command.
     pub fn interrupted_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
-        let (mut steps, mut at) = (Vec::new(), self.below(500));
+        let mut steps = Vec::new();
+        let mut at = self.below(500);
         let count = match () {
             () if !variant.majority_may_fail => 1,
             () if self.is_frugal => 1 + self.below(3),
@@ -51,7 +52,8 @@ impl Dice {
         let procedure = *self.shuffled(procedures).first()?;
         let mut procedure = self.command(variant, procedure);
         let next = self.below(procedure.then.len() as u64) as usize;
-        let (mut faults, mut at) = (Vec::new(), procedure.then[next].at);
+        let mut faults = Vec::new();
+        let mut at = procedure.then[next].at;
         for _ in 0..if variant.majority_may_fail && variant.starts_cheaply { 1 + self.below(3) } else { 1 } {
             let target = if variant.majority_may_fail { self.target(variant) } else { self.node(variant) };
             let kinds = [HostCrash, Crash, Crash, Reset, Reset, Cut, Pause];
@@ -98,7 +100,8 @@ impl Dice {
         most: u64,
         is_fit: fn(&Command) -> bool,
     ) -> Vec<Step> {
-        let (mut at, mut steps) = (0, Vec::new());
+        let mut at = 0;
+        let mut steps = Vec::new();
         for command in self.routine(variant, most, is_fit) {
             let step = Step { at, ..self.command_on(node, variant, command) };
             at = step.end() + self.scale(100, 500);
@@ -111,7 +114,8 @@ impl Dice {
     pub fn simultaneous_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
         let are_cheap =
             2 * variant.commands.iter().filter(|it| it.is_built_in()).count() > variant.commands.len();
-        let (mut steps, mut at) = (Vec::new(), 0);
+        let mut steps = Vec::new();
+        let mut at = 0;
         for _ in 0..if are_cheap { 1 + self.below(4) } else { 1 } {
             let target = if self.one_in(3) { self.replica(variant) } else { self.primary(variant) };
             steps.push(Step { at, lasts: 200, ..self.fault_among(&[Pause], &target, variant)? });

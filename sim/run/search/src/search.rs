@@ -82,10 +82,8 @@ struct Tried {
 
 impl Search {
     pub fn new(subject: &Subject, seed: u64, part: Option<Part>, strategy: Strategy) -> Search {
-        let (name, inputs) = (
-            subject.name().to_owned(),
-            subject.digest() + if strategy == Strategy::Crashes { "-crashes" } else { "" },
-        );
+        let name = subject.name().to_owned();
+        let inputs = subject.digest() + if strategy == Strategy::Crashes { "-crashes" } else { "" };
         // The first run has no fault, and shows whether the system works at all.
         let pending = vec![Plan { seed: 1, ..Plan::default() }];
         let (promises, symptoms) = subject.promises_with_symptoms().into_iter().unzip();
@@ -141,7 +139,8 @@ impl Search {
     }
 
     fn draw_generation(&mut self, subject: &Subject) {
-        (self.generation, self.known) = (self.runs, self.findings.len());
+        self.generation = self.runs;
+        self.known = self.findings.len();
         if self.is_turn_of_sweep(subject) {
             self.pending = self.draw_sweep(subject);
         }
@@ -204,7 +203,8 @@ impl Search {
         if is_suspect(plan, &ran) {
             return self.try_plan(lab, &plan.in_full());
         }
-        let (coverage, suspicion) = (Coverage::of(plan, &ran), ran.broken.first().cloned());
+        let coverage = Coverage::of(plan, &ran);
+        let suspicion = ran.broken.first().cloned();
         if matches!(plan.purpose, Purpose::History { is_first_start: true, .. }) {
             let proven = suspicion
                 .map_or(Ok(None), |rule| Err(format!("on new disks and without a crash, {}", rule.symptom)));
@@ -277,15 +277,18 @@ impl Search {
         let is_next = |finding: &Finding| finding.replays.is_none() && (all || runs >= finding.is_due_at);
         while let Some(at) = self.findings.iter().position(is_next) {
             let old = &self.findings[at];
-            let (mut trail, mut best) = (old.trail.clone().unwrap_or_else(|| Trail::of(old)), None);
+            let mut trail = old.trail.clone().unwrap_or_else(|| Trail::of(old));
+            let mut best = None;
             let replays = shrink(lab, &old.rule, &mut trail, &mut best).and_then(|()| {
                 if best.is_none() {
                     best = lab.show_again(&old.plan, &old.rule)?;
                 }
                 best.as_ref().map_or(Ok(false), |best| lab.replays(best))
             });
-            let (replays, mut new) = (replays.ok(), old.shown_by(best.as_ref(), lab));
-            (new.replays, new.trail) = (replays, replays.is_none().then_some(trail));
+            let replays = replays.ok();
+            let mut new = old.shown_by(best.as_ref(), lab);
+            new.replays = replays;
+            new.trail = replays.is_none().then_some(trail);
             self.findings[at] = new;
             keep(self, best.as_ref().map(|best| (at, best)))?;
             if replays.is_none() {
@@ -311,7 +314,8 @@ mod tests {
         let subject = Subject::new(&loaded, Backend::Kernel, &gallery).expect("it is a model");
         // Each command may make this many runs, and goes on from the stored state.
         let search = |most: u64| {
-            let (mut search, mut stopped_shrinkings) = (Search::new(&subject, 1, None, Strategy::Guided), 0);
+            let mut search = Search::new(&subject, 1, None, Strategy::Guided);
+            let mut stopped_shrinkings = 0;
             for more in 0..200 {
                 let asked = AtomicU64::new(0);
                 let must_stop = |_: &Lab<'_>| asked.fetch_add(1, Ordering::Relaxed) >= most + more / 4;
@@ -321,7 +325,8 @@ mod tests {
             }
             (serde_json::json!(search), stopped_shrinkings)
         };
-        let ((stopped, interruptions), (whole, _)) = (search(2), search(1_000_000));
+        let (stopped, interruptions) = search(2);
+        let (whole, _) = search(1_000_000);
         assert!(interruptions > 1 && whole["findings"][0]["replays"] == true, "{interruptions}");
         assert!(stopped == whole, "{} {}", stopped["findings"], whole["findings"]);
     }

@@ -79,7 +79,8 @@ impl Setting {
 /// The fields keep their values if `kind` names another workload.
 fn change_load(workload: &mut Value, changes: &Value) {
     let Some((kind, load)) = workload.as_object().and_then(|it| it.iter().next()) else { return };
-    let (kind, mut load) = (changes["kind"].as_str().unwrap_or(kind).to_owned(), load.clone());
+    let kind = changes["kind"].as_str().unwrap_or(kind).to_owned();
+    let mut load = load.clone();
     merge(&mut load, changes);
     merge(&mut load, &json!({ "kind": null }));
     *workload = json!({ kind: load });

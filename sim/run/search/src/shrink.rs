@@ -39,7 +39,8 @@ enum Glance {
 
 impl Trail {
     pub fn of(finding: &Finding) -> Trail {
-        let (first, shows_at) = (finding.plan.clone(), finding.shows_at);
+        let first = finding.plan.clone();
+        let shows_at = finding.shows_at;
         Trail { first, shows_at, glances: BTreeMap::new(), proofs: BTreeMap::new() }
     }
 }
@@ -202,8 +203,8 @@ mod tests {
     fn reduced(shows: impl Fn(&Plan) -> bool, shows_at: Option<u64>) -> (Plan, usize) {
         let step = |at| Step { at, ..Step::new(["crash", "cut", "pause"][at as usize % 3], "a", json!({})) };
         let settings = vec![Setting::strict_disk()];
-        let (plan, mut attempts) =
-            (Plan { storm: (1..=120).map(step).collect(), settings, ..Plan::default() }, 0);
+        let plan = Plan { storm: (1..=120).map(step).collect(), settings, ..Plan::default() };
+        let mut attempts = 0;
         let mut attempt = |plan: Plan| {
             attempts += 1;
             Ok(shows(&plan).then_some(plan))

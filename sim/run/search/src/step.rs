@@ -67,7 +67,8 @@ impl Step {
 
     pub fn widen(&mut self) {
         if let Some(((from, event), (_, waits))) = self.wider.clone().zip(self.trigger.clone()) {
-            (self.trigger, self.micros) = (Some((event, waits + self.at.saturating_sub(from))), 0);
+            self.trigger = Some((event, waits + self.at.saturating_sub(from)));
+            self.micros = 0;
             self.at = self.at.min(from);
         }
     }

@@ -69,7 +69,8 @@ pub fn load(path: &Path) -> Result<Loaded, LoadError> {
 impl Subject {
     /// Fails if the description is invalid, or if containers cannot be started to learn it.
     pub(crate) fn described(loaded: &Loaded, backend: Backend, gallery: &Path) -> Result<Subject, Error> {
-        let ((mut description, sources), scenario) = (Description::find(loaded, gallery)?, &loaded.scenario);
+        let (mut description, sources) = Description::find(loaded, gallery)?;
+        let scenario = &loaded.scenario;
         let mut left_out = Vec::new();
         if scenario.faults.is_empty() {
             let rule = |text: &String| OwnRule {

@@ -39,7 +39,8 @@ impl Finding {
     }
 
     fn lines(&self, folder: &Path, earlier: &[Finding]) -> Vec<String> {
-        let (mut lines, at) = (self.details(), earlier.len());
+        let mut lines = self.details();
+        let at = earlier.len();
         lines.extend(self.scene.iter().flat_map(|scene| scene.lines()));
         let is_same = |it: &Finding| it.replays.is_some() && it.explains(&self.rule, &self.plan, u64::MAX);
         let same = earlier.iter().position(is_same).filter(|_| self.replays.is_some());
@@ -75,8 +76,8 @@ impl Search {
 
     /// The numbers of the classes that are known and tried, or those of the durable steps in a search of release e39322c5.
     fn durable_steps(&self) -> (u64, u64) {
-        let (counts, points) =
-            (self.coverage.classes.counts(), self.coverage.durable_steps.values().flat_map(|it| it.values()));
+        let counts = self.coverage.classes.counts();
+        let points = self.coverage.durable_steps.values().flat_map(|it| it.values());
         (
             counts.classes + points.clone().count() as u64,
             counts.tried + points.filter(|it| it["hits"] != 0).count() as u64,
@@ -84,8 +85,8 @@ impl Search {
     }
 
     fn line_of_sweep(&self) -> Option<String> {
-        let ((known, tried), Counts { states, judged, inconclusive, cut_off, .. }) =
-            (self.durable_steps(), self.coverage.classes.counts());
+        let (known, tried) = self.durable_steps();
+        let Counts { states, judged, inconclusive, cut_off, .. } = self.coverage.classes.counts();
         if self.sweep.runs == 0 {
             return (known > 0).then(|| format!("Durable steps: a kill or a power loss has met {tried} of the {known} that the runs reached."));
         }
@@ -128,7 +129,8 @@ impl Search {
     /// A risky command excuses most rules, and only some runs have a failover, so each promise has its own number of runs.
     fn lines_of_promises(&self) -> Vec<String> {
         let runs = |symptom: &str| self.coverage.judged.get(symptom).copied().unwrap_or(0);
-        let (mut checked, mut unchecked) = (Vec::new(), Vec::new());
+        let mut checked = Vec::new();
+        let mut unchecked = Vec::new();
         for (at, words) in self.promises.iter().enumerate() {
             // The parts of an earlier release have no such numbers.
             match self.symptoms.get(at).map(|symptom| runs(symptom)) {
@@ -155,7 +157,8 @@ impl Search {
 
     fn lines_of_commands(&self) -> Vec<String> {
         let failed = self.coverage.commands.iter().filter(|(_, times)| **times == 0);
-        let (mut lines, mut unanswered) = (Vec::new(), 0);
+        let mut lines = Vec::new();
+        let mut unanswered = 0;
         for (words, _) in failed {
             match self.coverage.refusals.get(words) {
                 Some(why) => lines.push(format!("This command never succeeded: {words} ({why})")),
@@ -244,7 +247,8 @@ impl Search {
                 "capsule": path("capsule"), "scenario": path("json"), "page": path("html"),
             })
         };
-        let (coverage, (known, tried)) = (&self.coverage, self.durable_steps());
+        let coverage = &self.coverage;
+        let (known, tried) = self.durable_steps();
         let whole = json!({
             "name": self.name, "seed": Seed(self.seed), "runs": self.runs, "partial": is_partial,
             "promises": self.promises, "left_out": self.left_out, "inconclusive": self.inconclusive,

@@ -107,7 +107,8 @@ impl Variant {
         let system = &self.base["system"][scenario.system.name()];
         let mut variables =
             if scenario.system.needs_real_programs() { &system["settings"] } else { system }.clone();
-        let (latency, containers) = (scenario.network.latency.p99, scenario.system.runs_containers());
+        let latency = scenario.network.latency.p99;
+        let containers = scenario.system.runs_containers();
         let has_upgrade = system["upgrade_to"].is_string();
         merge(
             &mut variables,

@@ -145,7 +145,9 @@ pub(crate) fn of(
     let mut doubt = missing_evidence(&rules, run, records);
     let mut broken = Vec::from_iter(rules.into_iter().filter_map(|rule| rule.broken_by(plan, run, records)));
     // A server that waits for its operator does not excuse a crash or a wrong answer.
-    if let Some(reason) = repairs::needed(description, plan, records).filter(|_| !broken.is_empty()) {
+    if let Some(reason) = repairs::needed(description, plan, records)
+        && !broken.is_empty()
+    {
         broken.retain(|rule| rule.proof == Proof::AnyRun);
         doubt = Some(Doubt::Other(reason.to_owned()));
     }

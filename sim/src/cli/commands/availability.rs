@@ -98,8 +98,10 @@ struct Scenario {
 /// to be like the drilled ones; nothing else is taken to fail. Exit 3: the objective is missed; 6: that cannot be said, as
 /// `run` would be inconclusive too, or as runs never recovered that would decide it.
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    let (seeds, threads) = (args.seeds.chosen()?, args.jobs.unwrap_or_else(cores).max(1));
-    let (mut scenarios, mut unproven) = (Vec::new(), Vec::new());
+    let seeds = args.seeds.chosen()?;
+    let threads = args.jobs.unwrap_or_else(cores).max(1);
+    let mut scenarios = Vec::new();
+    let mut unproven = Vec::new();
     for Rated { name, failures } in &args.names {
         for mut job in select::jobs(cli, std::slice::from_ref(name), seeds.as_ref(), args.real.backend())? {
             args.real.prepare(&mut job.loaded)?;
@@ -137,8 +139,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 /// The estimate for one scenario if a failure was measured, and the reasons why its runs prove nothing.
 fn estimate(job: &Job, failures: f64, threads: usize) -> (Option<YearEstimate>, Vec<String>) {
     let result = judge(job, spread(&job.seeds, threads, |seed| line_without_digest(job, *seed)));
-    let (summary, runs): (_, Vec<Measurement>) =
-        (result.summary, result.lines.into_iter().map(|line| line.measurement).collect());
+    let summary = result.summary;
+    let runs: Vec<Measurement> = result.lines.into_iter().map(|line| line.measurement).collect();
     if !summary.shortened.is_empty() && job.loaded.scenario.allows_shortened_faults() {
         eprintln!("warning: {}: {}", printable(&summary.name), summary.shortened);
     }

@@ -63,7 +63,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         if args.sections.is_empty() { usual.copied().collect() } else { args.sections.clone() };
     check_options(args, &sections)?;
     let mut defects = args.defects.clone();
-    (defects.image_paths, defects.pulls_images) = (args.images.images.clone(), args.images.pull);
+    defects.image_paths = args.images.images.clone();
+    defects.pulls_images = args.images.pull;
     let mut real = BackendArgs::new(Some(Backend::Binary), args.run.clone());
     real.images.clone_from(&args.images);
     real.images.apply();
@@ -81,7 +82,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         prepare_programs: &|loaded: &mut Loaded| Ok(real.prepare(loaded)?),
         read_campaign: &|folder: &Path| Ok(report::stored_campaign(folder)?.campaign),
     };
-    let (other, out) = (args.against.as_deref(), std::io::stdout());
+    let other = args.against.as_deref();
+    let out = std::io::stdout();
     let is_met = bench.measure_with_defects(&sections, other, &args.bugs, &defects, out)?;
     Ok(if is_met { Exit::Holds } else { Exit::Verdict(3) })
 }

@@ -36,7 +36,9 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
 
 fn work(args: &Args) -> Result<(), Error> {
     let cache = Cache::of_user()?;
-    let (images, size, folder) = (cache.images()?, cache.bytes(), cache.folder().to_string_lossy());
+    let images = cache.images()?;
+    let size = cache.bytes();
+    let folder = cache.folder().to_string_lossy();
     if args.clear {
         cache.clear()?;
     }

@@ -55,7 +55,8 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     options.system.clone_from(&args.system);
     options.out.clone_from(&args.out);
     options.prefix.clone_from(&args.prefix);
-    (options.update, options.real) = (args.update, args.real);
+    options.update = args.update;
+    options.real = args.real;
     let report = args.import.import(options, &args.images)?;
     match args.format {
         Form::Human => print!("{}", report.to_text()),

@@ -121,7 +121,8 @@ impl Files<'_> {
             partial: lab.is_interrupted(),
             faults,
         };
-        let (text, html) = (terse(scenario), report.to_html());
+        let text = terse(scenario);
+        let html = report.to_html();
         outputs::write_result(&self.args.out, &[(&file, &text), (&capsule, &after.capsule), (&page, &html)])?;
         Ok(report)
     }

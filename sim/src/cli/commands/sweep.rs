@@ -147,7 +147,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 
 fn race_with_progress(points: &Points, threads: usize, interrupt: &Interrupt) -> Result<Sweep, Failure> {
     let most = points.jobs.iter().map(|job| job.seeds.len()).sum::<usize>();
-    let (mut bar, mut shown) = (ProgressBar::new(1.0), 0.0);
+    let mut bar = ProgressBar::new(1.0);
+    let mut shown = 0.0;
     let mut tell = |done: usize, total: usize| {
         let part = done as f64 / total.max(1) as f64;
         // Settings that are beaten shorten the work: the bar never goes back.
@@ -216,7 +217,9 @@ fn to_json(sweep: &Sweep) -> Result<String, Failure> {
 
 fn keep(folder: &Path, args: &Args, call: &Call, sweep: &Sweep) -> Result<(), Failure> {
     let about = [format!("Made by: {}", call.command()), format!("Build {ENGINE}")];
-    let (json, picture, page) = (to_json(sweep)?, picture_file(sweep), page(sweep, &about));
+    let json = to_json(sweep)?;
+    let picture = picture_file(sweep);
+    let page = page(sweep, &about);
     outputs::write_result(folder, &[("sweep.json", &json), ("sweep.svg", &picture), ("sweep.html", &page)])?;
     if args.format == Format::Human {
         println!("page    {}", folder.join("sweep.html").display());

@@ -102,7 +102,8 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
             .for_each(|cause| crate::cli::support::progress::say(&format!("cause: {}", printable(cause))));
         add_turning_point(&mut report, &question, &lab);
     }
-    (report.runs, report.partial) = (lab.runs(), lab.is_interrupted());
+    report.runs = lab.runs();
+    report.partial = lab.is_interrupted();
     drop(progress);
     let name = format!("{stem}.why.html");
     let page = args.out.as_ref().map(|folder| folder.join(&name));
@@ -156,6 +157,7 @@ fn around(events: &[Line], found: Option<&Line>) -> Vec<TurningPoint> {
         |line: &&Line| Some(*line) == found || (line.weight > Weight::Background && !is_repeated(line));
     let told: Vec<&Line> = events.iter().filter(is_told).collect();
     let Some(at) = told.iter().position(|line| Some(*line) == found) else { return Vec::new() };
-    let (from, until) = (at.saturating_sub(AROUND), (at + AROUND + 1).min(told.len()));
+    let from = at.saturating_sub(AROUND);
+    let until = (at + AROUND + 1).min(told.len());
     told[from..until].iter().map(|line| event(line)).collect()
 }

@@ -193,7 +193,9 @@ fn decided(
     jobs: &[Job],
     campaign: &mut Campaign,
 ) -> Comparison {
-    let (mut more, mut made, mut worst) = (Vec::new(), vec![0; jobs.len()], Verdict::Ok);
+    let mut more = Vec::new();
+    let mut made = vec![0; jobs.len()];
+    let mut worst = Verdict::Ok;
     loop {
         let comparison = compare(&more);
         let open = comparison.undecided(gate).into_iter();
@@ -202,7 +204,8 @@ fn decided(
         let Some(at) = next.filter(|_| signals::heard().is_none()) else {
             return comparison;
         };
-        let (job, summary) = (&jobs[at], &mut campaign.scenarios[at].summary);
+        let job = &jobs[at];
+        let summary = &mut campaign.scenarios[at].summary;
         let compared = comparison.scenarios.iter().find(|it| it.name == summary.name);
         let (why, count) = match compared.filter(|it| it.verdict == Change::Unpaired && it.baseline_only > 0)
         {
@@ -225,7 +228,8 @@ fn decided(
         let Some(lines) = lines else { return comparison };
         let failed = lines.iter().find(|line| line.failed() && !summary.is_accepted());
         summary.notes.extend(failed.map(|line| {
-            let (broken, replay) = (line.failures.join("`, `"), checked_replay(job, line));
+            let broken = line.failures.join("`, `");
+            let replay = checked_replay(job, line);
             format!("seed {}, which ran only for the comparison, breaks `{broken}`: {replay}", line.seed)
         }));
         let alone = |line: &RunLine| {
@@ -280,7 +284,8 @@ mod tests {
             (1..=10).map(line).collect()
         };
         for now in ["memgraph/upgrade-one-by-one-slow", "memgraph/rolling-update-slow"] {
-            let (mut stored, runs) = (named("memgraph/rolling-update-slow"), named(now));
+            let mut stored = named("memgraph/rolling-update-slow");
+            let runs = named(now);
             use_present_names(&mut stored, &runs);
             let comparison = compare(&stored, &runs);
             assert_eq!((comparison.scenarios[0].pairs, comparison.unpaired.len()), (10, 0), "{now}");

@@ -28,7 +28,8 @@ pub(crate) fn must_be_current(jobs: &[Job]) -> Result<(), Failure> {
 /// if they cannot be read, which the backend reports.
 pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<Change>)> {
     let containers = system.containers()?;
-    let (earlier, now) = (containers.stored_digests().clone(), containers.read_digests().ok()?);
+    let earlier = containers.stored_digests().clone();
+    let now = containers.read_digests().ok()?;
     // An image that `compare` or `sweep` has exchanged is no change.
     let differing = earlier.iter().filter(|(name, digest)| now.get(*name).is_some_and(|new| new != *digest));
     let mut changed = Vec::from_iter(differing.map(|(name, old)| match name.strip_prefix(MODE) {
@@ -163,7 +164,10 @@ pub(crate) fn renew_digests(loaded: &mut Loaded, since: &str) {
     changed.iter().for_each(|change| warn_once(format!("since {since}, {change}")));
     match &mut loaded.scenario.system {
         SystemConfig::Compose(config) if changed.is_empty() => config.digests = digests,
-        SystemConfig::Compose(config) => (config.shell, config.digests) = (config.current_shell(), digests),
+        SystemConfig::Compose(config) => {
+            config.shell = config.current_shell();
+            config.digests = digests;
+        }
         SystemConfig::Kubernetes(config) => config.digests = digests,
         _ => {}
     }

@@ -82,11 +82,12 @@ impl ImportArgs {
         options.profiles.clone_from(&self.profile);
         options.env_files.clone_from(&self.env_file);
         options.namespace.clone_from(&self.namespace);
-        (options.check, options.test) = (self.check.clone(), self.test.clone());
+        options.check = self.check.clone();
+        options.test = self.test.clone();
         options.invariant.clone_from(&self.invariant);
         options.upgrade_to.clone_from(&self.upgrade_to);
-        (options.data_size, options.write_rate) =
-            (self.data_size.map(|it| it.0), self.write_rate.map(ByteRate::bytes));
+        options.data_size = self.data_size.map(|it| it.0);
+        options.write_rate = self.write_rate.map(ByteRate::bytes);
         options.environment = environment();
         if options.real {
             check_host()?;
@@ -192,10 +193,13 @@ impl ComposeArgs {
         };
         let mut options = Options::default();
         options.from = names.iter().map(PathBuf::from).collect();
-        (options.out, options.real, options.update, options.forget_options) =
-            (out.clone(), real.backend().has_programs(), true, true);
+        options.out = out.clone();
+        options.real = real.backend().has_programs();
+        options.update = true;
+        options.forget_options = true;
         options.least_detection_ms = Some(self.least_detection_ms);
-        let (import, images) = (self.import.clone(), real.images.clone());
+        let import = self.import.clone();
+        let images = real.images.clone();
         let import = move || import.import(options, &images);
         let report =
             if real.backend() == Backend::Binary { binary::keeping_survey(import) } else { import() };
@@ -302,7 +306,8 @@ pub(crate) fn is_pipe(name: &str) -> bool {
 /// Whether an argument names a file of a deployment. Scenarios are JSON, whatever their files are called.
 pub(crate) fn is_file(name: &str) -> bool {
     const BEGINNING: u64 = 4_096;
-    let (path, mut beginning) = (Path::new(name), Vec::new());
+    let path = Path::new(name);
+    let mut beginning = Vec::new();
     let ends_in =
         |all: &[&str]| path.extension().is_some_and(|end| all.iter().any(|it| end.eq_ignore_ascii_case(it)));
     if ends_in(&["yaml", "yml", "conf", "cfg"]) {

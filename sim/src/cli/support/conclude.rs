@@ -62,8 +62,8 @@ pub(crate) fn conclude(
     let asked = signals::listen();
     // The user sees the results even if the folder has no room for the reports, so that error is returned later.
     let written = store.map(|store| {
-        let (made, seeds) =
-            (MadeRuns::of(store.folder()), (0..jobs.len()).map(|job| runs.seeds(job)).collect());
+        let made = MadeRuns::of(store.folder());
+        let seeds = (0..jobs.len()).map(|job| runs.seeds(job)).collect();
         let keeper = Keeper { store, made: &made, seeds, keep: outputs.keep, parts: outputs.parts };
         write_reports(
             &keeper,
@@ -146,7 +146,8 @@ pub(crate) fn heading(engine: &str, campaign: &Campaign) -> Vec<String> {
     let mut backends: Vec<&str> = summaries().map(|summary| summary.backend.as_str()).collect();
     backends.compact_sort();
     backends.dedup();
-    let (count, backends) = (campaign.scenarios.len(), backends.join(", "));
+    let count = campaign.scenarios.len();
+    let backends = backends.join(", ");
     vec![format!("Build {engine}: {runs} runs of {count} scenarios on {backends}")]
 }
 

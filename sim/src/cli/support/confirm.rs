@@ -86,12 +86,15 @@ impl Confirmer<'_> {
         values: &str,
         scenarios: &[&Scenario],
     ) -> Result<Confirmation, Failure> {
-        let (mut all, mut details, mut differs, mut is_open) =
-            (Vec::new(), Vec::new(), false, scenarios.is_empty());
+        let mut all = Vec::new();
+        let mut details = Vec::new();
+        let mut differs = false;
+        let mut is_open = scenarios.is_empty();
         for scenario in scenarios {
-            let (model_job, real_job) =
-                (self.job(scenario, Backend::Kernel)?, self.job(scenario, Backend::Binary)?);
-            let (model, real) = (self.lines(&model_job), self.lines(&real_job));
+            let model_job = self.job(scenario, Backend::Kernel)?;
+            let real_job = self.job(scenario, Backend::Binary)?;
+            let model = self.lines(&model_job);
+            let real = self.lines(&real_job);
             let [expected, found] = [(&model_job, &model), (&real_job, &real)]
                 .map(|(job, lines)| judge(job, lines.clone()).summary);
             let (agrees, figures) = agreement(&model, &real);

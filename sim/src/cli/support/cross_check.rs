@@ -73,7 +73,8 @@ fn with_row(table: &str, name: &str, row: &str) -> String {
 }
 
 fn row(name: &str, check: &CrossCheck) -> String {
-    let (here, there) = (check.p50_here, check.p50_there);
+    let here = check.p50_here;
+    let there = check.p50_there;
     let apart = match (here, there) {
         (Some(here), Some(there)) if here > 0.0 => format!("{:+.1} %", (there - here) / here * 100.0),
         _ => "-".to_owned(),

@@ -41,7 +41,8 @@ fn shortened(scenario: &Scenario) -> Option<Scenario> {
     let expected = Vec::from_iter(scenario.expect.iter().filter_map(|text| parse(text).ok()));
     let absence =
         Duration::from_secs((recovery_target(expected.iter())? / 1e3).ceil() as u64).checked_add(MARGIN)?;
-    let (saved, mut all) = (ABSENCE.checked_sub(absence)?, scenario.to_value());
+    let saved = ABSENCE.checked_sub(absence)?;
+    let mut all = scenario.to_value();
     let time = |value: &Value| Some(value.as_str()?.parse::<Span>().ok()?.0);
     let mut places = vec!["/duration".to_owned(), "/heal_at".to_owned()];
     match &scenario.faults[..] {

@@ -61,7 +61,8 @@ pub(crate) fn show_with(
     next: Option<(String, String)>,
     more: &str,
 ) -> std::io::Result<()> {
-    let (out, mut screen) = (&mut std::io::stdout().lock(), Vec::new());
+    let out = &mut std::io::stdout().lock();
+    let mut screen = Vec::new();
     match format {
         Format::Human if full => format.write(campaign, &mut screen)?,
         Format::Human => {

@@ -37,7 +37,8 @@ impl ImageArgs {
 #[expect(clippy::disallowed_methods, reason = "the user waits in real time")]
 fn show(task: &str) {
     static NEXT: Mutex<Option<Instant>> = Mutex::new(None);
-    let (mut next, now) = (NEXT.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+    let mut next = NEXT.lock().unwrap_or_else(PoisonError::into_inner);
+    let now = Instant::now();
     if now >= *next.get_or_insert(now + FIRST_LINE_AFTER) {
         *next = Some(now + LINE_EVERY);
         progress::say(&format!("progress: {}", printable(task)));

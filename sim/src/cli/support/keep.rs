@@ -45,7 +45,8 @@ pub(crate) fn shelf(folder: &Path) -> Shelf {
 fn is_another_run(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
     let differs = RunDigest::of_failure(failure).is_some_and(|it| it.trace() != outcome.trace.hex());
     if differs {
-        let (name, FailureLine { seed, replay, .. }) = (&job.loaded.scenario.name, failure);
+        let name = &job.loaded.scenario.name;
+        let FailureLine { seed, replay, .. } = failure;
         super::real::warn_once(format!(
             "seed {seed} of {name} gives another run now, so the report cannot draw it. `{replay}` names what differs"
         ));
@@ -178,7 +179,9 @@ impl Keeper<'_> {
         for failure in result.summary.failures.iter_mut().take(CAPSULES_MAX) {
             let name = capsule_name(&scenario.name, failure.seed);
             // The machine that made the run knows its circumstances.
-            if let Some(capsule) = self.of_parts(&name).filter(|_| RunDigest::of_failure(failure).is_some()) {
+            if let Some(capsule) = self.of_parts(&name)
+                && RunDigest::of_failure(failure).is_some()
+            {
                 self.store.write(&name, &capsule)?;
                 failure.capsule = Some(name);
                 continue;

@@ -82,7 +82,8 @@ impl Known {
         campaign: &mut Campaign,
         made: &MadeRuns,
     ) -> Result<(), Failure> {
-        let (now, is_partial) = (with_commit(campaign.cover.date.clone()), campaign.partial);
+        let now = with_commit(campaign.cover.date.clone());
+        let is_partial = campaign.partial;
         for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
             if result.summary.acceptance.as_ref().is_some_and(|it| it.applies) {
                 continue;
@@ -94,8 +95,10 @@ impl Known {
                 failure.first_seen = Some(since.cloned().unwrap_or_else(|| format!("now, {now}")));
                 // Were they added now, a stopped campaign could not be resumed: it would have other seeds.
                 let is_new = since.is_none() && !is_partial;
-                if let Some(folder) =
-                    self.folder.as_ref().filter(|_| is_new && added < ADDED && job.backend.repeats())
+                if let Some(folder) = self.folder.as_ref()
+                    && is_new
+                    && added < ADDED
+                    && job.backend.repeats()
                 {
                     keep(folder, job, failure.seed, &now, made)?;
                     added += 1;

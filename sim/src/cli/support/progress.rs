@@ -54,7 +54,8 @@ impl Display {
 
     fn draw(&mut self, runs: &[Activity]) {
         let status = self.status().filter(|status| status.began.elapsed() >= TEXT_EVERY);
-        let (part, line) = (status.and_then(|status| status.part), status.map(Status::line));
+        let part = status.and_then(|status| status.part);
+        let line = status.map(Status::line);
         let template = match (part, &line, runs) {
             (_, None, []) => return self.drawn = None,
             (_, None, _) => "{wide_msg}",
@@ -89,13 +90,16 @@ impl Display {
 #[expect(clippy::disallowed_methods, reason = "the user waits in real time")]
 pub(crate) fn begin(every: Option<Span>, is_verbose: bool) {
     activity::listen(activity_ended);
-    let (is_terminal, began) = (std::io::stderr().is_terminal() && !is_verbose, Instant::now());
+    let is_terminal = std::io::stderr().is_terminal() && !is_verbose;
+    let began = Instant::now();
     let show = move || {
         let mut logged = Duration::ZERO;
         loop {
             std::thread::sleep(TEXT_EVERY);
             // The lock comes first, so that nothing is drawn about a run whose end has been handled.
-            let (mut display, runs, now) = (display(), activity::all(), began.elapsed());
+            let mut display = display();
+            let runs = activity::all();
+            let now = began.elapsed();
             let are_real = !runs.is_empty() || HAS_REAL_RUNS.load(Ordering::Relaxed);
             let pause = every.map_or_else(|| usual_pause(logged, are_real), |every| every.0);
             if is_terminal {
@@ -179,7 +183,8 @@ impl ProgressBar {
     /// is unknown.
     #[expect(clippy::disallowed_methods, reason = "the user waits in real time")]
     pub(crate) fn new(total: f64) -> Self {
-        let (mut display, began) = (display(), Instant::now());
+        let mut display = display();
+        let began = Instant::now();
         display.last_id += 1;
         let id = display.last_id;
         display.statuses.push(Status { id, began, part: None, text: String::new() });
@@ -222,7 +227,8 @@ impl ProgressBar {
         let part = (self.total > 0.0).then(|| (self.done / self.total).clamp(0.0, 1.0));
         let text = text();
         if let Some(status) = display().statuses.iter_mut().find(|status| status.id == self.id) {
-            (status.part, status.text) = (part, text);
+            status.part = part;
+            status.text = text;
         }
     }
 }
@@ -265,7 +271,8 @@ mod tests {
     #[test]
     fn a_run_is_described_by_its_phase_and_its_simulated_time() {
         let at = |phase, seconds| {
-            let (time, duration) = (Duration::from_secs(seconds), Duration::from_secs(60));
+            let time = Duration::from_secs(seconds);
+            let duration = Duration::from_secs(60);
             described(&Activity { name: "a seed 1".to_owned(), phase, time, duration, is_computing: false })
         };
         assert_eq!(at(Phase::Running, 12), "a seed 1: workload, 12.0 s of 60 s simulated");

@@ -52,7 +52,8 @@ impl BackendArgs {
 
     /// Where one side of a comparison runs, which its values `backend=` and `run=` may say, and its other values.
     pub(crate) fn of_side(&self, values: &[String]) -> Result<(BackendArgs, Vec<String>), Failure> {
-        let (mut own, mut others) = (BackendArgs::default(), Vec::new());
+        let mut own = BackendArgs::default();
+        let mut others = Vec::new();
         own.images = self.images.clone();
         for value in values.iter().flat_map(|text| text.split_whitespace()) {
             match value.split_once('=') {
@@ -111,7 +112,8 @@ impl BackendArgs {
             (_, None) => {}
             (Backend::Binary | Backend::Tcp, Some(program)) => {
                 if !loaded.scenario.system.run(program) {
-                    let (name, system) = (&loaded.scenario.name, before.name());
+                    let name = &loaded.scenario.name;
+                    let system = before.name();
                     let what = format!(
                         "{name}: --run cannot start servers of the system `{system}`: leave it out here"
                     );

@@ -250,7 +250,8 @@ pub(crate) fn supported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
         Backend::Docker => crate::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
         other => other == Backend::Binary && !has_model(job),
     };
-    let (mut kept, mut reasons) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut reasons = Vec::new();
     for job in jobs {
         match job.backend.supports(&job.loaded.scenario) {
             Ok(()) => kept.push(job),

@@ -105,7 +105,8 @@ fn damaged(samples: &[Vec<u8>], random: &mut impl Random) -> Vec<u8> {
 
 /// Decode in one piece until nothing more comes.
 fn eat_all<S: System>(codec: &mut dyn Codec<S>, bytes: &[u8]) -> bool {
-    let (mut input, mut out) = (BytesMut::from(bytes), BytesMut::new());
+    let mut input = BytesMut::from(bytes);
+    let mut out = BytesMut::new();
     loop {
         match codec.decode(&mut input, &mut out) {
             Ok(Some(_)) => {}
@@ -230,7 +231,8 @@ fn bolt_requests() -> Vec<Vec<u8>> {
 
 fn bolt_answers() -> Vec<Vec<u8>> {
     let mut codec = MemgraphWire.codec(Kind::Bolt, Side::Accepted);
-    let (mut input, mut out) = (BytesMut::from(&bolt_requests()[0][..]), BytesMut::new());
+    let mut input = BytesMut::from(&bolt_requests()[0][..]);
+    let mut out = BytesMut::new();
     while let Ok(Some(_)) = codec.decode(&mut input, &mut out) {}
     for answer in [
         Answer::Success { warning: false },

@@ -32,7 +32,8 @@ pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Resu
     put_identity(&folder, &authority.identity(HOST, Validity::starting(NOW, Duration::from_secs(3_600)))?)?;
     put_trust(&folder, &[&authority])?;
     let secure = TlsNet { net: Rc::new(TokioNet), tls: Some(Tls::new(&folder).map_err(io::Error::from)?) };
-    let (plain, encrypted) = (dials(&TokioNet)?, dials(&secure)?);
+    let plain = dials(&TokioNet)?;
+    let encrypted = dials(&secure)?;
     table.figure("dial and first answer, plain", plain, "us", Bar::None)?;
     table.figure("dial and first answer, TLS", encrypted, "us", Bar::None)?;
     table.figure("what a handshake adds", encrypted - plain, "us", Bar::AtMost(10_000.0))?;

@@ -518,7 +518,8 @@ mod tests {
     fn what_the_sets_state_makes_the_scenarios_that_are_kept() {
         let measured = Measured::read(None).expect("the project's own");
         for set in &measured[0].sets {
-            let (made, kept) = (scenario(set, &Noise::default()).expect(&set.id).scenario, shipped(&set.id));
+            let made = scenario(set, &Noise::default()).expect(&set.id).scenario;
+            let kept = shipped(&set.id);
             assert_eq!(made.system, kept.system, "{}", set.id);
             assert_eq!(made.network, kept.network, "{}", set.id);
             assert_eq!(made.disk, kept.disk, "{}", set.id);
@@ -585,10 +586,8 @@ mod tests {
         let sample = |age: f64| [("sentinels_age_s".to_owned(), json!(age))].into();
         young.samples = [3.0, 5.0, 6.0].map(sample).to_vec();
         let made = scenario(&young, &Noise::default()).expect("it states everything").scenario;
-        let (first, last) = (
-            firedrill_engine::scenario::Span::millis(7500),
-            firedrill_engine::scenario::Span::millis(12_500),
-        );
+        let first = firedrill_engine::scenario::Span::millis(7500);
+        let last = firedrill_engine::scenario::Span::millis(12_500);
         assert_eq!(*made.faults[0].at(), firedrill_engine::scenario::At::Range(first, last));
     }
 

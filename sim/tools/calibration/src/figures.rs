@@ -142,7 +142,8 @@ impl Run<'_> {
 
     /// The primary before the fault.
     fn old_primary(&self) -> Option<NodeIndex> {
-        let (struck, shard) = (self.struck()?, self.shard()?);
+        let struck = self.struck()?;
+        let shard = self.shard()?;
         let before = self.records.observations.iter().filter(|said| said.instant.at <= struck);
         let data = |node: NodeIndex| {
             let node = &self.records.topology.nodes[usize::from(node.0)];
@@ -224,7 +225,8 @@ impl Run<'_> {
     }
 
     fn first_ack_of_new(&self) -> Option<f64> {
-        let (struck, old) = (self.struck()?, self.old_primary()?);
+        let struck = self.struck()?;
+        let old = self.old_primary()?;
         let by_new = |write: &Operation| {
             let new = write.answered_by.is_some_and(|node| node != old);
             new && self.is_load(write) && self.is_struck(write) && !self.is_cut(write)
@@ -234,7 +236,8 @@ impl Run<'_> {
     }
 
     fn last_ack_of_old(&self, counts: impl Fn(&Operation) -> bool) -> Option<f64> {
-        let (struck, old) = (self.struck()?, self.old_primary()?);
+        let struck = self.struck()?;
+        let old = self.old_primary()?;
         let by_old = |write: &Operation| {
             write.answered_by == Some(old) && self.is_load(write) && self.is_struck(write)
         };

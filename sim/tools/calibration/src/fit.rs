@@ -72,8 +72,10 @@ pub fn is_settled(real: &[f64], model: &[f64]) -> bool {
 fn confidence(sorted: &[f64], quantile: f64) -> (f64, f64) {
     // The number of runs below the true quantile is binomial. Its terms are kept as logarithms, as the first ones underflow.
     let n = sorted.len();
-    let (mut log_term, mut at_most) = (n as f64 * (1.0 - quantile).ln(), 0.0);
-    let (mut low, mut high) = (f64::NEG_INFINITY, f64::INFINITY);
+    let mut log_term = n as f64 * (1.0 - quantile).ln();
+    let mut at_most = 0.0;
+    let mut low = f64::NEG_INFINITY;
+    let mut high = f64::INFINITY;
     for (below, value) in sorted.iter().enumerate() {
         at_most += log_term.exp();
         if at_most <= STOP_ERROR {

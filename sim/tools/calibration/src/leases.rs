@@ -26,7 +26,8 @@ pub fn names() -> impl Iterator<Item = String> {
 
 /// The scenario of a set of leases; `None` if it is a set of something else.
 pub fn scenario(set: &Set) -> Option<Result<Loaded, String>> {
-    let (service, fault) = (set.text("service")?, set.text("fault")?);
+    let service = set.text("service")?;
+    let fault = set.text("fault")?;
     Some(stated(set, service, fault))
 }
 

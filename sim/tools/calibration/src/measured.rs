@@ -69,7 +69,8 @@ impl Noise {
     /// As a scenario has it.
     pub fn lateness(&self) -> Value {
         let span = |millis: f64| format!("{}us", (millis * 1000.0).round());
-        let (p50, p99) = (span(self.median_p50), span(self.median_p99));
+        let p50 = span(self.median_p50);
+        let p99 = span(self.median_p99);
         json!({"p50": p50, "p99": p99, "p99_p95": span(self.p95_of_p99), "max": span(self.max)})
     }
 }
@@ -135,7 +136,8 @@ impl Measured {
                     Some((name.clone(), text.to_owned()))
                 };
                 if let Some((name, text)) = sample.iter().find_map(text) {
-                    let (id, at) = (&set.id, at + 1);
+                    let id = &set.id;
+                    let at = at + 1;
                     return Err(format!(
                         "sample {at} of `{id}`: `{name}` is the text \"{text}\", not a number; write it without quotes and with a decimal point, as 2.5"
                     ));
@@ -218,7 +220,8 @@ impl Set {
             spans.sort_by(f64::total_cmp);
             (!spans.is_empty()).then_some(spans)
         };
-        let (files, folders) = (spans("file_syncs_s")?, spans("folder_syncs_s")?);
+        let files = spans("file_syncs_s")?;
+        let folders = spans("folder_syncs_s")?;
         let rare = files[(files.len() - 1) * 99 / 100];
         Some(Disk { file: (median(&files), rare), folder: median(&folders) })
     }
@@ -237,7 +240,8 @@ impl Set {
 /// Bounds of an even spread, of which these are samples: they lie outside of them, by their range over their number less one.
 fn spread(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     let values: Vec<f64> = values.collect();
-    let (least, most) = (values.iter().copied().reduce(f64::min)?, values.iter().copied().reduce(f64::max)?);
+    let least = values.iter().copied().reduce(f64::min)?;
+    let most = values.iter().copied().reduce(f64::max)?;
     let beyond = (most - least) / (values.len().max(2) - 1) as f64;
     Some(((least - beyond).max(0.0), most + beyond))
 }

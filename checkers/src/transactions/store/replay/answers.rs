@@ -162,7 +162,9 @@ impl<'a> Replay<'a> {
                 }
             };
             if !is_right || !range.holds(&entry.key) {
-                let (key, value, revision) = (&entry.key, &entry.value, entry.revision);
+                let key = &entry.key;
+                let value = &entry.value;
+                let revision = entry.revision;
                 let what =
                     format!("it shows `{key}` = {value} as written at revision {revision}, at revision {at}");
                 return Some((key, at, what));

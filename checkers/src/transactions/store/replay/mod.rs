@@ -208,7 +208,9 @@ impl<'a> Replay<'a> {
         let deadlines = self.revisions.deadlines();
         let last = self.revisions.last();
         let mut made: Vec<UndoEntry<'a>> = Vec::new();
-        let (mut revision, mut from, mut steps) = (1, 0, 0);
+        let mut revision = 1;
+        let mut from = 0;
+        let mut steps = 0;
         let mut furthest: Option<(i64, Anomaly)> = None;
         while revision <= last {
             steps += 1;
@@ -219,7 +221,8 @@ impl<'a> Replay<'a> {
             let anomaly = match self.make(revision, from, deadline) {
                 Ok(one) => {
                     made.push(one);
-                    (revision, from) = (revision + 1, 0);
+                    revision = revision + 1;
+                    from = 0;
                     continue;
                 }
                 // No choice changes this key.

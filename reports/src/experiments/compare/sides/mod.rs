@@ -101,14 +101,17 @@ pub struct NewlyFailing {
 
 impl NewlyFailing {
     fn of(comparison: &ScenarioComparison) -> Option<NewlyFailing> {
-        let (scenario, seeds) = (comparison.name.clone(), comparison.newly_failing.clone());
-        let (expectations, counts) = (comparison.newly_broken.clone(), comparison.failures_count);
+        let scenario = comparison.name.clone();
+        let seeds = comparison.newly_failing.clone();
+        let expectations = comparison.newly_broken.clone();
+        let counts = comparison.failures_count;
         (!seeds.is_empty()).then_some(NewlyFailing { scenario, seeds, expectations, counts })
     }
 
     fn sentence(&self) -> String {
         let Self { scenario, seeds, expectations, counts } = self;
-        let (broken, seeds) = (expectations.join("`, `"), seed_list(seeds));
+        let broken = expectations.join("`, `");
+        let seeds = seed_list(seeds);
         match counts {
             true => format!("Only B breaks `{broken}`: {scenario}, {seeds}"),
             false => format!(
@@ -359,7 +362,8 @@ impl Sides {
             let (a, b) = metric.typical();
             let leans_to_better = self.verdict == "better" || decides.verdict == "unsure" && better > worse;
             let changed = if leans_to_better { better } else { worse };
-            let (changed, pairs) = (count(*changed), count(metric.pairs));
+            let changed = count(*changed);
+            let pairs = count(metric.pairs);
             format!(": {label} {} -> {} in {changed} of {pairs} pairs", metric.show(a), metric.show(b))
         });
         let alone: u64 = self.left_out().map(|unpaired| unpaired.runs).sum();
@@ -481,7 +485,8 @@ mod tests {
 
     #[test]
     fn a_faster_variant_that_loses_data_in_a_few_runs_is_not_better() {
-        let (slow, fast) = (runs(9_000.0, 0), runs(5_000.0, 0));
+        let slow = runs(9_000.0, 0);
+        let fast = runs(5_000.0, 0);
         assert_eq!(sides(&slow, &fast).verdict, "better");
         let lossy = sides(&slow, &runs(5_000.0, 7));
         assert_eq!(lossy.verdict, "unsure");
@@ -518,7 +523,8 @@ mod tests {
 
     #[test]
     fn figures_that_are_worse_are_not_hidden_behind_one_that_is_better() {
-        let (mut a, b) = (runs(5_000.0, 0), runs(9_000.0, 100));
+        let mut a = runs(5_000.0, 0);
+        let b = runs(9_000.0, 100);
         a.iter_mut().for_each(|line| line.measurement.load.failed = 500);
         let sentence = sides(&a, &b).sentence();
         assert!(sentence.starts_with("B is worse than A in 2 figures and better in 1: "), "{sentence}");
@@ -559,7 +565,8 @@ mod tests {
 
     #[test]
     fn a_table_does_not_hide_the_few_runs_that_lose_writes() {
-        let (lossy, rarely) = (runs(5_000.0, 100), runs(5_000.0, 30));
+        let lossy = runs(5_000.0, 100);
+        let rarely = runs(5_000.0, 30);
         let sides = sides(&lossy, &rarely);
         let text = sides.text(200, Style::Plain);
         let row = text.lines().find(|line| line.contains("lost writes, most in a run")).expect("it differs");

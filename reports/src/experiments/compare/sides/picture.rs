@@ -31,7 +31,8 @@ pub(super) fn slopes(id: &str, metric: &SideMetric) -> String {
     let y = Scale::new((0.0, top), (HEIGHT - BOTTOM, TOP + 14.0));
     // A run that never recovered ends above the scale.
     let height = |value: f64| if value >= NEVER_MS / 2.0 { TOP } else { y.at(value) };
-    let (a, b) = (LEFT + 24.0, WIDTH - RIGHT - 24.0);
+    let a = LEFT + 24.0;
+    let b = WIDTH - RIGHT - 24.0;
     for tick in &ticks {
         drawing.line("grid", (LEFT, y.at(*tick)), (WIDTH - RIGHT, y.at(*tick)));
         drawing.text("num end", LEFT - 6.0, y.at(*tick) + 4.0, &metric.metric.show(*tick));

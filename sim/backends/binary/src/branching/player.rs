@@ -185,7 +185,8 @@ impl<'a> Player<'a> {
 
     #[expect(clippy::disallowed_methods, reason = "the places of snapshots change no run")]
     fn continue_with(&mut self, copy: io::Result<BinaryWorld>) {
-        (self.copied_at, self.copies) = (Some(Instant::now()), self.copies + 1);
+        self.copied_at = Some(Instant::now());
+        self.copies = self.copies + 1;
         self.state = match copy {
             Ok(world) => State::Running(world.into()),
             Err(error) => State::Failed(error.to_string()),
@@ -201,7 +202,8 @@ impl<'a> Player<'a> {
     pub(super) fn report(&mut self) -> Report {
         let mut report = self.ask(|world| world.report());
         report.usage += self.spent;
-        (report.is_from_snapshot, report.not_copied) = (!self.has_started, self.not_copied.clone());
+        report.is_from_snapshot = !self.has_started;
+        report.not_copied = self.not_copied.clone();
         if let State::Failed(error) = &self.state {
             report.failed_copy = Some(error.clone());
         }

@@ -41,7 +41,8 @@ pub(super) struct TapeStep {
 
 impl TapeStep {
     pub(super) fn take(world: &mut BinaryWorld, input: Input, clients: &Clients) -> TapeStep {
-        let (mut progress, mut happenings) = (Progress::Happened, Vec::new());
+        let mut progress = Progress::Happened;
+        let mut happenings = Vec::new();
         match &input {
             Input::Join(_) => world.join(clients),
             Input::Branch(seed) => world.branch(*seed, clients),

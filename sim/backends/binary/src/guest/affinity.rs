@@ -32,8 +32,8 @@ fn own_times() -> Option<(u64, u64)> {
 impl Pinned {
     /// Takes the CPU that the host's scheduler has chosen for this thread, unless another has fewer worlds.
     pub(super) fn here() -> Pinned {
-        let (mut pinned, current) =
-            (Pinned { place: None, times: own_times().unwrap_or_default() }, sched_getcpu());
+        let mut pinned = Pinned { place: None, times: own_times().unwrap_or_default() };
+        let current = sched_getcpu();
         if let Ok(allowed) = sched_getaffinity(None) {
             pinned.take(allowed, |cpu| u64::from(cpu != current));
         }
@@ -42,7 +42,9 @@ impl Pinned {
 
     /// Moves to the CPU with the lowest rank among those with the fewest other worlds.
     fn take(&mut self, allowed: CpuSet, rank: impl Fn(usize) -> u64) {
-        let (mut in_use, mut only, own) = (in_use(), CpuSet::new(), self.cpu());
+        let mut in_use = in_use();
+        let mut only = CpuSet::new();
+        let own = self.cpu();
         let others_on =
             |cpu: usize| in_use.iter().filter(|used| **used == cpu).count() - usize::from(own == Some(cpu));
         let cpus = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu));

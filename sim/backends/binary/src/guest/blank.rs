@@ -93,7 +93,9 @@ fn prepare(blank: &mut Tracee, page: &mut Page) -> io::Result<()> {
 
 /// Maps the stub and the shared page. Until the stub is there, calls run from the process's entry point.
 fn map_stub(blank: &mut Tracee) -> io::Result<()> {
-    let (memory, registers, entry) = (blank.memory(), *blank.registers(), blank.pc());
+    let memory = blank.memory();
+    let registers = *blank.registers();
+    let entry = blank.pc();
     memory.poke(entry, &arch::CALL_AND_BREAKPOINT)?;
     let mut run = |call: Sysno, [start, length, protection, flags]: [u64; 4]| {
         // The fifth argument of `mmap` is the descriptor, and the shared file is the standard input.
@@ -116,7 +118,8 @@ fn clear_address_space(blank: &Tracee) -> io::Result<Vec<NativeCall>> {
     let of_host = maps.lines().filter(|line| line.ends_with("[vdso]") || line.contains("[vvar"));
     let mut kept = BTreeSet::from_iter(of_host.filter_map(super::memory::range_of_mapping));
     kept.extend([(STUB, SHARED + SHARED_SIZE), (USER_END, USER_END)]);
-    let (mut from, mut calls) = (0, Vec::new());
+    let mut from = 0;
+    let mut calls = Vec::new();
     for (start, end) in kept {
         calls.extend((start > from).then(|| NativeCall::new(Sysno::munmap, &[from, start - from])));
         from = end;

@@ -32,7 +32,8 @@ pub fn loop_of_client_go(path: &Path, code_bytes: u64) -> Option<u64> {
 }
 
 fn search(file: &File) -> Option<u64> {
-    let (sections, size) = (sections(file)?, file.metadata().ok()?.len());
+    let sections = sections(file)?;
+    let size = file.metadata().ok()?.len();
     let read = |section: &SectionHeader64<Le>, length: u64| {
         let mut bytes = vec![0; length.min(size) as usize];
         file.read_exact_at(&mut bytes, section.sh_offset(Le)).ok().map(|()| bytes)
@@ -42,7 +43,10 @@ fn search(file: &File) -> Option<u64> {
     let table = read(section, section.sh_size(Le))?;
     // The fields of the header have eight bytes, but their values fit into the first four.
     let number = |at: usize| Some(u32::from_le_bytes(*table.get(at..)?.first_chunk()?) as usize);
-    let (count, text, names, functions) = (number(8)?, number(24)?, number(32)?, number(64)?);
+    let count = number(8)?;
+    let text = number(24)?;
+    let names = number(32)?;
+    let functions = number(64)?;
     let name_of = |entry: usize| table.get(names + number(functions + number(entry + 4)? + 4)?..);
     let entry = (functions..table.len())
         .step_by(8)

@@ -60,9 +60,11 @@ pub fn host_instructions(
 }
 
 fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>> {
-    let (file, mut sites) = (File::open(path).map_err(crate::host::in_file(path))?, Vec::new());
+    let file = File::open(path).map_err(crate::host::in_file(path))?;
+    let mut sites = Vec::new();
     for start in (0..length).step_by(PIECE) {
-        let (from, to) = (start.saturating_sub(CONTEXT), (start + PIECE + CONTEXT).min(length));
+        let from = start.saturating_sub(CONTEXT);
+        let to = (start + PIECE + CONTEXT).min(length);
         let mut code = vec![0; to - from];
         file.read_exact_at(&mut code, offset + from as u64)?;
         let found = sites_in(&code, start - from..start - from + PIECE).into_iter();

@@ -12,7 +12,8 @@ const DT_RUNPATH: u64 = 29;
 const READ_MAX: u64 = 64 << 10;
 
 pub fn library_paths_of(program: &Path) -> Option<Vec<String>> {
-    let (executable, file) = (Executable::read(program).ok()?, File::open(program).ok()?);
+    let executable = Executable::read(program).ok()?;
+    let file = File::open(program).ok()?;
     let read = |address: u64| {
         let segment = executable
             .segments

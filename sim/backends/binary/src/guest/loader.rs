@@ -130,8 +130,8 @@ impl Executable {
     ) -> io::Result<()> {
         let mut calls = vec![NativeCall::open(O_RDONLY)];
         for segment in &self.segments {
-            let (start, protection) =
-                (page_down(base + segment.address), Area::anonymous(segment.protection).real_protection());
+            let start = page_down(base + segment.address);
+            let protection = Area::anonymous(segment.protection).real_protection();
             let file_end = if segment.file_size == 0 {
                 start
             } else {
@@ -142,8 +142,8 @@ impl Executable {
             space.add(start..file_end, view);
             space.add(file_end..end, Area::anonymous(segment.protection));
             if file_end > start {
-                let (flags, offset) =
-                    ((MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE).into(), page_down(segment.offset));
+                let flags = (MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE).into();
+                let offset = page_down(segment.offset);
                 let arguments = [start, file_end - start, protection, flags, NativeCall::DESCRIPTOR, offset];
                 calls.push(NativeCall::new(Sysno::mmap, &arguments));
             }
@@ -244,7 +244,8 @@ fn initial_stack(start: &Start<'_>, auxiliary: &[(u32, u64)]) -> Vec<u8> {
     let texts = start.arguments.iter().chain(start.environment).map(Vec::as_slice);
     let texts: Vec<&[u8]> = texts.chain([start.path, MACHINE.as_bytes(), &start.random]).collect();
     let size = (texts.iter().map(|text| text.len() + 1).sum::<usize>() + 8).next_multiple_of(16);
-    let (mut strings, mut addresses) = (Vec::with_capacity(size), Vec::new());
+    let mut strings = Vec::with_capacity(size);
+    let mut addresses = Vec::new();
     for text in texts {
         addresses.push(STACK_TOP - (size - strings.len()) as u64);
         strings.extend(text.iter().chain(&[0]));

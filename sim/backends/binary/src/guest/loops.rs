@@ -59,7 +59,8 @@ pub fn step_over(tracee: &mut Tracee, address: u64, original: Covered) -> io::Re
 /// Follows a thread for at most `steps` instructions, to see whether it returns to the same registers and memory. Only another
 /// thread can end such a loop.
 pub fn find_spin(tracee: &mut Tracee, steps: usize, hidden: Hidden<'_>) -> io::Result<Option<Spin>> {
-    let (mut it, mut vectors) = (Follower::new(tracee, hidden), Vec::new());
+    let mut it = Follower::new(tracee, hidden);
+    let mut vectors = Vec::new();
     for step in 0..steps {
         // The thread may not have reached its loop yet, so the state to compare with is renewed, as in Brent's algorithm.
         if step == 0 || step >= 8 && step.is_power_of_two() {
@@ -82,7 +83,8 @@ pub fn find_spin(tracee: &mut Tracee, steps: usize, hidden: Hidden<'_>) -> io::R
 /// Finds a loop that tests a value which stays the same, and otherwise only counts: each turn changes the same registers and memory
 /// by the same amounts. Returns its first instruction in the outermost function, which is the same wherever the thread was.
 pub fn find_counting_loop(tracee: &mut Tracee, hidden: Hidden<'_>) -> io::Result<Option<u64>> {
-    let (mut it, mut visits) = (Follower::new(tracee, hidden), BTreeMap::<_, u32>::new());
+    let mut it = Follower::new(tracee, hidden);
+    let mut visits = BTreeMap::<_, u32>::new();
     for _ in 0..COUNTING_STEPS {
         if !it.step()? {
             return Ok(None);
@@ -152,7 +154,8 @@ impl<'a> Follower<'a> {
 
     /// The general registers, and all memory that has been touched.
     fn values(&mut self) -> Vec<u128> {
-        let (registers, memory) = (self.state().general.map(u128::from), self.tracee.memory());
+        let registers = self.state().general.map(u128::from);
+        let memory = self.tracee.memory();
         registers.into_iter().chain(self.memory.keys().map(|address| number_at(memory, *address))).collect()
     }
 
@@ -163,7 +166,8 @@ impl<'a> Follower<'a> {
     }
 
     fn instruction_at(&mut self, address: u64) -> Instruction {
-        let (memory, hidden) = (self.tracee.memory(), self.hidden);
+        let memory = self.tracee.memory();
+        let hidden = self.hidden;
         *self.instructions.entry(address).or_insert_with(|| {
             let mut code = bytes_at(memory, address);
             code.iter_mut()
@@ -176,7 +180,8 @@ impl<'a> Follower<'a> {
     /// Returns the instructions that ran in a called function although the stack pointer was that of the caller. There are some
     /// wherever a call leaves its return address in a register.
     fn callees(&self, states: &[State]) -> BTreeSet<u64> {
-        let (mut open, mut found) = (BTreeMap::new(), BTreeSet::new());
+        let mut open = BTreeMap::new();
+        let mut found = BTreeSet::new();
         for (at, state) in states.iter().enumerate() {
             if let Some(first) = open.remove(&(state.address, state.stack_pointer)) {
                 let called: &[State] = &states[first..at];
@@ -197,7 +202,8 @@ impl<'a> Follower<'a> {
         if self.memory.contains_key(&address) {
             return;
         }
-        let (mut bytes, reach) = (bytes_at(self.tracee.memory(), address), ACCESS_MAX as u64);
+        let mut bytes = bytes_at(self.tracee.memory(), address);
+        let reach = ACCESS_MAX as u64;
         for (at, first) in self.memory.range(address.saturating_sub(reach)..address.saturating_add(reach)) {
             let shared = bytes.iter_mut().skip(at.saturating_sub(address) as usize);
             let earlier = first.iter().skip(address.saturating_sub(*at) as usize);
@@ -209,7 +215,8 @@ impl<'a> Follower<'a> {
     /// Executes and records the next instruction, unless that cannot be followed.
     fn step(&mut self) -> io::Result<bool> {
         let state = self.state();
-        let (instruction, memory) = (self.instruction_at(state.address), self.tracee.memory());
+        let instruction = self.instruction_at(state.address);
+        let memory = self.tracee.memory();
         if instruction.is_special() {
             return Ok(false);
         }
@@ -237,7 +244,8 @@ impl<'a> Follower<'a> {
             (!is_pause, Reverse(state.stack_pointer), callees.contains(&state.address), (*state).clone())
         };
         let (chosen, _) = self.states.iter().enumerate().min_by_key(rank).expect("a loop has an instruction");
-        let (chosen, length) = (self.states[chosen].clone(), self.states.len());
+        let chosen = self.states[chosen].clone();
+        let length = self.states.len();
         // The registers can be the same at several points of one turn, which then differ in memory.
         let mut candidates = Vec::new();
         for distance in 0..length {

@@ -63,9 +63,11 @@ fn transfer(
                 }
             },
         };
-        let (ranges, mut done) = (&allowed[access], 0);
+        let ranges = &allowed[access];
+        let mut done = 0;
         for buffer in buffers {
-            let (address, wanted) = (buffer.base as u64, buffer.len.min(length - done));
+            let address = buffer.base as u64;
+            let wanted = buffer.len.min(length - done);
             let next = ranges.get(ranges.partition_point(|it| it.end <= address));
             let room = next.filter(|it| it.contains(&address)).map_or(0, |it| (it.end - address) as usize);
             if copy(file, done..done + wanted.min(room), address).is_err() || room < wanted {

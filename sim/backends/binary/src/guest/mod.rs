@@ -88,7 +88,8 @@ impl Supervisor {
     pub fn new() -> io::Result<Supervisor> {
         arch::check_host()?;
         let refused = |error| Trouble::of_call("memfd_create", &error, None).report();
-        let (active, mut page) = (Some(Active::new()?), Page::create().map_err(refused)?);
+        let active = Some(Active::new()?);
+        let mut page = Page::create().map_err(refused)?;
         Ok(Supervisor { blank: blank::create(&mut page)?, page, active })
     }
 
@@ -99,7 +100,8 @@ impl Supervisor {
 
     /// A supervisor for copies of this one's guests.
     pub fn copy(&self) -> io::Result<Supervisor> {
-        let (active, mut page) = (Some(Active::new()?), self.page.share()?);
+        let active = Some(Active::new()?);
+        let mut page = self.page.share()?;
         affinity::share_with(self.blank.process());
         Ok(Supervisor { blank: self.blank.clone().fork(&mut page, tracee::Sharing::Nothing)?, page, active })
     }

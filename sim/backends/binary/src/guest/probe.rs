@@ -17,7 +17,8 @@ unsafe extern "C" {
 
 /// Returns it as an ELF file with one segment.
 pub fn program() -> Vec<u8> {
-    let (mut image, size) = (b"\x7fELF\x02\x01\x01".to_vec(), HEADERS + CODE_SIZE as u64);
+    let mut image = b"\x7fELF\x02\x01\x01".to_vec();
+    let size = HEADERS + CODE_SIZE as u64;
     put(
         &mut image,
         16,

@@ -52,7 +52,8 @@ pub(super) fn reap(thread: Pid) -> CpuTimes {
     loop {
         // SAFETY: zeroes are a valid `rusage`, and the call writes only to the two variables.
         let (result, status, usage) = unsafe {
-            let (mut status, mut usage) = (0, std::mem::zeroed::<libc::rusage>());
+            let mut status = 0;
+            let mut usage = std::mem::zeroed::<libc::rusage>();
             (
                 Errno::result(libc::wait4(thread.as_raw(), &raw mut status, libc::__WALL, &raw mut usage)),
                 status,

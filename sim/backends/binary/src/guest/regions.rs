@@ -22,7 +22,8 @@ pub struct Region {
 
 impl Region {
     fn parse(line: &str) -> Option<Region> {
-        let ((start, end), mut fields) = (range_of_mapping(line)?, line.splitn(6, ' ').skip(1));
+        let (start, end) = range_of_mapping(line)?;
+        let mut fields = line.splitn(6, ' ').skip(1);
         let access = fields.next()?;
         let bits = [('r', PROT_READ), ('w', PROT_WRITE), ('x', PROT_EXEC)];
         Some(Region {

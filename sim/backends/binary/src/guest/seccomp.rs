@@ -18,7 +18,8 @@ pub(super) fn filter() -> Vec<[u8; 8]> {
     let load = |offset: usize| instruction(BPF_LD | BPF_W | BPF_ABS, 0, 0, offset as u32);
     let unless_equal = |value: u32, skip: u8| instruction(BPF_JMP | BPF_JEQ | BPF_K, 0, skip, value);
     let decide = |action: u32| instruction(BPF_RET | BPF_K, 0, 0, action);
-    let (ip, own) = (offset_of!(seccomp_data, instruction_pointer), Entry::AfterNativeCall.address());
+    let ip = offset_of!(seccomp_data, instruction_pointer);
+    let own = Entry::AfterNativeCall.address();
     vec![
         load(offset_of!(seccomp_data, arch)),
         instruction(BPF_JMP | BPF_JEQ | BPF_K, 1, 0, super::arch::AUDIT_ARCH),

@@ -30,7 +30,8 @@ pub fn function_at(path: &Path, offset: u64) -> Option<String> {
 fn readable(mangled: &str) -> Option<String> {
     let rest = mangled.strip_prefix("_Z")?;
     let is_nested = rest.starts_with('N');
-    let (mut rest, mut names) = (rest.trim_start_matches(['N', 'K', 'L']), Vec::new());
+    let mut rest = rest.trim_start_matches(['N', 'K', 'L']);
+    let mut names = Vec::new();
     while let digits @ 1.. = rest.find(|letter: char| !letter.is_ascii_digit())? {
         let (name, after) = rest[digits..].split_at_checked(rest[..digits].parse().ok()?)?;
         names.push(name);

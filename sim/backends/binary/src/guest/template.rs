@@ -56,7 +56,9 @@ impl Template {
         replaced: &[&Region],
     ) -> io::Result<Template> {
         let saved = threads.iter_mut().map(|tracee| SavedThread::of(tracee)).collect::<io::Result<_>>()?;
-        let (mut process, mut calls, mut advice) = (threads[0].clone(), Vec::new(), Vec::new());
+        let mut process = threads[0].clone();
+        let mut calls = Vec::new();
+        let mut advice = Vec::new();
         // Idle threads would count against the host's limit on processes.
         threads[1..].iter_mut().for_each(|tracee| std::mem::replace(*tracee, process.clone()).exit(page));
         for (flag, clears, sets) in NOT_INHERITED {

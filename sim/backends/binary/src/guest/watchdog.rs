@@ -69,12 +69,14 @@ impl Drop for Watchdog {
 }
 
 fn watch(state: &State, ended: &mpsc::Receiver<()>) {
-    let (mut seen, mut at_first) = (0, None);
+    let mut seen = 0;
+    let mut at_first = None;
     while ended.recv_timeout(PERIOD) == Err(mpsc::RecvTimeoutError::Timeout) {
         state.periods.fetch_add(1, Relaxed);
         let turn = state.turn.load(Relaxed);
         if turn == 0 || turn != seen {
-            (seen, at_first) = (turn, None);
+            seen = turn;
+            at_first = None;
             continue;
         }
         let process = Pid::from_raw(turn as i32);

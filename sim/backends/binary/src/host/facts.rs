@@ -54,8 +54,8 @@ pub(super) struct Mount {
 
 /// The mount on which a path is, or would be created.
 pub(super) fn mount_of(path: &Path) -> Option<Mount> {
-    let (real, mounts) =
-        (path.ancestors().find_map(|it| it.canonicalize().ok())?, setting("/proc/self/mounts")?);
+    let real = path.ancestors().find_map(|it| it.canonicalize().ok())?;
+    let mounts = setting("/proc/self/mounts")?;
     let lines = mounts.lines().map(|line| Vec::from_iter(line.split(' '))).filter(|it| it.len() > 3);
     let own =
         lines.filter(|it| real.starts_with(it[1].replace("\\040", " "))).max_by_key(|it| it[1].len())?;

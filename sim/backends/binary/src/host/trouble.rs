@@ -55,7 +55,8 @@ pub fn in_file(path: &Path) -> impl Fn(io::Error) -> io::Error {
 
 /// Describes the folder of a real file, and the way to choose another one.
 fn folder_of(path: &Path) -> (String, &'static str) {
-    let (temporary, cache) = (std::env::temp_dir(), firedrill_images::Cache::of_user());
+    let temporary = std::env::temp_dir();
+    let cache = firedrill_images::Cache::of_user();
     let is_of_run =
         |rest: &Path| rest.iter().next().is_none_or(|it| it.to_string_lossy().starts_with("firedrill-"));
     match cache.ok().filter(|cache| path.starts_with(cache.folder())) {
@@ -216,7 +217,9 @@ impl Trouble {
             limit
         } else if let Some(path) = path.filter(|_| call == "mmap").filter(is_noexec) {
             Trouble::noexec(path)
-        } else if let Some(path) = path.filter(|_| error.kind() == io::ErrorKind::NotFound) {
+        } else if let Some(path) = path
+            && error.kind() == io::ErrorKind::NotFound
+        {
             Trouble::vanished(path)
         } else if has("Seccomp:") {
             Trouble::new(

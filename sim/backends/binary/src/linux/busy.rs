@@ -104,7 +104,8 @@ impl Linux {
     /// A loop may release and take a mutex in each turn, and sleep where it holds it. The thread that it has woken must therefore run
     /// before the next turn, or would never get that mutex.
     pub(super) fn step_aside_after_wake(&mut self, call: &super::calls::Call, result: i64) {
-        let (id, has_woken) = (call.thread, call.number == crate::guest::Sysno::futex as u64 && result > 0);
+        let id = call.thread;
+        let has_woken = call.number == crate::guest::Sysno::futex as u64 && result > 0;
         if has_woken && std::mem::take(&mut self.threads[id].has_spun) {
             self.threads[id].call = Some(self.sleeping_call(id, 10_000));
             self.supervisor.page.set(field::CALLS_LEFT, 0);
@@ -122,12 +123,13 @@ impl Linux {
     /// Looks at a thread that the watchdog has stopped, and tells whether it spins.
     fn judge_busy_thread(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<bool> {
         stretch.alarms += 1;
-        let (alarms, process) = (stretch.alarms, self.threads[id].process);
+        let alarms = stretch.alarms;
+        let process = self.threads[id].process;
         let address = self.threads[id].tracee.pc();
         tracing::debug!("a thread is busy at {}, alarm {alarms}", self.describe_address(process, address));
         if alarms == LONG_ALARMS {
-            let (program, node) =
-                (String::from_utf8_lossy(&self.processes[process].name), self.threads[id].node);
+            let program = String::from_utf8_lossy(&self.processes[process].name);
+            let node = self.threads[id].node;
             let who = format!("{program} on {}", self.nodes[node].name);
             crate::activity::announce_computation(&who, &self.describe_address(process, address));
         }
@@ -140,7 +142,8 @@ impl Linux {
             self.remember(process, address, false);
             return self.trap_spin(process, address).map(|()| true);
         }
-        let (tracee, traps) = (&mut self.threads[id].tracee, &self.processes[process].traps);
+        let tracee = &mut self.threads[id].tracee;
+        let traps = &self.processes[process].traps;
         if alarms >= *COUNTING_ALARMS.start()
             && let Some(address) =
                 loops::find_counting_loop(tracee, &|address| traps.get(&address)?.hidden_bytes())?
@@ -155,8 +158,8 @@ impl Linux {
         }
         let used = tracee.cpu_nanos().unwrap_or(u64::from(alarms) * SECOND / 4);
         if used - *stretch.cpu_at_first_alarm.get_or_insert(used) >= COMPUTES_FOR {
-            let (address, what) =
-                (tracee.pc(), format!("has computed for {} minutes", COMPUTES_FOR / SECOND / 60));
+            let address = tracee.pc();
+            let what = format!("has computed for {} minutes", COMPUTES_FOR / SECOND / 60);
             return Err(self.endless(process, address, &what));
         }
         Ok(false)
@@ -173,7 +176,8 @@ impl Linux {
 
     /// Takes a thread past the breakpoint of a remembered place, and tells whether it waits there. `None` if it has stopped elsewhere.
     fn pass_remembered(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<Option<bool>> {
-        let (process, now) = (self.threads[id].process, self.supervisor.page.get(field::NOW));
+        let process = self.threads[id].process;
+        let now = self.supervisor.page.get(field::NOW);
         let address = self.threads[id].tracee.breakpoint();
         let (original, counts) = match self.processes[process].traps.get(&address).copied() {
             Some(Trap::Spin(original)) => (original, false),
@@ -210,7 +214,8 @@ impl Linux {
     /// Tells whether a thread spins at a remembered place, and forgets a place at which threads mostly compute. An interpreter's
     /// loop is such a place, and following each thread there would slow it down a thousandfold.
     fn spins_again(&mut self, id: ThreadId, address: u64, original: Covered) -> io::Result<bool> {
-        let (spins, process) = (self.finds_spin(id, STEPS)?, self.threads[id].process);
+        let spins = self.finds_spin(id, STEPS)?;
+        let process = self.threads[id].process;
         let misses = self.false_alarms.entry(address).or_default();
         *misses = if spins { 0 } else { *misses + 1 };
         if *misses >= FALSE_ALARMS_MAX && !self.processes[process].borrows_memory {
@@ -233,7 +238,8 @@ impl Linux {
 
     /// Whether a run without this breakpoint would find a loop that counts here. A copy of the thread's process tries that.
     fn never_leaves(&mut self, id: ThreadId, address: u64) -> io::Result<bool> {
-        let (process, supervisor) = (&self.processes[self.threads[id].process], &mut self.supervisor);
+        let process = &self.processes[self.threads[id].process];
+        let supervisor = &mut self.supervisor;
         let shared: Vec<_> =
             process.shared_mappings.iter().map(|mapping| mapping.start..mapping.end).collect();
         let mut copy = supervisor.isolated_copy(&mut self.threads[id].tracee, &shared)?;
@@ -271,8 +277,8 @@ impl Linux {
 
     /// Sets a breakpoint in a loop that changes nothing. Generated code gets none, because it may be replaced at any time.
     fn trap_spin(&mut self, id: ProcessId, address: u64) -> io::Result<()> {
-        let (memory, is_of_file) =
-            (self.memory_of(id).expect("a thread of it has run"), self.code_at(id, address).is_some());
+        let memory = self.memory_of(id).expect("a thread of it has run");
+        let is_of_file = self.code_at(id, address).is_some();
         let process = &mut self.processes[id];
         if is_of_file && !process.borrows_memory && !process.traps.contains_key(&address) {
             process.traps.insert(address, Trap::Spin(memory.read_array(address)?));
@@ -300,7 +306,8 @@ impl Linux {
     fn place_of(&mut self, id: ProcessId, address: u64) -> Option<KnownLoop> {
         let (path, offset) = self.code_at(id, address)?;
         let real = self.real_file(id, &path).unwrap_or_default();
-        let (file, function) = (String::from_utf8_lossy(&path).into_owned(), function_at(&real, offset));
+        let file = String::from_utf8_lossy(&path).into_owned();
+        let function = function_at(&real, offset);
         Some(KnownLoop { file, file_size: size_of_file(&real), offset, function, is_certain: false })
     }
 

@@ -65,7 +65,8 @@ impl Linux {
             return;
         }
         // Processes that stem from one `exec` may share each page that they have in common, so it counts once.
-        let (mut families, mut largest) = (BTreeMap::<_, BTreeSet<u64>>::new(), None);
+        let mut families = BTreeMap::<_, BTreeSet<u64>>::new();
+        let mut largest = None;
         for (id, memory) in own {
             let process = &self.processes[id];
             let areas = self.memories.get(process.memory).into_iter().flat_map(|it| it.space.areas());
@@ -76,7 +77,9 @@ impl Linux {
             families.entry(Rc::as_ptr(&process.started_with)).or_default().extend(pages);
         }
         let used = families.values().map(|pages| pages.len() as u64 * crate::guest::layout::PAGE_SIZE).sum();
-        if let Some((_, largest)) = largest.filter(|_| used > limit) {
+        if let Some((_, largest)) = largest
+            && used > limit
+        {
             let program = String::from_utf8_lossy(&self.processes[largest].name).into_owned();
             self.events.push(Event::OutOfMemory { node, program, used, limit });
             self.end_process(largest, SIGKILL as i32);

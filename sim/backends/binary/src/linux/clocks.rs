@@ -307,7 +307,8 @@ impl Linux {
 
     fn apply_clock_faults(&mut self, host: HostIndex) {
         let machine = &mut self.machines[usize::from(host.0)];
-        let (mut jump, mut drift) = (0, 0);
+        let mut jump = 0;
+        let mut drift = 0;
         for (_, kind) in &machine.faults {
             match kind {
                 ClockFault::Jump(micros) => jump += micros * 1_000,
@@ -324,9 +325,11 @@ impl Linux {
 
     /// Moves the timers that were set to a time of the wall clock, and tells the timer files that want to hear of a step.
     fn follow_step(&mut self, host: HostIndex, step: i64) {
-        let (machine, mut cancelled) = (&mut self.machines[usize::from(host.0)], Vec::new());
+        let machine = &mut self.machines[usize::from(host.0)];
+        let mut cancelled = Vec::new();
         let mut follow = |interval: &mut Interval| {
-            if let Some(key) = interval.next.as_mut().filter(|_| interval.follows_wall)
+            if let Some(key) = interval.next.as_mut()
+                && interval.follows_wall
                 && let Some(alarm) = machine.timers.remove(key)
             {
                 key.0 = key.0.saturating_add_signed(-step);

@@ -114,7 +114,8 @@ pub struct NodeSpec {
 }
 
 fn stores_for(nodes: &[NodeSpec], folder: &Path) -> Stores {
-    let (plain, mut stores) = (Tree::new(PathBuf::new()), Stores::default());
+    let plain = Tree::new(PathBuf::new());
+    let mut stores = Stores::default();
     for (at, spec) in nodes.iter().enumerate() {
         let folder = folder.join(at.to_string());
         match nodes[..at].iter().position(|earlier| earlier.sandbox.is_some()) {
@@ -133,7 +134,8 @@ impl Linux {
         nodes: Vec<NodeSpec>,
         uses_fast_path: bool,
     ) -> io::Result<Linux> {
-        let (seed, folder) = (settings.seed, RunFolder::create()?);
+        let seed = settings.seed;
+        let folder = RunFolder::create()?;
         let stores = stores_for(&nodes, folder.path());
         let machine =
             |(host, at): (&Host, u32)| Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0));
@@ -257,7 +259,8 @@ impl Linux {
         self.last_job += 1;
         let folder =
             self.folder.path().join(format!("{}-{}", self.nodes[node].name.replace('/', "-"), self.last_job));
-        let (store, state) = (&mut self.stores[node], &mut self.nodes[node]);
+        let store = &mut self.stores[node];
+        let state = &mut self.nodes[node];
         std::mem::replace(&mut store.tree, image.share(folder, self.disk_mode)).delete();
         state.segments.clear();
         state.semaphores = Default::default();
@@ -291,7 +294,8 @@ impl Linux {
         let now = self.now;
         self.machine_mut(node).tune(now);
         self.last_job += 1;
-        let (job, pid) = (JobId(self.last_job), self.next_pid(node));
+        let job = JobId(self.last_job);
+        let pid = self.next_pid(node);
         let Node { mounts, capabilities, .. } = &self.nodes[node];
         let id =
             self.add_process(Process::new(node, job, pid, mounts.top.root, Credentials::plain(capabilities)));
@@ -501,8 +505,8 @@ impl Linux {
         self.schedule.random = stream(seed, purpose::SCHEDULE, 0, 0);
         self.late_wakes.iter_mut().for_each(|late| late.reseed(seed));
         for (node, at) in self.nodes.iter_mut().zip(0..) {
-            (node.random, node.disk.random) =
-                (stream(seed, purpose::NODE, at, 0), stream(seed, purpose::DISK, at, 0));
+            node.random = stream(seed, purpose::NODE, at, 0);
+            node.disk.random = stream(seed, purpose::DISK, at, 0);
         }
     }
 
@@ -529,8 +533,8 @@ impl Linux {
 
     /// What the run has cost so far.
     pub fn usage(&self, is_client: impl Fn(usize) -> bool) -> Usage {
-        let (mut usage, running) =
-            (self.usage, self.threads.values().filter_map(|thread| thread.tracee.cpu_nanos()));
+        let mut usage = self.usage;
+        let running = self.threads.values().filter_map(|thread| thread.tracee.cpu_nanos());
         usage.guest_cpu += Duration::from_nanos(running.sum());
         let threads =
             self.processes.values().filter_map(|process| Some(&self.threads[*process.threads.first()?]));

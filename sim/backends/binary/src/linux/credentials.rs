@@ -194,7 +194,8 @@ impl Credentials {
     /// The credentials with which `access` checks.
     pub fn as_real_user(&self) -> Credentials {
         let mut real = self.clone();
-        (real.user.for_files, real.group.for_files) = (self.user.real, self.group.real);
+        real.user.for_files = self.user.real;
+        real.group.for_files = self.group.real;
         if self.secure_bits & NO_SETUID_FIXUP == 0 {
             real.effective = if self.user.real == 0 { self.permitted } else { 0 };
         }
@@ -220,7 +221,8 @@ impl Credentials {
     }
 
     pub fn change_user(&mut self, change: Change) -> Result<()> {
-        let (old, new) = (self.user, self.user.changed(change, self.has(CAP_SETUID))?);
+        let old = self.user;
+        let new = self.user.changed(change, self.has(CAP_SETUID))?;
         self.user = new;
         if self.secure_bits & NO_SETUID_FIXUP != 0 {
             return Ok(());
@@ -228,7 +230,8 @@ impl Credentials {
         if old.three().contains(&0) && !new.three().contains(&0) {
             self.ambient = 0;
             if self.secure_bits & KEEP_CAPABILITIES == 0 {
-                (self.permitted, self.effective) = (0, 0);
+                self.permitted = 0;
+                self.effective = 0;
             }
         }
         let (users, affected) = match change {

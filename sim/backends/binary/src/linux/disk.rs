@@ -62,7 +62,8 @@ impl Disk {
 impl Linux {
     /// A node's file system, which now knows the time. Every change of a file or a name must go through this.
     pub(super) fn storage(&mut self, node: usize) -> &mut Tree {
-        let (age, disk) = (self.machine_of(node).age(self.now), &self.nodes[node].disk);
+        let age = self.machine_of(node).age(self.now);
+        let disk = &self.nodes[node].disk;
         let tree = &mut self.stores[node].tree;
         for (journal, now) in disk.clocks(age, self.now) {
             tree.journal(journal).advance(now, &disk.faults);
@@ -88,7 +89,8 @@ impl Linux {
             }
         }
         // The stores get the time at which the node was last active, so a long sleep counts toward their age.
-        let (tree, disk) = (&mut self.stores[node].tree, &self.nodes[node].disk);
+        let tree = &mut self.stores[node].tree;
+        let disk = &self.nodes[node].disk;
         tree.note_all_stores(disk.journal, &|inode| mapped.contains(&inode))?;
         // Another container may have mapped the files of a shared volume.
         disk.shared.iter().try_for_each(|journal| tree.note_all_stores(*journal, &|_| true))?;
@@ -100,7 +102,8 @@ impl Linux {
     pub(super) fn catch_up_disk(&mut self, node: usize) {
         let now = self.now;
         self.machine_mut(node).tune(now);
-        let (age, disk) = (self.machine_of(node).age(self.now), &self.nodes[node].disk);
+        let age = self.machine_of(node).age(self.now);
+        let disk = &self.nodes[node].disk;
         for (journal, now) in disk.clocks(age, self.now) {
             self.stores[node].tree.journal(journal).catch_up(now, &disk.faults);
         }
@@ -114,8 +117,10 @@ impl Linux {
             .iter()
             .try_for_each(|journal| self.stores[node].tree.note_all_stores(*journal, &|_| false))?;
         self.catch_up_disk(node);
-        let (tree, node) = (&mut self.stores[node].tree, &mut self.nodes[node]);
-        (node.disk.free_at, node.disk.searches_at) = (0, 0);
+        let tree = &mut self.stores[node].tree;
+        let node = &mut self.nodes[node];
+        node.disk.free_at = 0;
+        node.disk.searches_at = 0;
         journals
             .into_iter()
             .try_for_each(|journal| tree.lose_power(journal, self.survivors, &mut node.disk.random))?;

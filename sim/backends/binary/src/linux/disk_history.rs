@@ -35,7 +35,8 @@ impl Linux {
         let Some(history) = self.disk_history.as_mut() else {
             return;
         };
-        let (tree, path) = (&mut self.stores[call.node].tree, Arc::<str>::from(done.path.as_str()));
+        let tree = &mut self.stores[call.node].tree;
+        let path = Arc::<str>::from(done.path.as_str());
         let OfNode { steps, changed } = history.nodes.entry(call.node).or_default();
         if *steps == DurableStep::MAX {
             return;

@@ -72,9 +72,11 @@ impl Linux {
         process.executable = program.path.clone();
         process.memory = self.memories.insert(ProcessMemory::new(loaded.space));
         process.arguments = (first_argument, exec.arguments.iter().map(|argument| argument.len() + 1).sum());
-        (process.heap, process.signal_frames) = ((loaded.heap, loaded.heap), 0);
+        process.heap = (loaded.heap, loaded.heap);
+        process.signal_frames = 0;
         process.fast_path = fast_path::ProcessState::new(loaded.trampolines);
-        (process.credentials, process.started_with) = (credentials, exec.into());
+        process.credentials = credentials;
+        process.started_with = exec.into();
         let pid = process.pid;
         let thread = self.add_thread(id, tracee, pid, mask);
         self.threads[thread].call = Some(self.sleeping_call(thread, START_NANOS));

@@ -336,7 +336,9 @@ impl Linux {
         };
         // POSIX locks end with any descriptor of their file, except one of `O_PATH`.
         let file = &self.files[closed.file];
-        if let Some(inode) = file.inode().filter(|_| !matches!(file.kind, Kind::Path(_))) {
+        if let Some(inode) = file.inode()
+            && !matches!(file.kind, Kind::Path(_))
+        {
             self.release_locks(self.processes[id].node, inode, &[LockOwner::Process(id)]);
         }
         self.release_file(closed.file);
@@ -381,8 +383,8 @@ impl Linux {
                     | of_shutdown(self.ended_directions(id))
             }
             Kind::Pipe(ends) => {
-                let (input, output) =
-                    (ends.input.map(|id| &self.pipes[id]), ends.output.map(|id| &self.pipes[id]));
+                let input = ends.input.map(|id| &self.pipes[id]);
+                let output = ends.output.map(|id| &self.pipes[id]);
                 let has_hung_up =
                     |pipe: &Pipe| pipe.has_ended() && file.writers_before != Some(pipe.writers_ever);
                 input.map_or(0, |pipe| when(!pipe.is_empty(), READABLE) | when(has_hung_up(pipe), POLLHUP))
@@ -393,8 +395,8 @@ impl Linux {
                 when(!waiting.is_empty(), READABLE) | of_shutdown(self.ended_directions(id))
             }
             Kind::Unix(UnixSocket { ends, is_connected, socket_type, .. }) => {
-                let (input, output) =
-                    (ends.input.map(|id| &self.pipes[id]), ends.output.map(|id| &self.pipes[id]));
+                let input = ends.input.map(|id| &self.pipes[id]);
+                let output = ends.output.map(|id| &self.pipes[id]);
                 of_shutdown(self.ended_directions(id))
                     | when(input.is_some_and(|pipe| !pipe.is_empty()), READABLE)
                     | when(output.is_none_or(|pipe| pipe.is_broken() || pipe.has_room()), WRITABLE)

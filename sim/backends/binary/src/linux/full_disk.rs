@@ -17,8 +17,11 @@ pub(super) struct Fill {
 impl Linux {
     pub fn fill_disk(&mut self, fault: FaultId, node: usize, path: Option<&str>, free: u64) {
         let fill = Fill { fault, path: path.map(str::to_owned), free };
-        if let Some(path) = path.filter(|_| self.filled_by(node, &fill).is_empty()) {
-            let (path, name) = (path.escape_debug(), &self.nodes[node].name);
+        if let Some(path) = path
+            && self.filled_by(node, &fill).is_empty()
+        {
+            let path = path.escape_debug();
+            let name = &self.nodes[node].name;
             return self.report_problem(format!(
                 "the fault `disk` cannot fill {path}, which does not exist on {name}. Set `path` to a file or folder that it has"
             ));
@@ -46,7 +49,8 @@ impl Linux {
 
     /// An inode of each file system that a fault fills.
     fn filled_by(&mut self, node: usize, fill: &Fill) -> Vec<InodeId> {
-        let (tree, mounts) = (&mut self.stores[node].tree, &self.nodes[node].mounts);
+        let tree = &mut self.stores[node].tree;
+        let mounts = &self.nodes[node].mounts;
         if let Some(path) = &fill.path {
             return Vec::from_iter(mounts.walk(tree, path, false).ok().and_then(|(_, inode)| inode));
         }

@@ -20,7 +20,8 @@ const VISIT: u32 = 3;
 impl Linux {
     /// Takes a thread through generated code if that is the reason for its fault. Returns the stop that is left to handle, if any.
     pub(super) fn follow_generated_code(&mut self, id: ThreadId, fault: Fault) -> io::Result<Option<Stop>> {
-        let (process, start) = (self.threads[id].process, self.threads[id].tracee.pc());
+        let process = self.threads[id].process;
+        let start = self.threads[id].tracee.pc();
         if fault.signal != SIGSEGV || fault.address.wrapping_sub(start) >= INSTRUCTION_MAX {
             return Ok(Some(Stop::Fault(fault)));
         }

@@ -58,7 +58,8 @@ impl Linux {
             Kind::Tcp(socket) if self.net.is_listening(socket) => self.net.local_address(socket),
             _ => None,
         });
-        let (mounts, tree) = (&self.nodes[process.node].mounts, &self.stores[process.node].tree);
+        let mounts = &self.nodes[process.node].mounts;
+        let tree = &self.stores[process.node].tree;
         Running {
             program: text(&process.executable),
             arguments: process.started_with.arguments.iter().map(|word| text(word)).collect(),

@@ -113,7 +113,8 @@ impl Linux {
     /// The address that the network needs for one that a machine uses, unless no interface of the machine can reach it. The network
     /// knows one length of prefixes, so the broadcast addresses for that length and for the machine's own change places.
     pub(super) fn on_link(&mut self, host: HostIndex, mut address: SocketAddr) -> Option<SocketAddr> {
-        let (ip, own) = (address.ip(), self.net.ipv4_address_of(host).to_bits());
+        let ip = address.ip();
+        let own = self.net.ipv4_address_of(host).to_bits();
         let [seen, known] = [self.machines[usize::from(host.0)].prefix, PREFIX]
             .map(|prefix| Ipv4Addr::from_bits(own | host_bits(prefix)));
         if seen != known && seen.to_bits() != own && (ip == seen || ip == known) {
@@ -132,7 +133,8 @@ impl Linux {
 
     /// A machine's IPv4 addresses in Linux's order. The first one of each network is primary, as with `promote_secondaries`.
     pub(super) fn addresses(&self, host: HostIndex) -> Vec<InterfaceAddress> {
-        let (ip, prefix) = (self.net.ipv4_address_of(host), self.machines[usize::from(host.0)].prefix);
+        let ip = self.net.ipv4_address_of(host);
+        let prefix = self.machines[usize::from(host.0)].prefix;
         let own = InterfaceAddress {
             interface: ETHERNET,
             ip,
@@ -163,7 +165,8 @@ impl Linux {
     }
 
     pub(super) fn add_address(&mut self, node: usize, address: InterfaceAddress) {
-        let (host, ip) = (self.nodes[node].host, address.ip);
+        let host = self.nodes[node].host;
+        let ip = address.ip;
         if !self.net.holds(host, ip.into()) {
             self.events.push(Event::Address { node, address: ip, is_held: true });
         }

@@ -28,7 +28,8 @@ impl ProcessMemory {
     ///
     /// `with_pages` gives that of `smaps`. The true figures depend on the host, so each writable mapping has one dirty page.
     pub(super) fn listing(&self, with_pages: bool) -> String {
-        let (mut space, mut ranges) = (self.space.clone(), Vec::<(Range<u64>, String)>::new());
+        let mut space = self.space.clone();
+        let mut ranges = Vec::<(Range<u64>, String)>::new();
         space.add(STUB..SHARED, Area::anonymous(PROT_READ | PROT_EXEC));
         for (range, area) in space.areas() {
             let letter = |(bit, letter)| if area.protection & bit == 0 { '-' } else { letter };
@@ -41,7 +42,8 @@ impl ProcessMemory {
         }
         let line = |(Range { start, end }, access): (Range<u64>, String)| {
             let name = if start >= STACK_TOP - STACK_SIZE && end == STACK_TOP { "[stack]" } else { "" };
-            let (size, dirty) = ((end - start) >> 10, if access.contains('w') { 4 } else { 0 });
+            let size = (end - start) >> 10;
+            let dirty = if access.contains('w') { 4 } else { 0 };
             let pages =
                 with_pages.then(|| format!("Size: {size} kB\nRss: {dirty} kB\nShared_Dirty: {dirty} kB\n"));
             format!("{start:08x}-{end:08x} {access} 00000000 00:00 0 {name}\n{}", pages.unwrap_or_default())

@@ -15,7 +15,8 @@ const NAPS_FOR: u64 = SECOND / 10;
 impl Linux {
     /// Decides about naps at the beginning of a slice. The world wants to act at `until`.
     pub(super) fn allow_naps(&mut self, id: ThreadId, until: Option<u64>) {
-        let (thread, mut end) = (&self.threads[id], 0);
+        let thread = &self.threads[id];
+        let mut end = 0;
         let has_slept = thread.call.as_ref().is_some_and(|call| call.number == Sysno::nanosleep.id() as u64);
         let is_alone = self.runnable.is_empty() && self.events.is_empty();
         if has_slept && is_alone && self.late_wakes.is_none() && self.machine_of(thread.node).has_true_clock()
@@ -48,6 +49,7 @@ impl Linux {
     pub(super) fn book_nap(&mut self, id: ThreadId, slept: u64) {
         self.schedule.slice_began = self.now.min(self.schedule.slice_began + slept);
         let thread = &mut self.threads[id];
-        (thread.busy_since, thread.cpu_time_at_rest) = (Some(self.now), thread.cpu_time);
+        thread.busy_since = Some(self.now);
+        thread.cpu_time_at_rest = thread.cpu_time;
     }
 }

@@ -65,7 +65,8 @@ impl Linux {
         self.check_access(process, directory, W_OK | X_OK)?;
         let (Some(credentials), Some(present)) = (self.confined(process), present) else { return Ok(()) };
         let tree = &self.stores[self.processes[process].node].tree;
-        let (folder, file) = (tree.inode(directory), tree.inode(present));
+        let folder = tree.inode(directory);
+        let file = tree.inode(present);
         permit(
             folder.permissions & S_ISVTX == 0
                 || credentials.owns(folder.owner)
@@ -79,8 +80,8 @@ impl Linux {
     pub(super) fn assign_owner(&mut self, process: ProcessId, directory: InodeId, id: InodeId) {
         let Some(owner) = self.confined(process).map(Credentials::owner) else { return };
         let tree = self.tree_of(process);
-        let (group, inherited) =
-            (tree.inode(directory).owner.group, tree.inode(directory).permissions & S_ISGID);
+        let group = tree.inode(directory).owner.group;
+        let inherited = tree.inode(directory).permissions & S_ISGID;
         let inode = tree.inode_mut(id);
         inode.owner = owner;
         if inherited != 0 {

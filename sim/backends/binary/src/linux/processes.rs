@@ -335,12 +335,12 @@ impl Linux {
         let process = &mut self.processes[id];
         process.aio.clear();
         tracees.extend(process.exited_leader.take());
-        let (times, sum) = (
-            Tracee::kill_process(&tracees.iter().collect::<Vec<_>>()),
-            &mut self.nodes[process.node].host_cpu,
-        );
-        (sum.user, sum.system) = (sum.user + times.user, sum.system + times.system);
-        let (node, mappings) = (process.node, std::mem::take(&mut process.shared_mappings));
+        let times = Tracee::kill_process(&tracees.iter().collect::<Vec<_>>());
+        let sum = &mut self.nodes[process.node].host_cpu;
+        sum.user = sum.user + times.user;
+        sum.system = sum.system + times.system;
+        let node = process.node;
+        let mappings = std::mem::take(&mut process.shared_mappings);
         mappings.into_iter().for_each(|mapping| self.stores[node].tree.release(mapping.inode));
         if std::mem::take(&mut process.borrows_memory)
             && let Some(parent) = process.parent
@@ -356,12 +356,10 @@ impl Linux {
             return;
         };
         process.status = Some(status);
-        let (node, job, folders, timers) = (
-            process.node,
-            process.job,
-            [process.root, process.directory],
-            std::mem::take(&mut process.timers),
-        );
+        let node = process.node;
+        let job = process.job;
+        let folders = [process.root, process.directory];
+        let timers = std::mem::take(&mut process.timers);
         // Closing a file can write it back. If the host cannot read a mapped file, the next access to it reports that.
         let _ = self.note_activity(node);
         if self.machine_of(node).has_power {
@@ -400,7 +398,8 @@ impl Linux {
         let reaper = reapers.find(|it| self.processes[*it].status.is_none());
         for child in self.children_of(id) {
             let Some(process) = self.processes.get_mut(child) else { continue };
-            (process.parent, process.exit_signal) = (reaper, SIGCHLD);
+            process.parent = reaper;
+            process.exit_signal = SIGCHLD;
             match (process.status, process.death_signal) {
                 (Some(status), _) => self.tell_parent(child, status),
                 (None, 0) => {}

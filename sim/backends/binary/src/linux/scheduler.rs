@@ -59,7 +59,8 @@ impl Linux {
     /// Lets one thread run for one slice. Returns false if none can run. The caller has nothing to do before `until`.
     pub fn run_slice(&mut self, until: Option<u64>) -> bool {
         let Some(id) = self.next_thread() else { return false };
-        let (node, started) = (self.threads[id].node, self.now);
+        let node = self.threads[id].node;
+        let started = self.now;
         self.begin_slice(node);
         self.time_readings(id);
         self.allow_naps(id, until);
@@ -67,7 +68,8 @@ impl Linux {
         if let Err(error) = self.run_thread(id) {
             self.abandon(id, &error.to_string());
         }
-        let (now, used) = (self.now, self.time_in_slice());
+        let now = self.now;
+        let used = self.time_in_slice();
         self.machine_mut(node).end_slice(now);
         if self.supervisor.page.get(field::READINGS_LEFT) != SLICE_READINGS {
             self.count_clock_reading(node);
@@ -220,7 +222,8 @@ impl Linux {
         let id = call.thread;
         self.last_refusal = None;
         let reply = if self.stops_before(&mut call) { Err(Halt::Yield) } else { self.dispatch(&mut call) };
-        let (refusal, is_accepted) = (self.last_refusal, self.note_refusal(call.node));
+        let refusal = self.last_refusal;
+        let is_accepted = self.note_refusal(call.node);
         if !matches!(reply, Err(Halt::Block)) {
             call.held.take().into_iter().for_each(|ends| self.close_ends(ends));
         }
@@ -238,7 +241,8 @@ impl Linux {
             Err(halt @ (Halt::Block | Halt::Yield)) => {
                 let thread = &mut self.threads[id];
                 if call.number != CALL_YIELD {
-                    (thread.busy_since, thread.cpu_time_at_rest) = (None, thread.cpu_time);
+                    thread.busy_since = None;
+                    thread.cpu_time_at_rest = thread.cpu_time;
                     thread.has_spun = false;
                 }
                 thread.call = Some(call);
@@ -274,7 +278,8 @@ impl Linux {
         };
         let advice = name
             .map(|name| format!(". If it can do without, add \"{name}\" to `accept_refusals` of {hints}"));
-        let (program, advice) = (program.unwrap_or_default(), advice.unwrap_or_default());
+        let program = program.unwrap_or_default();
+        let advice = advice.unwrap_or_default();
         self.report_problem(format!("{program} uses {what}, which is not simulated{advice}"));
     }
 
@@ -284,7 +289,8 @@ impl Linux {
             self.report_problem(reason.to_owned());
             return self.events.push(super::Event::Abandoned);
         };
-        let (node, process) = (&self.nodes[thread.node].name, thread.process);
+        let node = &self.nodes[thread.node].name;
+        let process = thread.process;
         let program = String::from_utf8_lossy(&self.processes[process].name);
         self.report_problem(format!("{program} on {node} cannot go on: {reason}"));
         self.end_process(process, SIGKILL as i32);

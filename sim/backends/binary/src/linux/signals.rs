@@ -202,7 +202,8 @@ impl Linux {
         }
         if super::strace::is_enabled() {
             let thread = &self.threads[id];
-            let (node, tid) = (thread.node, thread.tid);
+            let node = thread.node;
+            let tid = thread.tid;
             let place =
                 self.describe_address(thread.process, thread.tracee.next_instruction().unwrap_or_default());
             self.log(node, tid, &format!("--- fault at {place} ---"));
@@ -218,13 +219,15 @@ impl Linux {
     }
 
     fn deliver(&mut self, id: ThreadId, info: SignalInfo) -> io::Result<()> {
-        let (signal, owner) = (info.signal, self.threads[id].process);
+        let signal = info.signal;
+        let owner = self.threads[id].process;
         let action = self.processes[owner].actions[signal as usize];
         if self.stop_by(owner, signal) || action.ignores(signal) {
             return Ok(());
         }
         self.trace_signal(id, signal);
-        let (thread, process) = (&mut self.threads[id], &mut self.processes[owner]);
+        let thread = &mut self.threads[id];
+        let process = &mut self.processes[owner];
         if action.handler == DEFAULT {
             self.end_process(owner, signal as i32);
             return Ok(());

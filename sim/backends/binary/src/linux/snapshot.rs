@@ -107,8 +107,9 @@ impl Linux {
     pub fn copy(&self, frozen: &Frozen) -> io::Result<Linux> {
         let mut copy = self.without_processes()?;
         copy.stores.trees_mut().for_each(|tree| tree.move_into(copy.folder.path()));
-        let (mut processes, mut threads, mut made) =
-            (self.processes.clone(), self.threads.clone(), Vec::new());
+        let mut processes = self.processes.clone();
+        let mut threads = self.threads.clone();
+        let mut made = Vec::new();
         for (id, template, files, leader) in &frozen.processes {
             let kill_all = |_: &io::Error| {
                 made.iter()
@@ -128,7 +129,8 @@ impl Linux {
             thread.call.iter_mut().for_each(|call| call.memory = thread.tracee.memory());
         }
         // Dropping a Linux kills its processes, so the copy gets them only when none refers to a template any more.
-        (copy.processes, copy.threads) = (processes, threads);
+        copy.processes = processes;
+        copy.threads = threads;
         Ok(copy)
     }
 
@@ -138,7 +140,8 @@ impl Linux {
         template: &Template,
         files: &MappedFiles,
     ) -> io::Result<Vec<Tracee>> {
-        let (tree, before) = (&mut self.stores[node].tree, template.cpu_nanos());
+        let tree = &mut self.stores[node].tree;
+        let before = template.cpu_nanos();
         let mut paths = Vec::new();
         for (region, inode) in files {
             paths.push((region, tree.content(*inode).expect("it was mapped").real_path(true)?.to_owned()));

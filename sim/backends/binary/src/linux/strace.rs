@@ -54,7 +54,8 @@ impl Linux {
     }
 
     pub(super) fn trace_signal(&mut self, id: ThreadId, signal: u32) {
-        let (node, tid) = (self.threads[id].node, self.threads[id].tid);
+        let node = self.threads[id].node;
+        let tid = self.threads[id].tid;
         let name = &self.nodes[node].name;
         let content = StableHasher::digest(&(tid, signal));
         self.tracer.event(self.now / 1_000, SIGNAL, node as u32, content, || {

@@ -41,8 +41,8 @@ impl Linux {
         (path, real): (&[u8], &Path),
         sites: &[Site],
     ) -> io::Result<()> {
-        let (memory, traps) =
-            (self.threads[id].tracee.memory(), &mut self.processes[self.threads[id].process].traps);
+        let memory = self.threads[id].tracee.memory();
+        let traps = &mut self.processes[self.threads[id].process].traps;
         traps.retain(|address, _| !(start..end).contains(address));
         let mut new: Vec<(u64, Trap)> =
             sites.iter().map(|site| (start + site.offset, Trap::Replaced(*site))).collect();
@@ -115,7 +115,8 @@ impl Linux {
     /// Gives a thread the result of the instruction at which it stands, and continues behind that.
     pub(super) fn answer(&mut self, id: ThreadId, question: Question, length: u8) {
         let thread = &mut self.threads[id];
-        let (random, registers) = (&mut self.nodes[thread.node].random, thread.tracee.registers());
+        let random = &mut self.nodes[thread.node].random;
+        let registers = thread.tracee.registers();
         self.cpu.answer(question, registers, || rand_core::Rng::next_u64(random));
         *registers.pc() += u64::from(length);
     }

@@ -70,7 +70,8 @@ impl Linux {
         timeout: Timeout,
         on_signal: OnSignal,
     ) -> Result<(), Halt> {
-        let (node, now) = (call.node, self.monotonic(call.node));
+        let node = call.node;
+        let now = self.monotonic(call.node);
         let timeout = *call.timeout.get_or_insert(match timeout {
             Timeout::After(span) => Timeout::Monotonic(now + span),
             other => other,
@@ -89,7 +90,8 @@ impl Linux {
             self.set_timer(node, due.saturating_add(slack), Alarm::Timeout(call.thread))
         });
         let thread = &mut self.threads[call.thread];
-        (thread.is_blocked, thread.timer) = (true, timer);
+        thread.is_blocked = true;
+        thread.timer = timer;
         thread.channels.extend_from_slice(channels);
         if matches!(timeout, Timeout::Wall(_)) {
             thread.channels.push(Channel::WallClock(self.nodes[node].host));
@@ -138,7 +140,8 @@ impl Linux {
                 }
             }
         }
-        let (node, timer) = (thread.node, thread.timer.take());
+        let node = thread.node;
+        let timer = thread.timer.take();
         self.cancel_timer(node, timer);
     }
 
@@ -148,7 +151,8 @@ impl Linux {
             return;
         }
         self.stop_waiting(id);
-        let (node, now) = (self.threads[id].node, self.now);
+        let node = self.threads[id].node;
+        let now = self.now;
         match self.late_wakes.as_mut().map_or(0, |late| late.draw(node as u16, now / 1_000, cause)) {
             0 => self.enqueue(id),
             micros => _ = self.set_timer(node, self.monotonic(node) + micros * 1_000, Alarm::Scheduled(id)),

@@ -65,7 +65,8 @@ pub(crate) fn divide<S: System>(
         values: deployment.values,
         inspections: std::mem::take(&mut deployment.inspections),
     };
-    let (models, mut settings) = (Box::new(ModelsOf::new(processes, wire, settings)), settings.clone());
+    let models = Box::new(ModelsOf::new(processes, wire, settings));
+    let mut settings = settings.clone();
     settings.links.retain(|((from, to), _)| usize::from(from.0.max(to.0)) < hosts.len());
     (Servers { hosts, members, names, models, settings, deployment }, clients)
 }
@@ -144,7 +145,8 @@ impl Servers {
             return self.start_with_survey(watchers, surveyed);
         }
         drop(surveyed);
-        let (watcher, is_late) = (self.deployment.watcher.take(), self.deployment.watches_after_forming);
+        let watcher = self.deployment.watcher.take();
+        let is_late = self.deployment.watches_after_forming;
         let (mut world, first) = self.begin()?;
         world.boot(&first, watcher, is_late);
         Ok(world)
@@ -152,7 +154,8 @@ impl Servers {
 
     /// Gives the world of a survey what it lacks about the later clients, the upgrade and the roles of its pods.
     pub(super) fn take_over(self, world: &mut BinaryWorld) {
-        (world.shared.names, world.models) = (self.names, self.models);
+        world.shared.names = self.names;
+        world.models = self.models;
         for (node, additions) in self.deployment.additions {
             world.real(node).description().1.upgrade = additions.upgrade;
         }
@@ -166,7 +169,8 @@ impl Servers {
     pub(super) fn begin(self) -> Result<(BinaryWorld, Vec<usize>), Error> {
         let mut linux = self.linux()?;
         let Servers { hosts, members, names, models, settings, deployment } = self;
-        let (mut programs, mut additions) = (BTreeMap::new(), deployment.additions);
+        let mut programs = BTreeMap::new();
+        let mut additions = deployment.additions;
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];
             let mut disk = None;
@@ -236,7 +240,8 @@ impl BinaryWorld {
     }
 
     pub(crate) fn join(&mut self, clients: &Clients) {
-        let (shared, seed) = (&mut self.shared, clients.settings.seed);
+        let shared = &mut self.shared;
+        let seed = clients.settings.seed;
         shared.linux.add_machines(
             &clients.settings,
             &clients.hosts,

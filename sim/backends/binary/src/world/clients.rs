@@ -76,8 +76,9 @@ impl Values {
             Op::Remove { key } => ("remove", key, json!({})),
             Op::Command { .. } => unreachable!("commands run on their node"),
         };
-        (fields["op"], fields["key"], fields["timeout"]) =
-            (name.into(), format!("k{key}").into(), seconds.into());
+        fields["op"] = name.into();
+        fields["key"] = format!("k{key}").into();
+        fields["timeout"] = seconds.into();
         fields
     }
 
@@ -215,7 +216,8 @@ impl BinaryWorld {
     }
 
     fn send_next(&mut self, node: usize) {
-        let (now, job) = (self.shared.linux.now(), self.real(node).job);
+        let now = self.shared.linux.now();
+        let job = self.real(node).job;
         if job.is_none() && !self.runs_built_in(node) {
             return;
         }
@@ -303,7 +305,8 @@ impl BinaryWorld {
     pub(super) fn meet_deadlines(&mut self, node: usize) {
         self.give_up_replaced(node, self.shared.linux.now(), Failure::Timeout);
         let outcome = if self.is_without_effect(User::Load(node)) { Outcome::Fail } else { Outcome::Unknown };
-        let (now, client) = (self.shared.linux.now(), self.client(node));
+        let now = self.shared.linux.now();
+        let client = self.client(node);
         let mut late = Vec::new();
         if let Some(sent) = client.sent.as_mut().filter(|sent| sent.deadline <= now && !sent.is_completed) {
             sent.is_completed = true;
@@ -317,7 +320,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn read_answer(&mut self, node: usize, line: &str) {
-        let (values, op) = (self.values, self.open_operation(node));
+        let values = self.values;
+        let op = self.open_operation(node);
         let Some((outcome, reason)) = op.as_ref().and_then(|op| values.outcome(op, line)) else {
             self.client(node).sent = None;
             let shown = line.chars().take(200).collect::<String>();
@@ -497,7 +501,8 @@ mod tests {
 
     #[test]
     fn only_an_answer_that_fits_its_operation_counts() {
-        let (read, write) = (Op::Read { key: Key(1) }, Op::Write { key: Key(1), value: 1, bytes: 4 });
+        let read = Op::Read { key: Key(1) };
+        let write = Op::Write { key: Key(1), value: 1, bytes: 4 };
         let cas = Op::Cas { key: Key(1), from: Some(1), to: 2 };
         let outcome =
             |values: Values, op: &Op, line: &str| values.outcome(op, line).map(|(outcome, _)| outcome);

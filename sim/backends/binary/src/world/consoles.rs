@@ -65,7 +65,8 @@ impl BinaryWorld {
             (_, Some("")) => Outcome::Unknown(Failure::Disconnected),
             (Ok(reply), None) => Outcome::Text(reply.chars().take(REPLY_MAX).collect()),
             (_, Some(error)) => {
-                let (node, fact) = (NodeIndex(operator as u16), Op::refused(&error.trim_start_matches('-')));
+                let node = NodeIndex(operator as u16);
+                let fact = Op::refused(&error.trim_start_matches('-'));
                 self.shared.happenings.push(Happening::Observed { node, shard: Shard(0), fact });
                 Outcome::Fail(Failure::Other)
             }

@@ -16,13 +16,15 @@ impl BinaryWorld {
 
     pub(super) fn data_use(&self) -> DataUse {
         let mut used = self.shared.linux.data_use();
-        (used.files, used.out_of_memory) = (self.report.data.files, self.report.data.out_of_memory.clone());
+        used.files = self.report.data.files;
+        used.out_of_memory = self.report.data.out_of_memory.clone();
         used
     }
 
     /// A restart may bring the server back without its data, so a deployment that this strikes before the run is not tested.
     pub(super) fn ran_out_of_memory(&mut self, node: usize, program: &str, used: u64, limit: u64) {
-        let (used, limit) = (used.div_ceil(1 << 20), limit >> 20);
+        let used = used.div_ceil(1 << 20);
+        let limit = limit >> 20;
         let what = format!(
             "ran out of memory: it held at least {used} MiB, and its limit is {limit} MiB, so Linux killed {program}"
         );
@@ -32,7 +34,8 @@ impl BinaryWorld {
         } else if self.report.data.out_of_memory.iter().all(|it| it.member != member) {
             let mut kill = Limit::default();
             kill.text = format!("At {:.1} s, {member} {what}", self.shared.now().as_ms() / 1e3);
-            (kill.kind, kill.member) = ("out-of-memory".to_owned(), member);
+            kill.kind = "out-of-memory".to_owned();
+            kill.member = member;
             self.report.data.out_of_memory.push(kill);
         }
     }

@@ -85,7 +85,8 @@ impl NameServers {
 
 /// The name and the type of a query's first question, and the length of the query up to its end.
 fn question(query: &[u8]) -> Option<(String, u16, usize)> {
-    let (mut labels, mut at) = (Vec::new(), HEADER);
+    let mut labels = Vec::new();
+    let mut at = HEADER;
     while let length @ 1..64 = usize::from(*query.get(at)?) {
         labels.push(String::from_utf8_lossy(query.get(at + 1..=at + length)?).to_ascii_lowercase());
         at += 1 + length;
@@ -96,7 +97,8 @@ fn question(query: &[u8]) -> Option<(String, u16, usize)> {
 
 /// An authoritative reply to the question, with records of the type that it asks for.
 fn reply(question: &[u8], code: u8, records: &[Vec<u8>], ttl: u32) -> Vec<u8> {
-    let (mut bytes, type_and_class) = (question.to_vec(), &question[question.len() - 4..]);
+    let mut bytes = question.to_vec();
+    let type_and_class = &question[question.len() - 4..];
     bytes[2..HEADER].copy_from_slice(&[0x85, 0x80 | code, 0, 1, 0, records.len() as u8, 0, 0, 0, 0]);
     for data in records {
         let length = (data.len() as u16).to_be_bytes();
@@ -188,8 +190,8 @@ impl BinaryWorld {
     pub(super) fn update_hosts_files(&mut self) {
         for &node in self.programs.keys() {
             let host = self.shared.members[node].host;
-            let (is_missing, unnamed) =
-                (self.shared.names.misses_own_name(host), &mut self.name_servers.unnamed);
+            let is_missing = self.shared.names.misses_own_name(host);
+            let unnamed = &mut self.name_servers.unnamed;
             if !is_missing && !unnamed.remove(&node) {
                 continue;
             }
@@ -198,7 +200,8 @@ impl BinaryWorld {
                 self.shared.write_network_files(node);
                 continue;
             }
-            let (machine, tree) = (&self.shared.hosts[usize::from(host.0)], self.shared.linux.tree(node));
+            let machine = &self.shared.hosts[usize::from(host.0)];
+            let tree = self.shared.linux.tree(node);
             images::name_machine(tree, machine);
             if is_missing {
                 let all = String::from_utf8_lossy(&tree.read_file(HOSTS).unwrap_or_default()).into_owned();

@@ -7,7 +7,8 @@ use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, FileHarm, Hos
 
 impl BinaryWorld {
     pub(super) fn inject(&mut self, fault: FaultId, action: &Action) {
-        let (linux, names) = (&mut self.shared.linux, &mut self.shared.names);
+        let linux = &mut self.shared.linux;
+        let names = &mut self.shared.names;
         match action {
             Action::Kill(node) | Action::Terminate(node) | Action::Pause { node, .. }
                 if !self.shared.members[usize::from(node.0)].is_up =>

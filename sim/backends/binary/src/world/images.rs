@@ -220,7 +220,8 @@ fn set_up(
     // Identifiers that the commands draw must differ between nodes, as they would on real machines.
     let new = || alone(tree, node, host, StableHasher::digest(&node));
     past_busy_loops(new, |linux| {
-        (linux.cpu, linux.accepted_refusals) = (cpu.clone(), accepted.to_vec());
+        linux.cpu = cpu.clone();
+        linux.accepted_refusals = accepted.to_vec();
         for command in commands {
             activity::enter(Phase::SetUp { node: node.to_owned(), command: command.shown().to_owned() });
             let failed = |why: String| {
@@ -268,7 +269,9 @@ impl Linux {
         limit: u64,
         output: &mut dyn FnMut(bool, &[u8]),
     ) -> Option<Exit> {
-        let (began, mut events, mut ended) = (self.now(), Vec::new(), None);
+        let began = self.now();
+        let mut events = Vec::new();
+        let mut ended = None;
         let deadline = began.saturating_add(limit);
         while ended.is_none() {
             let next = if self.run_slice(None) { Some(self.now()) } else { self.next_event() };
@@ -321,7 +324,8 @@ mod tests {
                 .collect();
             images.iter().map(|(tree, _)| Arc::downgrade(tree)).collect::<Vec<_>>()
         };
-        let (first, second) = (world(), world());
+        let first = world();
+        let second = world();
         assert!(first.iter().zip(&second).all(|(first, second)| first.ptr_eq(second)));
     }
 }

@@ -192,7 +192,8 @@ impl Shared {
 
     /// Adds something that the world has done to the run's digest.
     fn trace(&mut self, what: &str, who: usize, content: &(impl std::hash::Hash + std::fmt::Debug)) {
-        let (at, digest) = (self.linux.now() / 1_000, StableHasher::digest(&(what, content)));
+        let at = self.linux.now() / 1_000;
+        let digest = StableHasher::digest(&(what, content));
         self.linux.tracer.event(at, 0, who as u32, digest, || format!("{what} {who}: {content:?}"));
     }
 
@@ -284,7 +285,8 @@ impl BinaryWorld {
     }
 
     fn step_until(&mut self, alarm: Option<u64>) -> bool {
-        let (next_task, linux) = (self.next_task(), &mut self.shared.linux);
+        let next_task = self.next_task();
+        let linux = &mut self.shared.linux;
         if self.shared.real_time.is_some() {
             self.step_in_real_time(alarm);
         } else if next_task.is_some_and(|at| at <= linux.now()) {
@@ -423,7 +425,10 @@ impl BinaryWorld {
                 address,
                 is_held,
             }),
-            Event::Abandoned => (self.is_over, self.is_abandoned) = (true, true),
+            Event::Abandoned => {
+                self.is_over = true;
+                self.is_abandoned = true;
+            }
         }
     }
 

@@ -94,7 +94,8 @@ impl<S: System> ModelsOf<S> {
         wire: Option<Rc<dyn Wire<S>>>,
         settings: &Settings,
     ) -> Self {
-        let (starts, running) = (vec![0; processes.len()], BTreeMap::new());
+        let starts = vec![0; processes.len()];
+        let running = BTreeMap::new();
         ModelsOf {
             processes: processes.into(),
             starts,
@@ -120,7 +121,9 @@ impl<S: System> Models for ModelsOf<S> {
     fn copy(&self) -> Option<Box<dyn Models>> {
         let running =
             self.running.iter().map(|(node, model)| Some((*node, model.copy()?))).collect::<Option<_>>()?;
-        let (processes, starts, wire) = (self.processes.clone(), self.starts.clone(), self.wire.clone());
+        let processes = self.processes.clone();
+        let starts = self.starts.clone();
+        let wire = self.wire.clone();
         Some(Box::new(ModelsOf { processes, starts, running, wire, ..*self }))
     }
 
@@ -297,9 +300,10 @@ impl<S: System> Model<S> {
 
     fn step(&mut self, world: &mut Shared, handler: impl FnOnce(&mut dyn Node<S>, &mut Cx<'_, S>)) {
         let (monotonic, wall) = world.linux.read_clocks(self.node);
-        (self.surroundings.now, self.surroundings.wall) =
-            (LocalTime(monotonic / 1_000), WallTime(wall / 1_000));
-        let (node, mut effects) = (self.node, Vec::new());
+        self.surroundings.now = LocalTime(monotonic / 1_000);
+        self.surroundings.wall = WallTime(wall / 1_000);
+        let node = self.node;
+        let mut effects = Vec::new();
         let names = |name: &str| look_up(world, node, name);
         handler(self.machine.as_mut(), &mut Cx::new(&mut self.surroundings, &mut effects).with_names(&names));
         self.effects.extend(effects);
@@ -395,7 +399,8 @@ impl<S: System> Model<S> {
     }
 
     fn listen(&mut self, world: &mut Shared, port: u16, kind: S::Kind) {
-        let (socket, net) = (self.socket(world), &mut world.linux.net);
+        let socket = self.socket(world);
+        let net = &mut world.linux.net;
         match net
             .bind(socket, (Ipv4Addr::UNSPECIFIED, port).into())
             .and_then(|_| net.listen(socket, usize::MAX))
@@ -425,7 +430,8 @@ impl<S: System> Model<S> {
 
     fn accept(&mut self, world: &mut Shared, listener: SocketId) {
         let Ok(socket) = world.linux.net.accept(listener) else { return };
-        let (id, kind) = (SessionId(self.surroundings.next_session), self.listeners[&listener]);
+        let id = SessionId(self.surroundings.next_session);
+        let kind = self.listeners[&listener];
         self.surroundings.next_session += 1;
         self.add_session(id, socket, kind, Side::Accepted);
         self.inbox.extend([Input::Socket(socket), Input::Socket(listener)]);
@@ -461,7 +467,8 @@ impl<S: System> Model<S> {
     /// Takes a session one step further: it opens, or gives the model one message, or ends.
     fn serve(&mut self, world: &mut Shared, id: SessionId) {
         let Some(session) = self.sessions.get_mut(&id) else { return };
-        let (socket, net) = (session.socket, &mut world.linux.net);
+        let socket = session.socket;
+        let net = &mut world.linux.net;
         if !session.is_open {
             match net.connected(socket) {
                 Ok(()) => session.is_open = true,

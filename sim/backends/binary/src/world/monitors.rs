@@ -114,7 +114,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn begin_monitors(&mut self, node: usize) {
-        let (starts, count) = (self.real(node).starts, self.real(node).program.monitors.len());
+        let starts = self.real(node).starts;
+        let count = self.real(node).program.monitors.len();
         for monitor in (0..count).map(Some).chain([None]) {
             self.ask_later(Key { node, starts, monitor, round: 0 });
         }
@@ -157,7 +158,8 @@ impl BinaryWorld {
     ) -> Option<(bool, String)> {
         self.real(node).job?;
         self.single_query.count += 1;
-        let (starts, round) = (self.real(node).starts, SINGLE_ROUNDS + self.single_query.count);
+        let starts = self.real(node).starts;
+        let round = SINGLE_ROUNDS + self.single_query.count;
         let key = Key { node, starts, monitor: None, round };
         if let Err(why) = self.pose(key, query, patience) {
             return Some((false, why));
@@ -237,7 +239,9 @@ impl BinaryWorld {
     }
 
     pub(super) fn read_complaint(&mut self, key: Key, bytes: &[u8]) {
-        if let Some(line) = first_line(&String::from_utf8_lossy(bytes)).filter(|_| key.monitor.is_some()) {
+        if let Some(line) = first_line(&String::from_utf8_lossy(bytes))
+            && key.monitor.is_some()
+        {
             // A shell writes its message in pieces, so the first of them would say little.
             let complaint = self.real(key.node).status.complaint.get_or_insert_default();
             if complaint.len() < 200 && !complaint.contains(&line) {
@@ -319,7 +323,8 @@ impl BinaryWorld {
     /// A built-in client has got a reply, or has failed for this reason.
     pub(super) fn finish_role_query(&mut self, key: Key, reply: Result<String, String>) {
         let (Ok(text) | Err(text)) = &reply;
-        let (text, status) = (text.clone(), &mut self.real(key.node).status);
+        let text = text.clone();
+        let status = &mut self.real(key.node).status;
         match (key.monitor, &reply) {
             (None, Ok(_)) => status.last_check = Some(format!("got the reply `{text}`")),
             (None, Err(_)) => status.last_check = Some(format!("failed with `{text}`")),
@@ -367,10 +372,8 @@ impl BinaryWorld {
     pub(super) fn finish_query(&mut self, key: Key, succeeded: Option<bool>) {
         let Some(reply) = self.close_query(key) else { return };
         if key.round >= OPERATOR_ROUNDS {
-            let (text, failure) = (
-                String::from_utf8_lossy(&reply),
-                succeeded.map_or(Failure::Timeout, |_| Failure::Disconnected),
-            );
+            let text = String::from_utf8_lossy(&reply);
+            let failure = succeeded.map_or(Failure::Timeout, |_| Failure::Disconnected);
             self.take_console_reply(key, if succeeded == Some(true) { Ok(&text) } else { Err(failure) });
             return;
         } else if let Some(ticket) = key.round.checked_sub(ROLL_ROUNDS) {
@@ -381,7 +384,8 @@ impl BinaryWorld {
             self.single_query.result = succeeded.map(|it| (it, String::from_utf8_lossy(&reply).into_owned()));
             return;
         }
-        let (reply, real) = (String::from_utf8_lossy(&reply), self.real(key.node));
+        let reply = String::from_utf8_lossy(&reply);
+        let real = self.real(key.node);
         match (succeeded, key.monitor) {
             (None, _) => {}
             (Some(succeeded), None) => {

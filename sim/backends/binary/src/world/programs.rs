@@ -124,13 +124,14 @@ impl BinaryWorld {
                 self.empty_data_volumes(node, false);
             }
             self.replace_disk(node, data);
-        } else if let Some(managed) =
-            self.shared.containers.get(&node).filter(|_| self.programs[&node].is_wiped)
+        } else if let Some(managed) = self.shared.containers.get(&node)
+            && self.programs[&node].is_wiped
         {
             // The commands of a restore ran in containers of their own.
             self.shared.linux.recreate_container(node, managed.spec.sandbox.clone());
         }
-        let (ip, in_pod) = (self.shared.ip_of(node), self.shared.command_in_pod(node));
+        let ip = self.shared.ip_of(node);
+        let in_pod = self.shared.command_in_pod(node);
         let real = self.real(node);
         let former = real.last_ip.replace(ip).filter(|last| *last != ip);
         let is_replaced = former.is_some();
@@ -141,12 +142,15 @@ impl BinaryWorld {
             self.inform_client(node, &mut launch.command);
         }
         let real = self.real(node);
-        (real.is_ending, real.exit, real.partial) = (false, None, Default::default());
+        real.is_ending = false;
+        real.exit = None;
+        real.partial = Default::default();
         real.log.restart();
         real.seen = vec![Vec::new(); real.program.monitors.len()];
         real.last_lines = LastLines::default();
         real.environment.clone_from(&launch.command.environment);
-        (real.starts, real.is_wiped) = (real.starts + 1, false);
+        real.starts = real.starts + 1;
+        real.is_wiped = false;
         if let Some(former) = former {
             self.announce(
                 node,
@@ -208,7 +212,8 @@ impl BinaryWorld {
     }
 
     fn replace_disk(&mut self, node: usize, data: Data) {
-        let (real, linux) = (&self.programs[&node], &mut self.shared.linux);
+        let real = &self.programs[&node];
+        let linux = &mut self.shared.linux;
         linux.kill(node, None);
         let Some(image) = &real.image else { return linux.renew_container(node) };
         let survivors = real.program.configuration.iter().filter(|_| data == Data::VolumeLost);
@@ -271,7 +276,8 @@ impl BinaryWorld {
         }
         let RealNode { is_ending, starts, .. } = *self.real(node);
         let restart_after = self.real(node).program.restart_after;
-        let (signal, is_container) = (self.stop_signal(node), self.is_container(node));
+        let signal = self.stop_signal(node);
+        let is_container = self.is_container(node);
         let has_failed = exit != Exit::Code(0)
             && !(is_ending && [Exit::Signal(signal), Exit::Code(128 + signal)].contains(&exit));
         if self.real(node).client.is_some() && !is_ending {
@@ -290,20 +296,24 @@ impl BinaryWorld {
             self.announce(node, Shard(0), Observation::Note(Sentence::ProgramEnds.with(&[&exit])));
         }
         self.shared.note_exit(node, exit);
-        let (now, real) = (Duration::from_nanos(self.shared.linux.now()), self.real(node));
-        (real.exit, real.ended_at) = (Some(exit), Some((real.ended_at.map_or(now, |(first, _)| first), now)));
+        let now = Duration::from_nanos(self.shared.linux.now());
+        let real = self.real(node);
+        real.exit = Some(exit);
+        real.ended_at = Some((real.ended_at.map_or(now, |(first, _)| first), now));
         self.keep_start_line(node, &format!("[ended with {exit}]"));
         self.end(node, Life::Exited);
         if is_container && self.shared.real_time.is_none() {
             self.container_ended(node, exit);
-        } else if let Some(pause) = restart_after.filter(|_| !is_ending) {
+        } else if let Some(pause) = restart_after
+            && !is_ending
+        {
             self.plan_after(pause, Task::Restart { node, starts });
         }
     }
 
     pub(super) fn record_crash(&mut self, node: usize, name: String, exit: Exit) {
-        let (at, mut last_lines) =
-            (Duration::from_micros(self.shared.now().0), self.real(node).last_lines.lines());
+        let at = Duration::from_micros(self.shared.now().0);
+        let mut last_lines = self.real(node).last_lines.lines();
         // After a fault, that is the likelier cause.
         if !self.has_had_fault {
             last_lines.extend(refusals(&self.shared.linux.take_refused(node)));
@@ -361,7 +371,8 @@ impl BinaryWorld {
 
     fn keep_start_line(&mut self, node: usize, line: &str) {
         if !self.has_begun {
-            let (seconds, log) = (self.shared.linux.now() as f64 / 1e9, &mut self.real(node).start_log);
+            let seconds = self.shared.linux.now() as f64 / 1e9;
+            let log = &mut self.real(node).start_log;
             log.push_back(format!("{seconds:9.3} s  {}\n", line.chars().take(2_000).collect::<String>()));
             log.drain(..log.len().saturating_sub(START_LOG_MAX));
         }
@@ -407,8 +418,8 @@ impl BinaryWorld {
             return;
         }
         let sees_host = !self.has_sandbox(*node);
-        let (mounts, linux) =
-            (self.programs.values().flat_map(|real| &real.program.mounts), &mut self.shared.linux);
+        let mounts = self.programs.values().flat_map(|real| &real.program.mounts);
+        let linux = &mut self.shared.linux;
         mounts.filter(|_| sees_host).for_each(|(host, at)| linux.tree(*node).mount(host, at));
         match linux.start_job(*node, command, false) {
             Ok(job) => _ = self.jobs.insert(job, Purpose::Inspection(number)),

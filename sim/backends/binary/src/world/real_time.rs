@@ -132,7 +132,10 @@ impl BinaryWorld {
             News::Health(node, verdict) => self.see_real_health(node, verdict),
             News::Connected(ticket, peer) => {
                 let server = self.shared.real_time().engine.holder_of(peer);
-                self.change_stream(ticket, |stream| (stream.is_connected, stream.server) = (true, server));
+                self.change_stream(ticket, |stream| {
+                    stream.is_connected = true;
+                    stream.server = server;
+                });
             }
             News::Received(ticket, bytes) => {
                 let real = self.shared.real_time();

@@ -32,7 +32,8 @@ impl Snapshot {
     }
 
     pub(crate) fn copy(&self) -> io::Result<BinaryWorld> {
-        let (world, shared) = (&self.world, &self.world.shared);
+        let world = &self.world;
+        let shared = &self.world.shared;
         Ok(BinaryWorld {
             shared: Shared {
                 linux: shared.linux.copy(&self.frozen)?,

@@ -94,10 +94,14 @@ impl BinaryWorld {
             }
         }
         let origin = self.shared.linux.now().next_multiple_of(1_000);
-        (self.shared.linux.origin, self.has_begun) = (origin, true);
+        self.shared.linux.origin = origin;
+        self.has_begun = true;
         self.shared.linux.learns_passwords = false;
         self.shared.linux.opened_at_start.clear();
-        activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
+        activity::update(|activity| {
+            activity.phase = Phase::Running;
+            activity.time = Duration::ZERO;
+        });
     }
 
     fn watch(&mut self, watcher: Option<Watcher>) {
@@ -111,7 +115,8 @@ impl BinaryWorld {
 
     /// Runs the world until a condition holds for all these nodes. If that takes too long, it returns a node that is late.
     fn await_all(&mut self, nodes: &[usize], is_done: fn(&RealNode) -> bool) -> Option<usize> {
-        let (deadline, mut shown) = (self.shared.linux.now() + STEP_WITHIN, 0);
+        let deadline = self.shared.linux.now() + STEP_WITHIN;
+        let mut shown = 0;
         while !self.is_over {
             let mut awaited = nodes.iter().copied().filter(|node| !is_done(&self.programs[node]));
             let count = awaited.clone().count();
@@ -136,7 +141,8 @@ impl BinaryWorld {
         if let Some(node) = self.await_all(nodes, |real| real.once.succeeded == real.additions.once.len()) {
             let RealNode { once, additions, .. } = &self.programs[&node];
             let failure = once.failure.as_deref().unwrap_or("has not ended");
-            let (command, name) = (additions.once[once.succeeded].shown(), &self.shared.members[node].name);
+            let command = additions.once[once.succeeded].shown();
+            let name = &self.shared.members[node].name;
             let limit = STEP_WITHIN / SECOND;
             let problem = format!(
                 "the command `{command}` in `once` of {name} did not succeed within {limit} s. It {failure}"
@@ -147,7 +153,8 @@ impl BinaryWorld {
         for node in nodes {
             let real = self.real(*node);
             if let Some(formed) = real.description().1.formed.take() {
-                (real.description().0.ready, real.is_ready) = (Some(formed), real.has_logged_forming);
+                real.is_ready = real.has_logged_forming;
+                real.description().0.ready = Some(formed);
                 self.check_readiness_again(*node);
             }
         }
@@ -187,12 +194,14 @@ impl BinaryWorld {
 
     pub(super) fn once_ended(&mut self, node: usize, job: JobId, exit: Exit) {
         self.jobs.remove(&job);
-        let (once, mut lines) = (&mut self.real(node).once, LastLines::default());
+        let once = &mut self.real(node).once;
+        let mut lines = LastLines::default();
         String::from_utf8_lossy(&std::mem::take(&mut once.output))
             .lines()
             .for_each(|line| lines.push(line, 0));
         if exit == Exit::Code(0) {
-            (once.succeeded, once.failure) = (once.succeeded + 1, None);
+            once.succeeded = once.succeeded + 1;
+            once.failure = None;
             self.run_once(node);
         } else {
             once.failure = Some(format!("ended with {exit}{}", lines.explanation(&[])));

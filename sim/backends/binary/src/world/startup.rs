@@ -60,7 +60,8 @@ impl Startup for BinaryWorld {
         if self.is_container(node) {
             return self.container_state(node);
         }
-        let (real, exit) = (&self.programs[&node], self.shared.exit_in_pod(node));
+        let real = &self.programs[&node];
+        let exit = self.shared.exit_in_pod(node);
         ContainerState {
             starts: real.starts,
             is_running: real.job.is_some(),
@@ -178,6 +179,7 @@ impl Startup for BinaryWorld {
         reads_copies: bool,
     ) {
         // Most clients join later, and each scenario has its own number of them.
-        (self.built_in.chosen, self.built_in.reads_copies) = (Some((settings, rotates)), reads_copies);
+        self.built_in.chosen = Some((settings, rotates));
+        self.built_in.reads_copies = reads_copies;
     }
 }

@@ -32,7 +32,8 @@ impl Servers {
     fn forget_roles(&mut self) -> Vec<(NodeClass, Vec<u16>)> {
         let roles = self.members.iter().map(|it| (it.class, it.ports.clone())).collect();
         for member in self.members.iter_mut().filter(|it| !it.class.is_client()) {
-            (member.class, member.ports) = (NodeClass::Service, Vec::new());
+            member.class = NodeClass::Service;
+            member.ports = Vec::new();
         }
         roles
     }

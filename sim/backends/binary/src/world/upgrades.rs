@@ -26,15 +26,13 @@ impl BinaryWorld {
     /// Switches to the release that was chosen, and returns how that one starts.
     pub(super) fn launch_of_release(&mut self, node: usize, start: &Start) -> Launch {
         let real = self.programs.get_mut(&node).expect("callers know that a program runs there");
-        let (release, upgrade) = (&mut real.release, real.additions.upgrade.as_ref());
+        let release = &mut real.release;
+        let upgrade = real.additions.upgrade.as_ref();
         let has_changed = std::mem::replace(&mut release.is_new, release.will_be_new) != release.will_be_new;
         release.was_ever_new |= release.is_new;
-        if let Some((managed, new)) = self
-            .shared
-            .containers
-            .get_mut(&node)
-            .zip(upgrade.and_then(|it| it.container.as_ref()))
-            .filter(|_| has_changed)
+        if let Some((managed, new)) =
+            self.shared.containers.get_mut(&node).zip(upgrade.and_then(|it| it.container.as_ref()))
+            && has_changed
         {
             match release.first.take() {
                 Some(first) => managed.spec = first,

@@ -58,7 +58,8 @@ impl BinaryWorld {
             let Some(image) = linux.image_of(node).filter(|_| is_new) else {
                 continue;
             };
-            let (image, programs) = (image.to_owned(), linux.programs_of_servers(node));
+            let image = image.to_owned();
+            let programs = linux.programs_of_servers(node);
             if !programs.is_empty() {
                 self.witness.servers.insert(
                     member,
@@ -90,7 +91,8 @@ impl BinaryWorld {
     /// Empties the named volumes with a node's data although other containers use them. A volume that also has the data of another
     /// server is emptied only if that loses its data too.
     pub(super) fn empty_data_volumes(&mut self, node: usize, with_all_others: bool) {
-        let (Witness { servers, emptied, .. }, shared) = (&mut self.witness, &mut self.shared);
+        let Witness { servers, emptied, .. } = &mut self.witness;
+        let shared = &mut self.shared;
         let is_spared = |other: usize| {
             other != node && !(with_all_others && shared.members[other].class == NodeClass::Data)
         };
@@ -129,10 +131,10 @@ impl BinaryWorld {
     }
 
     pub(super) fn witnessed(&self) -> Witnessed {
-        let (Witness { servers, cuts, reached, emptied, spared }, mut seen) =
-            (&self.witness, Witnessed::default());
-        (seen.sees_inside, seen.lack_of_inventory) =
-            (self.shared.real_time.is_none(), self.lack_of_inventory());
+        let Witness { servers, cuts, reached, emptied, spared } = &self.witness;
+        let mut seen = Witnessed::default();
+        seen.sees_inside = self.shared.real_time.is_none();
+        seen.lack_of_inventory = self.lack_of_inventory();
         for (key, is_certain) in
             reached.clone().into_iter().chain(cuts.keys().flat_map(|cut| self.reached_during(*cut)))
         {

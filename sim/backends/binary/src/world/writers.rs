@@ -24,7 +24,8 @@ pub(super) fn has_value(bytes: &[u8]) -> bool {
 impl BinaryWorld {
     /// Follows the requests from the clients through the services to which they lead.
     pub(super) fn arrivals_from_writers(&self) -> BTreeMap<usize, Arrivals> {
-        let (members, net) = (&self.shared.members, &self.shared.linux.net);
+        let members = &self.shared.members;
+        let net = &self.shared.linux.net;
         let node = |owner| Self::node_of(owner).map(|it| usize::from(it.0));
         let flow = |((from, to), bytes)| Some((node(from)?, node(to)?, bytes, net.marked((from, to))));
         let flows = Vec::from_iter(net.carried().filter_map(flow));
@@ -33,7 +34,8 @@ impl BinaryWorld {
             values > 0 && (members[from].class, members[to].class) == (NodeClass::Service, NodeClass::Data)
         });
         let mut open = Vec::from_iter((0..members.len()).filter(|it| members[*it].class.is_client()));
-        let (mut seen, mut sums) = (BTreeSet::new(), BTreeMap::<usize, Arrivals>::new());
+        let mut seen = BTreeSet::new();
+        let mut sums = BTreeMap::<usize, Arrivals>::new();
         while let Some(writer) = open.pop() {
             for &(_, to, bytes, values) in flows.iter().filter(|(from, ..)| *from == writer) {
                 match members[to].class {

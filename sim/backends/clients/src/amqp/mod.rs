@@ -152,7 +152,8 @@ impl Session {
     }
 
     async fn next_message(&self) -> Result<String> {
-        let (mut size, mut body) = (None, Vec::new());
+        let mut size = None;
+        let mut body = Vec::new();
         while size.is_none_or(|size| (body.len() as u64) < size) {
             match self.receive().await? {
                 Frame::Header(length) => size = Some(length),
@@ -174,8 +175,8 @@ impl Session {
 
     /// A busy queue may report no messages, so the read ends at a message of its own.
     async fn read_list(&self, key: &str) -> Result<Vec<String>> {
-        let (end, mut values) =
-            (format!("end-{}", crate::scram::md5_in_hex(&self.connection.nonce())), Vec::new());
+        let end = format!("end-{}", crate::scram::md5_in_hex(&self.connection.nonce()));
+        let mut values = Vec::new();
         self.append(&end).await?;
         self.connection.rule_out_effect();
         // The consumer of an earlier read holds its messages until the server has noticed its end.

@@ -101,7 +101,9 @@ impl Session {
             }
         }
         self.connection.send(bytes);
-        let (mut answer, mut refusal, mut open) = (Answer::default(), None, messages.len());
+        let mut answer = Answer::default();
+        let mut refusal = None;
+        let mut open = messages.len();
         while open > 0 {
             // A server closes the connection after it has refused a login.
             let (tag, content) = self.receive().await.map_err(|it| refusal.clone().unwrap_or(it))?;

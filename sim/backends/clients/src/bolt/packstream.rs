@@ -80,8 +80,8 @@ mod tests {
 
     #[test]
     fn a_value_is_read_back_but_no_part_of_it() {
-        let (value, mut bytes) =
-            (json!({"a": [null, true, -1, "x".repeat(16)], "b": vec![0; 16]}), Vec::new());
+        let value = json!({"a": [null, true, -1, "x".repeat(16)], "b": vec![0; 16]});
+        let mut bytes = Vec::new();
         write(&value, &mut bytes);
         assert_eq!(read(&mut &bytes[..], 0), Some(value));
         assert!((0..bytes.len()).all(|end| read(&mut &bytes[..end], 0).is_none()));

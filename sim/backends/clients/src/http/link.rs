@@ -98,7 +98,8 @@ impl Link {
     async fn head(&mut self) -> Result<Response> {
         let line = self.connection.read_line().await?;
         let status = line.strip_prefix("HTTP/1.").and_then(|rest| rest.split(' ').nth(1)?.parse().ok());
-        let (status, headers) = (status.ok_or_else(garbled)?, self.fields().await?);
+        let status = status.ok_or_else(garbled)?;
+        let headers = self.fields().await?;
         let response = Response { status, headers, body: String::new() };
         self.is_closing = match response.header("connection") {
             Some(options) => options.to_ascii_lowercase().contains("close"),

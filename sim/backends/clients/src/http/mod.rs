@@ -56,7 +56,9 @@ impl Session {
         operation: &Operation,
         redirect: Option<&Redirect>,
     ) -> Result<Reply> {
-        let (api, action, name) = (self.api.clone(), &operation.action, operation.action.name());
+        let api = self.api.clone();
+        let action = &operation.action;
+        let name = operation.action.name();
         let missing = || Cause::Mistake.because(format!("the workload needs `{name}`; add it to `requests`"));
         let endpoint = api.get(name).ok_or_else(missing)?;
         let mut message = self.message(endpoint, operation)?;

@@ -48,7 +48,8 @@ fn length(bytes: &mut &[u8]) -> Option<usize> {
 /// Takes the fields of a document from the front.
 fn fields(bytes: &mut &[u8], depth: usize) -> Option<Vec<(String, Value)>> {
     let size = length(bytes)?.checked_sub(4).filter(|_| depth < DEPTH_MAX)?;
-    let (mut body, mut fields) = (bytes.split_off(..size)?, Vec::new());
+    let mut body = bytes.split_off(..size)?;
+    let mut fields = Vec::new();
     while let kind @ 1.. = *body.split_off_first()? {
         let name = body.split_off(..=memchr::memchr(0, body)?)?;
         fields.push((text(&name[..name.len() - 1]), value(kind, &mut body, depth + 1)?));

@@ -72,7 +72,8 @@ impl Session {
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {
-        let (login, connection) = (&settings.login, io.connect(to, b"", &settings.login).await?);
+        let login = &settings.login;
+        let connection = io.connect(to, b"", &settings.login).await?;
         let (database, query) = settings.database.split_once('?').unwrap_or((&settings.database, ""));
         let database = if database.is_empty() { COLLECTION } else { database };
         let mut session =
@@ -128,7 +129,8 @@ impl Session {
     }
 
     async fn log_in(&self, source: &str, login: &Login, nonce: [u8; 32]) -> Result<()> {
-        let (user, password) = (login.user_or("root"), &login.password);
+        let user = login.user_or("root");
+        let password = &login.password;
         let asked = json!({ "saslSupportedMechs": format!("{source}.{user}") });
         let offered = self.call("admin", ("isMaster", 1.into()), asked).await?["saslSupportedMechs"].take();
         let is_old = offered == json!(["SCRAM-SHA-1"]);

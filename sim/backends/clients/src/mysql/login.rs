@@ -27,7 +27,8 @@ pub(super) async fn log_in(
     login: &Login,
     nonce: [u8; 32],
 ) -> Result<()> {
-    let (password, greeting) = (login.password.as_bytes(), session.receive().await?);
+    let password = login.password.as_bytes();
+    let greeting = session.receive().await?;
     if greeting.first() == Some(&0xff) {
         return Err(refusal(&greeting).into());
     }

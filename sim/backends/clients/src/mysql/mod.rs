@@ -65,7 +65,8 @@ impl Session {
 
     /// Reads the definitions of the columns and then the rows. Each part ends with an EOF packet.
     async fn result_set(&mut self) -> Result<Answer> {
-        let (mut result, mut has_columns) = (Rows::default(), false);
+        let mut result = Rows::default();
+        let mut has_columns = false;
         loop {
             let packet = self.receive().await?;
             match packet.first() {

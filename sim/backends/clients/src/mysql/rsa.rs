@@ -20,7 +20,8 @@ impl PublicKey {
         let lines = pem.trim_end_matches('\0').lines().filter(|line| !line.starts_with('-'));
         let der = BASE64.decode(lines.collect::<String>()).ok()?;
         let mut info = element(&mut der.as_slice())?;
-        let (_algorithm, bits) = (element(&mut info)?, element(&mut info)?);
+        let _algorithm = element(&mut info)?;
+        let bits = element(&mut info)?;
         // A bit string begins with the number of its unused bits.
         let mut numbers = element(&mut bits.get(1..)?)?;
         let mut number =
@@ -31,8 +32,8 @@ impl PublicKey {
     /// Returns `None` if the message is too long for the key.
     pub(crate) fn encrypt(&self, message: &[u8], nonce: &[u8; 32]) -> Option<Vec<u8>> {
         let padding = vec![0; self.modulus.len().checked_sub(message.len() + 2 * HASH_LENGTH + 2)?];
-        let (block, seed) =
-            ([&Sha1::digest([])[..], &padding, &[1], message].concat(), &nonce[..HASH_LENGTH]);
+        let block = [&Sha1::digest([])[..], &padding, &[1], message].concat();
+        let seed = &nonce[..HASH_LENGTH];
         let block = masked(&block, seed);
         let power = self.power(&[&[0][..], &masked(seed, &block), &block].concat());
         Some(power[power.len() - self.modulus.len()..].to_vec())

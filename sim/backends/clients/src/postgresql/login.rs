@@ -18,11 +18,13 @@ pub(super) async fn log_in(
     database: &str,
     nonce: [u8; 32],
 ) -> Result<Answer> {
-    let (user, password) = (login.user_or("postgres"), login.password.as_str());
+    let user = login.user_or("postgres");
+    let password = login.password.as_str();
     let parameters = format!("user\0{user}\0database\0{database}\0application_name\0firedrill\0\0");
     session.send(None, &[&VERSION, parameters.as_bytes()].concat());
     let first = format!("n=,r={}", BASE64.encode(&nonce[..18]));
-    let (mut signature, mut has_sent_password) = (None, false);
+    let mut signature = None;
+    let mut has_sent_password = false;
     loop {
         let (method, data) = match session.receive().await? {
             (b'R', body) => {

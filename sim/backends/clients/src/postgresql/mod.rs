@@ -81,7 +81,8 @@ impl Session {
 
     /// Reads until the server is ready for the next statement, or has ended the session with an error.
     async fn answer(&mut self) -> Result<Answer> {
-        let (mut result, mut error) = (Rows::default(), None);
+        let mut result = Rows::default();
+        let mut error = None;
         loop {
             match self.receive().await {
                 Ok((b'D', body)) => result.rows.push(row(&body).ok_or_else(garbled)?),

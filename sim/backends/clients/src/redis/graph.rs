@@ -11,7 +11,8 @@ pub const GRAPH: &str = "graph:";
 
 impl Session {
     pub(super) async fn perform_in_graph(&self, graph: &str, operation: &Operation) -> Result<Reply> {
-        let (vertex, action) = (format!("(n:Firedrill {{k: '{}'}})", operation.key), &operation.action);
+        let vertex = format!("(n:Firedrill {{k: '{}'}})", operation.key);
+        let action = &operation.action;
         let query = match action {
             Action::Read => format!("MATCH {vertex} RETURN n.v"),
             Action::ReadList => format!("MATCH {vertex}-[:HAS]->(e) RETURN e.v ORDER BY e.at"),

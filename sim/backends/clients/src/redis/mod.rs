@@ -153,7 +153,8 @@ impl Session {
         if let Some(graph) = &self.graph {
             return self.perform_in_graph(graph, operation).await;
         }
-        let (key, action) = (operation.key.as_str(), &operation.action);
+        let key = operation.key.as_str();
+        let action = &operation.action;
         let words = match action {
             Action::Append(value) => vec!["RPUSH", key, value],
             Action::ReadList => vec!["LRANGE", key, "0", "-1"],
@@ -178,7 +179,8 @@ impl Session {
     }
 
     pub(crate) async fn inventory(&self) -> Result<(Inventory, Checksums)> {
-        let (mut inventory, mut expiries) = (Inventory::new(), Checksums::new());
+        let mut inventory = Inventory::new();
+        let mut expiries = Checksums::new();
         for database in lasting_keys(&self.call(&["INFO", "keyspace"]).await?).into_keys() {
             self.call(&["SELECT", &database]).await?;
             // The workload must not add a key between these commands.

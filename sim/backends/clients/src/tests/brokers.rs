@@ -86,7 +86,8 @@ fn nats_reads_in_batches_and_takes_no_error_for_the_end() {
     };
     let found =
         |values: &[&str]| End::Ok(Action::ReadList.found(values.iter().map(|it| it.to_string()).collect()));
-    let (first, third) = (r#"{"message":{"seq":1,"data":"Nw=="}}"#, r#"{"message":{"seq":3,"data":"OA=="}}"#);
+    let first = r#"{"message":{"seq":1,"data":"Nw=="}}"#;
+    let third = r#"{"message":{"seq":3,"data":"OA=="}}"#;
     let absent = r#"{"error":{"err_code":10037,"description":"no message found"}}"#;
     let batch = |rest| answer("next_by_subj", [reply(4, rest), reply(2, first), reply(3, rest)].concat());
     assert_eq!(read(third, batch(third)), found(&["7", "8"]));

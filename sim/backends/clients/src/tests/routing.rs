@@ -26,8 +26,8 @@ fn a_pooler_that_remembers_a_standby_gets_writes() {
     let parameters = [&b"in_hot_standby\0on\0"[..], b"default_transaction_read_only\0off\0"];
     let [standby, read_only] = parameters.map(|body| postgresql::message(b'S', body));
     let welcome = postgresql::ready(&[postgresql::message(b'R', &[0; 4]), standby, read_only]);
-    let (login, role) =
-        (vec![accept("a:1"), answer("", welcome)], answer("recovery", postgresql::row(&["f", "off"])));
+    let login = vec![accept("a:1"), answer("", welcome)];
+    let role = answer("recovery", postgresql::row(&["f", "off"]));
     assert_eq!(
         end(&settings(Protocol::Postgresql, &["a:1"]), write(), &[login.clone(), inserted()].concat()),
         DONE

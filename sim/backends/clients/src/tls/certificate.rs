@@ -74,7 +74,8 @@ fn time_of(Element { tag, content, .. }: Element<'_>) -> Option<Duration> {
     let number = |from: usize, to: usize| text.get(from..to)?.parse::<i64>().ok();
     // The years begin in March here, so that a leap day is the last of its year.
     let months = number(0, 4)? * 12 + number(4, 6)? - 3;
-    let (year, month) = (months / 12, months % 12);
+    let year = months / 12;
+    let month = months % 12;
     let days =
         365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + number(6, 8)? - 719_469;
     let seconds = ((days * 24 + number(8, 10)?) * 60 + number(10, 12)?) * 60 + number(12, 14)?;
@@ -90,13 +91,16 @@ impl Certificate {
 
     pub(super) fn parse(der: &[u8]) -> Option<Certificate> {
         let mut outer = take(&mut &*der).filter(|it| it.tag == SEQUENCE)?.content;
-        let (signed, algorithm, signature) = (take(&mut outer)?, take(&mut outer)?, take(&mut outer)?);
+        let signed = take(&mut outer)?;
+        let algorithm = take(&mut outer)?;
+        let signature = take(&mut outer)?;
         let mut fields = signed.content;
         if fields.first() == Some(&VERSION) {
             take(&mut fields)?;
         }
         let [_serial, _algorithm, issuer, validity, subject, key] = [(); 6].map(|()| take(&mut fields));
-        let (mut validity, mut key) = (validity?.content, key?.content);
+        let mut validity = validity?.content;
+        let mut key = key?.content;
         // A bit string begins with the number of its unused bits.
         let bits = |element: Element<'_>| element.content.get(1..).map(<[u8]>::to_vec);
         Some(Certificate {

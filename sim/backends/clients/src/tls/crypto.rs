@@ -125,7 +125,8 @@ impl Key {
     fn on_curve(mut der: &[u8]) -> Option<Key> {
         let mut fields = take(&mut der)?.content;
         let fields = Vec::from_iter(std::iter::from_fn(|| take(&mut fields)).map(|field| field.content));
-        let (private, public) = (fields.get(1)?, take(&mut { *fields.last()? })?.content.get(1..)?);
+        let private = fields.get(1)?;
+        let public = take(&mut { *fields.last()? })?.content.get(1..)?;
         let (algorithm, scheme) = match private.len() {
             32 => (&ring_signature::ECDSA_P256_SHA256_ASN1_SIGNING, SignatureScheme::ECDSA_NISTP256_SHA256),
             _ => (&ring_signature::ECDSA_P384_SHA384_ASN1_SIGNING, SignatureScheme::ECDSA_NISTP384_SHA384),

@@ -137,7 +137,8 @@ impl Launcher {
     }
 
     pub(crate) fn start(&self, place: &Place<'_>) -> Result<(Agent, Replies)> {
-        let (mut labels, mut mounts) = (json!({ RUN_LABEL: self.run }), self.mounts.clone());
+        let mut labels = json!({ RUN_LABEL: self.run });
+        let mut mounts = self.mounts.clone();
         let (network, capabilities) = match place {
             Place::Observer(copies) => {
                 labels[OBSERVER_LABEL] = "true".into();
@@ -154,7 +155,8 @@ impl Launcher {
             "SecurityOpt": ["label=disable"], "LogConfig": { "Type": "none" },
         });
         if !matches!(place, Place::Beside(_)) {
-            (host["Dns"], host["DnsOptions"]) = (json!([NO_NAME_SERVER]), json!([NDOTS]));
+            host["Dns"] = json!([NO_NAME_SERVER]);
+            host["DnsOptions"] = json!([NDOTS]);
         }
         let description = json!({
             "Image": self.image, "Entrypoint": self.command, "User": "0", "Env": ["LD_PRELOAD="], "Labels": labels, "HostConfig": host,

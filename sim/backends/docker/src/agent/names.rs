@@ -9,7 +9,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 pub(super) fn look_up(name: &str) -> Option<Ipv4Addr> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.set_read_timeout(Some(ANSWER_WITHIN)).ok()?;
-    let (question, mut answer) = (question(name), [0; 512]);
+    let question = question(name);
+    let mut answer = [0; 512];
     socket.connect(SERVER).and_then(|()| socket.send(&question)).ok()?;
     let length = socket.recv(&mut answer).ok()?;
     first_address(answer.get(question.len()..length)?)

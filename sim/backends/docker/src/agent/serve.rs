@@ -30,7 +30,8 @@ pub fn serve() -> io::Result<()> {
             "this command is only for the containers that `--backend docker` starts",
         ));
     }
-    let (connections, mut blocked) = (Connections::default(), BTreeSet::new());
+    let connections = Connections::default();
+    let mut blocked = BTreeSet::new();
     for line in io::stdin().lines() {
         match serde_json::from_str(&line?)? {
             Order::Connect(ticket, host, port) => {

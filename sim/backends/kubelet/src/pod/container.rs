@@ -115,8 +115,8 @@ impl BackOff {
         now: Duration,
         mut jitter: impl FnMut(Duration) -> Duration,
     ) -> Restart {
-        let (mut restart, expiry) =
-            (Restart { at: now, refused_at: None, counted_end: Some(end) }, end + self.pause_after(end));
+        let mut restart = Restart { at: now, refused_at: None, counted_end: Some(end) };
+        let expiry = end + self.pause_after(end);
         while restart.at < expiry {
             restart.at += RETRY + jitter(RETRY_JITTER);
             restart.refused_at = restart.refused_at.or(Some(restart.at).filter(|at| *at < expiry));
@@ -451,7 +451,8 @@ mod tests {
 
     #[test]
     fn the_first_restart_is_immediate_and_later_pauses_double_up_to_five_minutes() {
-        let (mut back_off, mut now) = (BackOff::default(), Duration::ZERO);
+        let mut back_off = BackOff::default();
+        let mut now = Duration::ZERO;
         let pause_after_running = |seconds: u32| {
             let end = now + SECOND * seconds;
             now = end + back_off.pause_after(end);
@@ -477,7 +478,8 @@ mod tests {
 
     #[test]
     fn a_container_that_fails_its_probe_restarts_at_once_while_it_outlives_the_pause() {
-        let (mut back_off, mut earlier_end) = (BackOff::default(), None);
+        let mut back_off = BackOff::default();
+        let mut earlier_end = None;
         let is_immediate = |life: u32| {
             let now = SECOND * 12 * life;
             let restart = back_off.replacement(earlier_end.replace(now), now);

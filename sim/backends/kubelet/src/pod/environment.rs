@@ -34,8 +34,10 @@ fn links_of(service: &Value) -> Vec<(String, String)> {
     let Some(ip) = address_of(service) else { return Vec::new() };
     let mut links = vec![("SERVICE_HOST".to_owned(), ip.to_string())];
     for (at, port) in service["spec"]["ports"].items().iter().enumerate() {
-        let (number, protocol) = (port["port"].to_string(), port["protocol"].text().to_lowercase());
-        let (url, prefix) = (format!("{protocol}://{ip}:{number}"), format!("PORT_{number}_{protocol}"));
+        let number = port["port"].to_string();
+        let protocol = port["protocol"].text().to_lowercase();
+        let url = format!("{protocol}://{ip}:{number}");
+        let prefix = format!("PORT_{number}_{protocol}");
         if at == 0 {
             links.extend([("SERVICE_PORT".to_owned(), number.clone()), ("PORT".to_owned(), url.clone())]);
         }

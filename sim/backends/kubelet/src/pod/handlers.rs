@@ -191,7 +191,8 @@ impl Handler {
     }
 
     fn answer(&mut self, place: &mut Place<'_>) -> Option<Result<(), String>> {
-        let (runtime, pod) = (&mut *place.runtime, place.pod.name());
+        let runtime = &mut *place.runtime;
+        let pod = place.pod.name();
         let secure_head = match &mut self.action {
             Action::Command(_) if self.is_killed => return Some(Err(TIMED_OUT.to_owned())),
             Action::Sleep(until) => return is_due(runtime, *until).then_some(Ok(())),

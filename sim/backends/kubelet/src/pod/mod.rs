@@ -96,11 +96,13 @@ impl Pod {
     pub(crate) fn update(&mut self, object: Option<&Rc<Value>>, is_gone: bool) {
         self.is_gone = is_gone;
         if let Some(object) = object.filter(|object| !Rc::ptr_eq(object, &self.object)) {
-            let (new, old) = (view::Pod(object), view::Pod(&self.object));
+            let new = view::Pod(object);
+            let old = view::Pod(&self.object);
             if new.labels() != old.labels() || new.annotations() != old.annotations() {
                 self.sources.expire();
             }
-            (self.object, self.volumes_are_stale) = (object.clone(), true);
+            self.object = object.clone();
+            self.volumes_are_stale = true;
             self.reporter.compare_with(object);
         }
     }
@@ -183,10 +185,9 @@ impl Pod {
                 context.machine.process,
                 address.expect("a node has more addresses than pods"),
             );
-            (self.address, self.next_start) = (
-                address,
-                Some(context.runtime.now() + NETWORK_TIME + context.runtime.jitter(NETWORK_TIME / 2)),
-            );
+            self.address = address;
+            self.next_start =
+                Some(context.runtime.now() + NETWORK_TIME + context.runtime.jitter(NETWORK_TIME / 2));
         }
         Ok(())
     }

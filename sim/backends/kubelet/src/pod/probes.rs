@@ -41,7 +41,9 @@ impl Probe {
 
     pub(super) fn reset(&mut self, now: Duration) {
         self.not_before = now + self.spec().initial_delay();
-        (self.is_new, self.verdict, self.streak) = (true, None, (false, 0));
+        self.is_new = true;
+        self.verdict = None;
+        self.streak = (false, 0);
     }
 
     /// Lets a readiness probe that does not pass yet run at once.
@@ -96,7 +98,8 @@ impl Probe {
         if self.next_trigger.take_if(|at| is_due(runtime, *at)).is_some() {
             self.trigger();
         }
-        let (now, is_new) = (runtime.now(), std::mem::take(&mut self.is_new));
+        let now = runtime.now();
+        let is_new = std::mem::take(&mut self.is_new);
         // Earlier ticks found no started container. But its start triggers the readiness probe at once (`UpdatePodStatus`).
         let is_triggered = if is_new { self.field == READINESS } else { self.next_tick <= now };
         if is_new && is_triggered {

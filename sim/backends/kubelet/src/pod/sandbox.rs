@@ -17,9 +17,10 @@ const PAUSE_USER: u32 = 65_535;
 
 impl Pod {
     pub(super) fn create_container(&mut self, at: usize, context: &mut Context<'_>) -> Result<(), String> {
-        let (pod, node) = (self.object.clone(), self.containers[at].node);
-        let (container, (slot, address)) =
-            (self.containers[at].spec(&pod), self.slot.zip(self.address).expect("the pod is prepared"));
+        let pod = self.object.clone();
+        let node = self.containers[at].node;
+        let container = self.containers[at].spec(&pod);
+        let (slot, address) = self.slot.zip(self.address).expect("the pod is prepared");
         let image = (context.common.settings.images)(container.image())
             .inspect_err(|why| context.runtime.abort(why.clone()))?;
         let variables = self.variables(container, context)?;
@@ -139,7 +140,8 @@ fn apply_security(
 fn apply_namespaces(sandbox: &mut Sandbox, pod: view::Pod<'_>) {
     let simulated = pod.sysctls().filter(|it| Sandbox::simulates_sysctl(it.name(), it.value()));
     sandbox.sysctls = simulated.map(|it| (it.name().to_owned(), it.value().to_owned())).collect();
-    let (user, group) = (pod.security().user(), pod.security().group());
+    let user = pod.security().user();
+    let group = pod.security().group();
     let owner = user.map_or((PAUSE_USER, PAUSE_USER), |user| (user as u32, group.unwrap_or(0) as u32));
     sandbox.pause_owner = pod.shares_processes().then_some(owner);
 }

@@ -67,8 +67,8 @@ impl Sources {
         kind: &str,
         reference: view::Reference<'_>,
     ) -> Result<BTreeMap<String, Vec<u8>>, String> {
-        let (name, is_required) =
-            (reference.secret_name().unwrap_or(reference.name()), !reference.is_optional());
+        let name = reference.secret_name().unwrap_or(reference.name());
+        let is_required = !reference.is_optional();
         match self.get(format!("{}s/{name}", kind.to_lowercase()), Value::Null, is_required)? {
             Value::Null if is_required => {
                 Err(format!("the {kind} {name} does not exist. Add it to the manifests"))
@@ -133,11 +133,8 @@ impl Sources {
     }
 
     pub(super) fn request(&mut self, runtime: &mut dyn Runtime) {
-        if let Some(at) = self
-            .entries
-            .iter()
-            .position(|entry| is_due(runtime, entry.expires_at))
-            .filter(|_| self.client.is_free(runtime))
+        if let Some(at) = self.entries.iter().position(|entry| is_due(runtime, entry.expires_at))
+            && self.client.is_free(runtime)
         {
             let Entry { path, request, .. } = &self.entries[at];
             self.client.send(

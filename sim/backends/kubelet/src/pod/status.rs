@@ -87,9 +87,11 @@ impl Pod {
 
     pub(super) fn report(&mut self, context: &mut Context<'_>) {
         self.list_containers(context.runtime);
-        let (runtime, reporter) = (&mut *context.runtime, &mut self.reporter);
+        let runtime = &mut *context.runtime;
+        let reporter = &mut self.reporter;
         if let Some(reply) = reporter.client.take_reply(runtime).filter(|reply| !reply.is_success()) {
-            (reporter.sent, reporter.has_deleted) = (None, false);
+            reporter.sent = None;
+            reporter.has_deleted = false;
             reporter.rejections += u32::from(reply.code == INVALID);
             if reporter.rejections >= REJECTIONS_MAX {
                 runtime.abort(format!(
@@ -103,7 +105,8 @@ impl Pod {
         if self.is_gone || is_blocked || !self.reporter.client.is_free(runtime) {
             return;
         }
-        let (pod, summary) = (&self.object, self.summary());
+        let pod = &self.object;
+        let summary = self.summary();
         let path = || format!("/api/v1/namespaces/{}/pods/{}", pod.namespace(), pod.name());
         if !has_ended(pod) && self.reporter.sent.as_ref() != Some(&summary) {
             let patch = json!({ "metadata": { "uid": pod.uid() }, "status": self.status(&summary, context) });
@@ -152,9 +155,11 @@ impl Pod {
 
     fn status(&self, summary: &Summary, context: &Context<'_>) -> Value {
         let date = context.runtime.date();
-        let (pod, now) = (view::Pod(&self.object), timestamp(date + context.runtime.now()));
+        let pod = view::Pod(&self.object);
+        let now = timestamp(date + context.runtime.now());
         let condition = |(kind, holds): (&str, bool)| {
-            let (status, before) = (if holds { "True" } else { "False" }, pod.condition(kind));
+            let status = if holds { "True" } else { "False" };
+            let before = pod.condition(kind);
             let since = if before.status() == status { before.last_transition() } else { Some(now.as_str()) };
             json!({ "type": kind, "status": status, "lastTransitionTime": since })
         };
@@ -175,11 +180,13 @@ impl Pod {
             "containerStatuses": containers(true),
         });
         // The kubelet learns the address from its next list of containers, and so not before one of them runs.
-        if let Some(ip) = self.address.filter(|_| self.containers.iter().any(|it| it.listed.has_run())) {
+        if let Some(ip) = self.address
+            && self.containers.iter().any(|it| it.listed.has_run())
+        {
             // Older API servers take the directive for an address if there is no list to replace.
             let directive = (!pod.ip().is_empty()).then(|| json!({ "$patch": "replace" }));
-            (status["podIP"], status["podIPs"]) =
-                (json!(ip), [json!({ "ip": ip })].into_iter().chain(directive).collect());
+            status["podIP"] = json!(ip);
+            status["podIPs"] = [json!({ "ip": ip })].into_iter().chain(directive).collect();
         }
         status
     }

@@ -22,7 +22,8 @@ impl Pod {
     ) -> Result<(), String> {
         let mut result = Ok(());
         for volume in view::Pod(&self.object).volumes() {
-            let (name, named) = (volume.name(), volume.claim().map(str::to_owned));
+            let name = volume.name();
+            let named = volume.claim().map(str::to_owned);
             let Some(claim) = named.or(volume.ephemeral().map(|_| format!("{}-{name}", self.object.name())))
             else {
                 continue;
@@ -40,11 +41,13 @@ impl Pod {
     }
 
     pub(super) fn write_volumes(&mut self, context: &mut Context<'_>) -> Result<(), String> {
-        let (pod, node) = (self.object.clone(), self.containers[0].node);
+        let pod = self.object.clone();
+        let node = self.containers[0].node;
         let group = view::Pod(&pod).security().volume_group().map(|group| group as u32);
         let shared_memory = serde_json::json!({ "name": SHARED_MEMORY, "emptyDir": { "medium": "Memory" } });
         for volume in view::Pod(&pod).volumes().chain([view::Volume(&shared_memory)]) {
-            let (name, usual_mode) = (volume.name(), volume.files().and_then(|it| it.default_mode()));
+            let name = volume.name();
+            let usual_mode = volume.files().and_then(|it| it.default_mode());
             let is_in_memory = volume.files().is_some() || volume.medium() == "Memory";
             // On a disk, `sizeLimit` refuses no write. The kubelet evicts the pod instead.
             let size = bytes_of(volume.size_limit()).filter(|_| is_in_memory);
@@ -62,10 +65,8 @@ impl Pod {
                     let is_disk = !is_in_memory
                         && volume.empty_dir().is_none()
                         && context.common.settings.attach_time.is_some();
-                    let (mode, boot) = (
-                        if is_disk { 0o755 } else { 0o777 },
-                        if is_in_memory { context.machine.power_losses } else { 0 },
-                    );
+                    let mode = if is_disk { 0o755 } else { 0o777 };
+                    let boot = if is_in_memory { context.machine.power_losses } else { 0 };
                     (
                         format!("{}/{boot}/{name}", pod.uid()),
                         group.map_or((mode, 0), |group| (mode | 0o2770, group)),

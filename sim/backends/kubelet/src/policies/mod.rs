@@ -50,7 +50,8 @@ impl Policies {
     }
 
     fn rules(&self) -> Rules<'_> {
-        let (policies, namespaces) = (self.policies.all().collect(), self.namespaces.all().collect());
+        let policies = self.policies.all().collect();
+        let namespaces = self.namespaces.all().collect();
         Rules { policies, namespaces, endpoints: &self.endpoints, entrances: &self.entrances }
     }
 
@@ -58,7 +59,8 @@ impl Policies {
     pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, common: &Common) {
         let Common { settings, slots, services, .. } = common;
         for dropped in runtime.take_dropped() {
-            if let Some(block) = self.explain(dropped).filter(|_| self.blocks.len() < BLOCKS_MAX)
+            if let Some(block) = self.explain(dropped)
+                && self.blocks.len() < BLOCKS_MAX
                 && self.blocks.insert(block.clone())
             {
                 runtime.note(settings.process(API_SERVER), format!("{KUBERNETES_STEP}{}", block.1));

@@ -51,14 +51,16 @@ impl Logs {
 
     /// Returns whether the reply is complete.
     pub(super) fn step(&mut self, runtime: &mut dyn Runtime, output: &mut Vec<u8>) -> bool {
-        let (log, mut text) = (runtime.output(self.node, self.is_previous), Vec::new());
+        let log = runtime.output(self.node, self.is_previous);
+        let mut text = Vec::new();
         for (time, line) in log.lines_from(self.next_line).filter(|(time, _)| *time >= self.since) {
             let prefix =
                 if self.shows_times { timestamp(runtime.date() + *time) + " " } else { String::new() };
             text.extend(format!("{prefix}{line}\n").bytes());
         }
         text.truncate(self.bytes_left);
-        (self.next_line, self.bytes_left) = (log.count(), self.bytes_left - text.len());
+        self.next_line = log.count();
+        self.bytes_left = self.bytes_left - text.len();
         if !text.is_empty() {
             output.extend([format!("{:x}\r\n", text.len()).as_bytes(), &text, b"\r\n"].concat());
         }

@@ -43,7 +43,9 @@ impl Spdy {
     pub(super) fn read(&mut self, frames: &mut Vec<u8>, input: &mut Input, output: &mut Vec<u8>) {
         while let Some((head, rest)) = frames.split_first_chunk() {
             let head = u64::from_be_bytes(*head);
-            let (kind, flags, length) = ((head >> 32) as u32, (head >> 24) as u8, head as usize & 0xff_ffff);
+            let kind = (head >> 32) as u32;
+            let flags = (head >> 24) as u8;
+            let length = head as usize & 0xff_ffff;
             let Some(body) = rest.get(..length) else { return };
             match (kind, body.first_chunk().copied().map(u32::from_be_bytes)) {
                 (SYN_STREAM, Some(stream)) => {

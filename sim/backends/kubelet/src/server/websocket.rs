@@ -36,10 +36,8 @@ fn take_frame(frames: &mut Vec<u8>) -> Option<(u8, Vec<u8>)> {
     };
     let (mask, rest) = rest.split_first_chunk::<4>()?;
     let (body, rest) = rest.split_at_checked(length)?;
-    let (body, used) = (
-        body.iter().zip(mask.iter().cycle()).map(|(byte, mask)| byte ^ mask).collect(),
-        frames.len() - rest.len(),
-    );
+    let body = body.iter().zip(mask.iter().cycle()).map(|(byte, mask)| byte ^ mask).collect();
+    let used = frames.len() - rest.len();
     frames.drain(..used);
     Some((first, body))
 }

@@ -51,7 +51,8 @@ impl<S: System> Kernel<S> {
         }
         for process in self.processes.iter_mut().filter(|process| process.host == host) {
             process.address.set_ip(to);
-            (process.moved_to, process.moved_lately) = (Some(to), true);
+            process.moved_to = Some(to);
+            process.moved_lately = true;
         }
         self.strand_streams_of(host);
     }

@@ -104,7 +104,8 @@ impl<S: System> Kernel<S> {
             let trust = self.trust.as_mut().expect("only with certificates is anybody refused");
             let count = &mut trust.refused[usize::from(node)][at];
             *count += 1;
-            let (value, first) = (*count, *count == 1);
+            let value = *count;
+            let first = *count == 1;
             // Measurements use this note too, if it comes from a client.
             if at == 0 && first {
                 self.observe(node, Shard(0), Observation::Note(format!("TLS with {ip}: {why}")));

@@ -79,7 +79,8 @@ pub(super) struct Pending<S: System> {
 
 impl<S: System> Pending<S> {
     pub(super) fn new() -> Self {
-        let (flights, events) = (Slab { places: Vec::new(), free: 0 }, Slab { places: Vec::new(), free: 0 });
+        let flights = Slab { places: Vec::new(), free: 0 };
+        let events = Slab { places: Vec::new(), free: 0 };
         Pending { queue: Queue::new(), flights, events }
     }
 

@@ -307,8 +307,9 @@ impl<S: System> Kernel<S> {
 
     fn dial_answered(&mut self, id: ConnId, answer: Result<(), Closed>) {
         let conn = self.conn(id);
-        let (node, incarnation, session) =
-            (conn.dialler.node, conn.dialler.incarnation, conn.dialler.session);
+        let node = conn.dialler.node;
+        let incarnation = conn.dialler.incarnation;
+        let session = conn.dialler.session;
         conn.answered = true;
         if let Err(why) = answer {
             self.tell_closed(id, Side::Dialler, why);
@@ -344,7 +345,8 @@ impl<S: System> Kernel<S> {
             self.traffic.count(bytes, replicates);
             end.next_piece += 1;
             end.last_arrival = end.last_arrival.max(self.now + self.network.pass_unharmed(pair));
-            let (to, sent) = (side.other(), self.now);
+            let to = side.other();
+            let sent = self.now;
             let flight =
                 || Flight { conn: id, to, boot: 0, sent, piece: Piece::Message(take_message(effect)) };
             return self.queue.fly(end.last_arrival, flight);
@@ -503,7 +505,8 @@ impl<S: System> Kernel<S> {
             && process.is_free(self.now)
         {
             end.heard = self.now;
-            let (node, session) = (end.node, end.session);
+            let node = end.node;
+            let session = end.session;
             match self.tracer.is_read() {
                 true => {
                     self.tracer.count(self.now, code::MESSAGE, node.into(), digest_of(&(session, &*message)))
@@ -518,7 +521,11 @@ impl<S: System> Kernel<S> {
             });
             return self.end_step(node);
         }
-        let (id, to, boot, sent, piece) = (*id, *to, *boot, *sent, std::mem::replace(piece, Piece::Again));
+        let id = *id;
+        let to = *to;
+        let boot = *boot;
+        let sent = *sent;
+        let piece = std::mem::replace(piece, Piece::Again);
         self.arrive(id, to, boot, piece, sent);
     }
 
@@ -576,7 +583,10 @@ impl<S: System> Kernel<S> {
         let conn = self.conn(id);
         let Some(end) = conn.end(to) else { return };
         end.heard = now;
-        let (node, incarnation, session, open) = (end.node, end.incarnation, end.session, end.open);
+        let node = end.node;
+        let incarnation = end.incarnation;
+        let session = end.session;
+        let open = end.open;
         let known = open && self.processes[usize::from(node)].runs(incarnation);
         match piece {
             Piece::Message(message) if known => {
@@ -603,7 +613,8 @@ impl<S: System> Kernel<S> {
         let receiver = conn.end(to).map(|end| end.node);
         let sender = conn.end(to.other()).map(|end| end.node);
         if let (Some(from), Some(to)) = (sender, receiver) {
-            let (from, to) = (NodeIndex(from), NodeIndex(to));
+            let from = NodeIndex(from);
+            let to = NodeIndex(to);
             self.happenings.push(Happening::Message { sent: SimTime(sent), from, to, label });
         }
     }
@@ -637,7 +648,9 @@ impl<S: System> Kernel<S> {
             return;
         }
         end.open = false;
-        let (node, incarnation, session) = (end.node, end.incarnation, end.session);
+        let node = end.node;
+        let incarnation = end.incarnation;
+        let session = end.session;
         self.input(node, incarnation, Input::Closed(session, why));
     }
 

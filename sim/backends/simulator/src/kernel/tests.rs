@@ -101,7 +101,8 @@ impl Stage {
         let logs: [Log; 2] = Default::default();
         let scripts: [Script; 2] = [Rc::new(a), Rc::new(b)];
         let processes = ["a", "b"].iter().enumerate().map(|(i, name)| {
-            let (log, script) = (logs[i].clone(), scripts[i].clone());
+            let log = logs[i].clone();
+            let script = scripts[i].clone();
             ProcessInfo {
                 name: (*name).to_owned(),
                 class: NodeClass::Data,
@@ -724,7 +725,9 @@ fn a_stream_keeps_its_order_when_its_reader_is_suspended() {
 
 #[test]
 fn a_reset_closes_both_ends_and_loses_what_is_in_flight() {
-    let (mut stage, (a, b)) = (Stage::new(talker, silent), (HostIndex(0), HostIndex(1)));
+    let mut stage = Stage::new(talker, silent);
+    let a = HostIndex(0);
+    let b = HostIndex(1);
     stage.until(102_500);
     (0..2).for_each(|fault| stage.act(fault, Action::Reset(vec![(a, b), (b, a)])));
     stage.until(S);

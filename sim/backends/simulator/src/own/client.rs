@@ -95,7 +95,9 @@ pub type Begin = Rc<dyn Fn(Request) -> Program>;
 pub fn operations<C: Client>(env: Env, make: Rc<dyn Fn(Env) -> C>) -> Begin {
     let idle: Rc<RefCell<Vec<C>>> = Rc::default();
     Rc::new(move |ask| {
-        let (env, idle, make) = (env.clone(), idle.clone(), make.clone());
+        let env = env.clone();
+        let idle = idle.clone();
+        let make = make.clone();
         Box::pin(async move {
             let kept = idle.borrow_mut().pop();
             let mut client = kept.unwrap_or_else(|| make(env.clone()));

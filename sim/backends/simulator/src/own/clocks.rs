@@ -81,7 +81,8 @@ impl Clocks {
     pub(super) fn hidden(&mut self, before: (u64, u64), acted: bool) -> Vec<(FaultId, u64)> {
         self.shown = SHOWN.get().map_or(self.shown, |shown| shown.local);
         let (walls, all) = READINGS.get();
-        let (walls, all) = (walls - before.0, all - before.1 + u64::from(acted));
+        let walls = walls - before.0;
+        let all = all - before.1 + u64::from(acted);
         let misled = |fault: &ClockFault| if matches!(fault, ClockFault::Jump(_)) { walls } else { all };
         self.faults.iter().map(|(id, fault)| (*id, misled(fault))).collect()
     }

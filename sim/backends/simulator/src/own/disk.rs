@@ -178,7 +178,8 @@ impl State {
 
     /// A new file; an existing one of this name is replaced.
     pub(super) fn create(&mut self, path: &Path) -> io::Result<Entry> {
-        let (name, file) = (self.name(path)?, self.next_number());
+        let name = self.name(path)?;
+        let file = self.next_number();
         self.files.insert(file, Vec::new());
         self.change(vec![(name, Some(Entry::File(file)))]);
         self.volume.create(file);
@@ -191,7 +192,8 @@ impl State {
             let text = format!("{} exists: remove it with tokio::fs::remove_file first", path.display());
             return Err(io::Error::new(ErrorKind::AddrInUse, text));
         }
-        let (name, number) = (self.name(path)?, self.next_number() as u32);
+        let name = self.name(path)?;
+        let number = self.next_number() as u32;
         self.change(vec![(name, Some(Entry::Socket(number)))]);
         Ok(number)
     }
@@ -200,21 +202,24 @@ impl State {
         if self.entry(path).is_ok() {
             return Err(io::Error::new(ErrorKind::AlreadyExists, path.display().to_string()));
         }
-        let (name, number) = (self.name(path)?, self.next_number());
+        let name = self.name(path)?;
+        let number = self.next_number();
         self.change(vec![(name, Some(Entry::Folder(number)))]);
         Ok(())
     }
 
     /// Removes a name, and with it all that is below it.
     pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
-        let (entry, name) = (self.entry(path)?, self.name(path)?);
+        let entry = self.entry(path)?;
+        let name = self.name(path)?;
         self.relink(entry, false);
         self.change(vec![(name, None)]);
         Ok(())
     }
 
     pub(super) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
-        let (moved, replaced) = (self.entry(from)?, self.entry(to).ok());
+        let moved = self.entry(from)?;
+        let replaced = self.entry(to).ok();
         let changes = vec![(self.name(from)?, None), (self.name(to)?, Some(moved))];
         let refused =
             |kind| Err(io::Error::new(kind, format!("cannot rename {} to {}", from.display(), to.display())));

@@ -294,7 +294,9 @@ impl Fabric {
     ) -> Poll<io::Result<Bytes>> {
         let first = |unread: &[u8]| Bytes::copy_from_slice(&unread[..limit.min(unread.len())]);
         let read = if limit == 0 { Ok(Bytes::new()) } else { self.net.receive(end).map(first) };
-        if let Some(bytes) = read.as_ref().ok().filter(|_| !peek) {
+        if let Some(bytes) = read.as_ref().ok()
+            && !peek
+        {
             self.net.consume(end, bytes.len());
         }
         self.poll(read, (end, false), cx)

@@ -311,7 +311,8 @@ pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> io::Re
 
 /// Renames a file or a folder, replacing any existing entry with the new name.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    let ((disk, from), (_, to)) = (find(from)?, find(to)?);
+    let (disk, from) = find(from)?;
+    let (_, to) = find(to)?;
     disk.lock().rename(&from, &to)
 }
 

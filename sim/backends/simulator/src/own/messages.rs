@@ -47,9 +47,11 @@ impl Env {
         A: Serialize + 'static,
         E: Display + 'static,
     {
-        let (state, answer) = (state.clone(), Rc::new(answer));
+        let state = state.clone();
+        let answer = Rc::new(answer);
         let handler = move |message: Vec<u8>| -> Answering {
-            let (state, answer) = (state.clone(), answer.clone());
+            let state = state.clone();
+            let answer = answer.clone();
             Box::pin(async move {
                 let Some(message) = read(&message) else { return Ok(Vec::new()) };
                 let answer = answer(&state, message).await;

@@ -80,7 +80,9 @@ impl Running {
             tokio::time::sleep(Duration::from_millis(1)).await;
             Instant::now()
         });
-        let (tasks, programs, woken) = (LocalSet::new(), Vec::new(), Arc::default());
+        let tasks = LocalSet::new();
+        let programs = Vec::new();
+        let woken = Arc::default();
         Running { runtime: Some(runtime), tasks, programs, idle, woken, began, born: now }
     }
 

@@ -305,10 +305,12 @@ impl OwnWorld {
         if !self.processes[at].stops.lift(fault).runs {
             return;
         }
-        let (local, sent) = (self.processes[at].clocks.local(self.now), self.network.lock().net.packets());
+        let local = self.processes[at].clocks.local(self.now);
+        let sent = self.network.lock().net.packets();
         let woken = self.visit(at, |running| running.go_on(local)).unwrap_or_default();
         // A pause had an effect if a timer or an input of the process is late.
-        let (host, arrived) = (self.processes[at].host, self.processes[at].arrived);
+        let host = self.processes[at].host;
+        let arrived = self.processes[at].arrived;
         let network = self.network.lock();
         let late = woken || network.net.arrivals(host) > arrived || network.net.packets() > sent;
         drop(network);
@@ -320,7 +322,8 @@ impl OwnWorld {
     fn visit<T>(&mut self, at: usize, act: impl FnOnce(&mut Running) -> T) -> Option<T> {
         let process = &mut self.processes[at];
         let mut running = process.running.take()?;
-        let (sent, read) = (self.network.lock().net.packets(), Clocks::readings());
+        let sent = self.network.lock().net.packets();
+        let read = Clocks::readings();
         let visit = process.enter(self.now);
         let (result, panicked) = panics::watch(|| act(&mut running));
         for (fault, readings) in process.clocks.hidden(read, self.network.lock().net.packets() > sent) {
@@ -351,7 +354,8 @@ impl OwnWorld {
         if process.dormant || process.stops.on() {
             return;
         }
-        let (local, hooks) = (process.clocks.local(self.now), process.hooks.clone());
+        let local = process.clocks.local(self.now);
+        let hooks = process.hooks.clone();
         let ended = self.visit(at, |running| {
             running.run_until(local);
             if let Some(announce) = &*hooks.leads.borrow() {

@@ -69,7 +69,9 @@ impl Children {
     /// It ends now, and has done nothing.
     pub fn kill(&mut self, node: NodeIndex, child: ChildId, now: u64) {
         for over in self.running.iter_mut().filter(|over| over.node == node && over.child == child) {
-            (over.ended, over.renames, over.due) = (Ended::Signal(KILLED), None, now);
+            over.ended = Ended::Signal(KILLED);
+            over.renames = None;
+            over.due = now;
         }
     }
 

@@ -145,7 +145,8 @@ mod tests {
     fn machines_have_the_percentiles_that_were_asked_for() {
         let span = Duration::from_micros;
         let lateness = Lateness::new(span(80), span(1_810), span(29_000), span(324_000));
-        let (mut medians, mut tails) = (Vec::new(), Vec::new());
+        let mut medians = Vec::new();
+        let mut tails = Vec::new();
         for seed in 0..400 {
             let mut wakes = LateWakes::new(lateness, seed, 1);
             // Sample as the real machine was sampled, with one process that repeatedly sleeps for 5 ms.
@@ -155,7 +156,8 @@ mod tests {
             medians.push(draws[500]);
             tails.push(draws[990]);
         }
-        let (medians, tails) = (sorted(medians), sorted(tails));
+        let medians = sorted(medians);
+        let tails = sorted(tails);
         assert!((70..90).contains(&medians[200]), "median {}", medians[200]);
         assert!((1_200..2_600).contains(&tails[200]), "median of the 99th percentiles {}", tails[200]);
         assert!((15_000..60_000).contains(&tails[380]), "their 95th percentile {}", tails[380]);

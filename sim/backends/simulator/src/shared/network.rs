@@ -150,13 +150,15 @@ impl Network {
 
     /// Adds machines. Their links use the first latency, and their random streams derive from `seed`.
     pub(crate) fn grow(&mut self, seed: u64, added: usize) {
-        let (old, hosts) = (self.hosts, self.hosts + added);
+        let old = self.hosts;
+        let hosts = self.hosts + added;
         let mut links = vec![Link::default(); hosts * hosts];
         for (at, link) in self.links.drain(..).enumerate() {
             links[at / old * hosts + at % old] = link;
         }
         self.streams.extend(streams(seed, hosts).drain(old..));
-        (self.hosts, self.links) = (hosts, links);
+        self.hosts = hosts;
+        self.links = links;
     }
 
     pub(crate) fn reseed(&mut self, seed: u64) {
@@ -345,7 +347,8 @@ fn transmit(free_at: &mut u64, bandwidth: Option<u64>, now: u64, bytes: usize) -
 
 fn combine(a: Degradation, b: Degradation) -> Degradation {
     let either = |a: u32, b: u32| {
-        let (a, b) = (u64::from(a), u64::from(b));
+        let a = u64::from(a);
+        let b = u64::from(b);
         (a + b - a * b / 1_000_000) as u32
     };
     Degradation {

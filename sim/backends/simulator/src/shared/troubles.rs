@@ -129,7 +129,8 @@ mod tests {
 
     #[test]
     fn a_sync_that_is_to_fail_once_fails_whatever_else_begins_or_ends() {
-        let (mut faults, mut state) = (DiskFaults::default(), DiskState::default());
+        let mut faults = DiskFaults::default();
+        let mut state = DiskState::default();
         let once = DiskFault::Fail { once: true };
         faults.begin(ONE, once, 0);
         faults.apply(&mut state, Some(once));

@@ -84,7 +84,8 @@ impl Home {
         question: impl Fn() -> Option<T> + Send + 'static,
         line: impl Fn(T) -> Line + Send + 'static,
     ) -> Arc<()> {
-        let (wanted, sender) = (Arc::new(()), self.sender.clone());
+        let wanted = Arc::new(());
+        let sender = self.sender.clone();
         let asking = Arc::downgrade(&wanted);
         std::thread::spawn(move || {
             let mut known = None;
@@ -144,7 +145,8 @@ impl Home {
                     return None;
                 }
                 // Clients tell without waking us: look every millisecond.
-                let (nap, slept) = (Duration::from_micros(left.min(1_000)), monotonic());
+                let nap = Duration::from_micros(left.min(1_000));
+                let slept = monotonic();
                 if let Ok(Some(event)) = tokio::time::timeout(nap, event.recv()).await {
                     return Some(event);
                 }

@@ -155,7 +155,8 @@ impl<S: System> Tcp<S> {
         let registry = certify(&layout, settings, folder.path(), &mut parts)?;
         // The last machine is a client's: it sees all links and never loses power.
         let relays = parts.last().and_then(|part| relays_of(&layout, part.gate()));
-        let (counts, names) = (Counts::new(&layout), layout.listeners().into_iter().collect());
+        let counts = Counts::new(&layout);
+        let names = layout.listeners().into_iter().collect();
         let addresses: Vec<SocketAddrV4> =
             (0..layout.processes.len() as u16).map(|at| layout.address(NodeIndex(at))).collect();
         let zones = layout.hosts.iter().map(|host| host.zone.clone()).collect();
@@ -311,7 +312,8 @@ impl<S: System> Tcp<S> {
     /// A program lets a host name mean this address, everywhere.
     fn rename(&mut self, name: &str, ip: Ipv4Addr) {
         for zone in self.zones.clone() {
-            let (name, to) = (name.to_owned(), Resolution::Ip(ip));
+            let name = name.to_owned();
+            let to = Resolution::Ip(ip);
             self.spread(OWN_RENAME, &Action::Rename { zone, name, to });
         }
     }

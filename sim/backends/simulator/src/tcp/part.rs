@@ -88,7 +88,8 @@ impl Part {
     }
 
     pub(super) fn resolver(&self) -> Resolver {
-        let (names, zone) = (self.names.clone(), self.zone.clone());
+        let names = self.names.clone();
+        let zone = self.zone.clone();
         Box::new(move |name, port| match names.borrow().resolve(&zone, name) {
             Resolution::Ip(ip) => Resolved::Host(SocketAddrV4::new(ip, names.borrow().port(name, port))),
             Resolution::Unknown => Resolved::Unknown,

@@ -87,7 +87,8 @@ impl<S: System> Reports<S> for Reporter {
     }
 
     fn run(&mut self, child: ChildId, program: &str, arguments: &[String]) {
-        let (program, arguments) = (program.to_owned(), arguments.to_vec());
+        let program = program.to_owned();
+        let arguments = arguments.to_vec();
         self.parent.say(Line::Ran { child, program, arguments });
     }
 

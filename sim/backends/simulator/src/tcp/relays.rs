@@ -54,7 +54,8 @@ impl Relays {
             socket.bind(known.into())?;
             socket.listen(511)
         })?;
-        let (gate, servers) = (self.gate.clone(), self.servers.clone());
+        let gate = self.gate.clone();
+        let servers = self.servers.clone();
         Ok(Relay(home.spawn(accept(listener, known, gate, servers))))
     }
 }
@@ -100,7 +101,8 @@ async fn carry(dialled: TcpStream, to: SocketAddrV4, link: &Link) -> io::Result<
     let server = socket.connect(to.into()).await?;
     dialled.set_nodelay(true)?;
     server.set_nodelay(true)?;
-    let ((from_dialler, to_dialler), (from_server, to_server)) = (dialled.into_split(), server.into_split());
+    let (from_dialler, to_dialler) = dialled.into_split();
+    let (from_server, to_server) = server.into_split();
     let back = (link.way.1, link.way.0);
     let one_way = |way, delays| Half { gate: &link.gate, way, delays };
     tokio::select! {
@@ -202,8 +204,11 @@ mod tests {
     fn a_cut_holds_back_what_servers_say_to_each_other_until_it_heals() {
         let network = Network::take().expect("a free network");
         let [a, b] = network.bytes();
-        let (one, two) = (Ipv4Addr::new(a, b, 0, 1), Ipv4Addr::new(a, b, 0, 2));
-        let (known, gate, steps) = (SocketAddrV4::new(one, 7_000), Gate::default(), Rc::new(Cell::new(0)));
+        let one = Ipv4Addr::new(a, b, 0, 1);
+        let two = Ipv4Addr::new(a, b, 0, 2);
+        let known = SocketAddrV4::new(one, 7_000);
+        let gate = Gate::default();
+        let steps = Rc::new(Cell::new(0));
         let mut home = Home::new().expect("a runtime");
         let relays = Relays::new(gate.clone(), FlatSet::from_iter([one, two]));
         let relay = relays.open(&home, known).expect("a free port");

@@ -120,7 +120,8 @@ impl<S: System> Tcp<S> {
             server.is_some_and(looks_names_up)
         });
         for (process, node) in looking {
-            let (folder, part) = (self.data(node), &self.parts[usize::from(process.host.0)]);
+            let folder = self.data(node);
+            let part = &self.parts[usize::from(process.host.0)];
             std::fs::create_dir_all(&folder)?;
             hosts::write(&folder.join(HOSTS), &part.names(), part.zone())?;
         }
@@ -143,7 +144,9 @@ impl<S: System> Tcp<S> {
     pub(super) fn open_way(&mut self, node: u16) -> io::Result<Option<SocketAddrV4>> {
         let process = &mut self.processes[usize::from(node)];
         let Some(server) = &process.server else { return Ok(None) };
-        if let Some(relays) = self.relays.as_ref().filter(|_| process.relays.is_empty()) {
+        if let Some(relays) = self.relays.as_ref()
+            && process.relays.is_empty()
+        {
             let addresses = self.names.iter().filter(|(_, by)| **by == node);
             let opened = addresses.map(|(address, _)| relays.open(&self.home, *address));
             process.relays = opened.collect::<io::Result<_>>()?;
@@ -165,7 +168,8 @@ impl<S: System> Tcp<S> {
         let late = monotonic() + READY_MAX.as_micros() as u64;
         loop {
             let process = &self.processes[usize::from(node)];
-            let (name, server) = (&process.name, process.server.as_ref().expect("it is one"));
+            let name = &process.name;
+            let server = process.server.as_ref().expect("it is one");
             if (server.is_ready)(listens_at(server, process.address)) {
                 return Ok(());
             }

@@ -166,7 +166,8 @@ impl<S: System> Reports<S> for Reporter {
     }
 
     fn run(&mut self, child: ChildId, program: &str, arguments: &[String]) {
-        let (program, arguments) = (program.to_owned(), arguments.to_vec());
+        let program = program.to_owned();
+        let arguments = arguments.to_vec();
         let order = Order::Run { node: self.node, child, program, arguments };
         self.board.borrow_mut().orders.push(order);
     }
@@ -181,8 +182,11 @@ impl<S: System> Reports<S> for Reporter {
         self.board.borrow().counts.received();
         let recorded = self.board.borrow().record_messages;
         let from = self.board.borrow().names.get(&link.0).copied();
-        if let Some(from) = from.filter(|_| recorded) {
-            let (sent, label) = (SimTime(self.board.borrow().now.get()), format!("{message:?}"));
+        if let Some(from) = from
+            && recorded
+        {
+            let sent = SimTime(self.board.borrow().now.get());
+            let label = format!("{message:?}");
             self.tell(Happening::Message { sent, from, to: self.node, label });
         }
     }
@@ -400,7 +404,8 @@ impl<S: System> Turmoil<S> {
         self.processes[at].incarnation += 1;
         let process = &self.processes[at];
         let place = self.place_of(node);
-        let (names, zone) = (self.names.clone(), place.zone.clone());
+        let names = self.names.clone();
+        let zone = place.zone.clone();
         let ip = self.links.ip(process.host);
         let listens = process.listens.iter().map(|(port, kind)| (SocketAddrV4::new(ip, *port), *kind));
         let setup = driver::Setup {
@@ -690,7 +695,8 @@ impl<S: System> Process<S> {
         sync: &crate::kernel::Latency,
     ) -> Process<S> {
         let disk = MemoryDisk::default();
-        let (sync, mut random) = (sync.clone(), stream(seed, PURPOSE_DISK, node, 1 << 20));
+        let sync = sync.clone();
+        let mut random = stream(seed, PURPOSE_DISK, node, 1 << 20);
         disk.set_sync_time(Box::new(move || Duration::from_micros(sync.draw(&mut random))));
         Process {
             host: process.host,
@@ -760,7 +766,8 @@ impl<S: System> World for Turmoil<S> {
 
     fn request(&mut self, client: NodeIndex, request: RequestId, op: Op, deadline: Duration) {
         let content = StableHasher::digest(&(request, &op));
-        let (now, who) = (self.now, u32::from(client.0));
+        let now = self.now;
+        let who = u32::from(client.0);
         self.board.borrow_mut().tracer.note(now, code::REQUEST, who, content, format_args!("asked {op:?}"));
         if let Some(handle) = &self.process(client.0).handle {
             handle.request(request, op, deadline);

@@ -178,7 +178,8 @@ impl Names {
 
     /// What a machine in `zone` learns, and how long it takes.
     pub fn look_up(&self, host: HostIndex, zone: &str, name: &str) -> (Resolution, Duration) {
-        let (mut meaning, mut took) = (self.resolve(zone, name), Duration::ZERO);
+        let mut meaning = self.resolve(zone, name);
+        let mut took = Duration::ZERO;
         let troubles =
             self.troubles.iter().filter(|(_, troubled, ..)| *troubled == host && !is_address(name));
         for (fault, _, trouble, stale) in troubles {
@@ -186,7 +187,10 @@ impl Names {
             match trouble {
                 LookUpTrouble::Slow(span) => took += *span,
                 LookUpTrouble::Failing => meaning = Resolution::Unknown,
-                LookUpTrouble::Silent => (meaning, took) = (Resolution::Unknown, took + SILENCE),
+                LookUpTrouble::Silent => {
+                    meaning = Resolution::Unknown;
+                    took = took + SILENCE;
+                }
                 LookUpTrouble::OwnNameMissing => continue,
                 LookUpTrouble::Stale => {
                     let place = (zone.to_owned(), name.to_owned());

@@ -30,7 +30,8 @@ fn a_hard_link_to_a_lower_layer_shares_content_owner_and_mode() {
     let Kind::Directory(root) = &machine.store(&["app.tar"]).image("app").unwrap().root.kind else {
         panic!()
     };
-    let (a, b) = (&root[&b"a"[..]], &root[&b"b"[..]]);
+    let a = &root[&b"a"[..]];
+    let b = &root[&b"b"[..]];
     assert_eq!(format!("{a:?}"), format!("{b:?}"));
     assert_eq!((b.mode, b.user, b.group, b.modified), (0o4750, 999, 0, 1234));
 }

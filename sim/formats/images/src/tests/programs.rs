@@ -129,7 +129,8 @@ fn an_image_that_docker_exports_in_part_is_downloaded_by_its_digest() {
 fn a_signature_beside_an_exported_image_is_not_taken_for_it() {
     for sign in ["subject", "type", "name"] {
         let machine = Machine::with_engine("docker");
-        let (mut index, mut payload) = (two_platforms(&machine), machine.blob("x", "{}"));
+        let mut index = two_platforms(&machine);
+        let mut payload = machine.blob("x", "{}");
         if sign == "type" {
             payload["mediaType"] = json!("application/vnd.dev.cosign.simplesigning.v1+json");
         }

@@ -74,8 +74,8 @@ fn a_layout_names_its_images_in_several_ways() {
 #[test]
 fn the_hosts_platform_is_chosen_from_an_index() {
     let machine = Machine::new();
-    let (other, own) =
-        (machine.manifest("x", OTHER, "a=other", gzip), machine.manifest("x", ARCHITECTURE, "a=own", gzip));
+    let other = machine.manifest("x", OTHER, "a=other", gzip);
+    let own = machine.manifest("x", ARCHITECTURE, "a=own", gzip);
     let attestation =
         json!({"digest": Digest::of(b""), "platform": {"os": "unknown", "architecture": "unknown"}});
     let index = machine.blob("x", json!({"manifests": [attestation, other, own]}).to_string());

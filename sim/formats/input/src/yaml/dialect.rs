@@ -70,10 +70,17 @@ impl Scan<'_> {
     fn token(&mut self) -> Option<()> {
         let column = self.at - self.line_start;
         match self.byte(0) {
-            b'\n' => (self.at, self.line_start, self.key) = (self.at + 1, self.at + 1, None),
+            b'\n' => {
+                self.line_start = self.at + 1;
+                self.at = self.at + 1;
+                self.key = None;
+            }
             byte if is_blank(byte) => self.at += 1,
             b'#' => self.comment(),
-            _ if self.is_at_document_marker() => (self.at, self.levels) = (self.at + 3, Vec::new()),
+            _ if self.is_at_document_marker() => {
+                self.at = self.at + 3;
+                self.levels = Vec::new();
+            }
             first => {
                 self.levels.truncate(self.levels.partition_point(|level| *level <= column));
                 let key = *self.key.get_or_insert(column);
@@ -188,9 +195,15 @@ impl Scan<'_> {
         let mut depth = 0;
         loop {
             match self.byte(0) {
-                b'[' | b'{' => (depth, self.at) = (depth + 1, self.at + 1),
+                b'[' | b'{' => {
+                    depth = depth + 1;
+                    self.at = self.at + 1;
+                }
                 b']' | b'}' if depth == 1 => return self.advance(),
-                b']' | b'}' => (depth, self.at) = (depth - 1, self.at + 1),
+                b']' | b'}' => {
+                    depth = depth - 1;
+                    self.at = self.at + 1;
+                }
                 b'"' | b'\'' => self.quoted()?,
                 b'#' => self.comment(),
                 b':' => self.indicator(),

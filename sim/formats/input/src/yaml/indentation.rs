@@ -5,7 +5,8 @@
 pub(super) fn cause(text: &str) -> Option<String> {
     // The indentations to which a line can go back.
     let mut open: Vec<usize> = Vec::new();
-    let (mut begins, mut block) = (0, None);
+    let mut begins = 0;
+    let mut block = None;
     for (number, line) in (1..).zip(text.lines()) {
         let content = line.trim_start_matches(' ');
         let indent = line.len() - content.len();
@@ -23,7 +24,8 @@ pub(super) fn cause(text: &str) -> Option<String> {
         match open.first() {
             None => begins = number,
             Some(&first) if indent < first => {
-                let (more, less) = (spaces(first), spaces(indent));
+                let more = spaces(first);
+                let less = spaces(indent);
                 return Some(format!(
                     "line {begins} is indented by {more}, line {number} by {less}: the line above line {begins} is missing, or line {begins} is indented too far"
                 ));
@@ -42,7 +44,8 @@ pub(super) fn cause(text: &str) -> Option<String> {
             open.push(indent);
         }
         // What stands behind the dash of a list begins a level of its own.
-        let (mut at, mut rest) = (indent, content);
+        let mut at = indent;
+        let mut rest = content;
         while let Some(after) = rest.strip_prefix("- ") {
             let inner = after.trim_start_matches(' ');
             at += rest.len() - inner.len();

@@ -87,7 +87,8 @@ fn lacks_line_break(parser: &mut Parser<std::str::Chars<'_>>, block: &str, text:
 fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
     let lines = text.lines().count();
     let mut parser = Parser::new_from_str(text);
-    let (mut documents, mut anchors) = (Vec::new(), BTreeMap::<usize, Rc<Raw>>::new());
+    let mut documents = Vec::new();
+    let mut anchors = BTreeMap::<usize, Rc<Raw>>::new();
     let mut open: Vec<(usize, Raw)> = Vec::new();
     // A key and its value are two events, and a collection has a third one.
     for _ in 0..3 * limits::ENTRIES {
@@ -147,7 +148,8 @@ fn is_null(raw: &Raw) -> bool {
 
 /// Expands aliases and merge keys. Each use of an anchor gets its own entries, because each is read by itself.
 fn expand(raw: &Raw, entry: Entry, key: &str) -> Result<Node, Error> {
-    let (place, secrets) = (entry.place(), entry.ledger().secrets());
+    let place = entry.place();
+    let secrets = entry.ledger().secrets();
     let value = match &raw.shape {
         _ if is_null(raw) => Value::Null,
         Shape::Scalar(text, style) => {

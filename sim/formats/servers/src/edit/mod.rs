@@ -152,7 +152,8 @@ impl Line {
 
 /// As in YAML and the shell, a `#` begins a comment only at the start of a word, and outside of quotes. The spaces before it count too.
 fn start_of_comment(line: &str) -> Option<usize> {
-    let (mut quote, mut characters) = (None, line.char_indices());
+    let mut quote = None;
+    let mut characters = line.char_indices();
     while let Some((at, character)) = characters.next() {
         match (character, quote) {
             ('\\', None | Some('"')) => _ = characters.next(),
@@ -250,7 +251,8 @@ impl Edit {
         if !values.is_empty() {
             return self.replace(values, context);
         }
-        let (head, entry) = (&block[0], format!("{}: {}", self.option, self.to));
+        let head = &block[0];
+        let entry = format!("{}: {}", self.option, self.to);
         Some(match self.default.as_ref().filter(|default| self.is_needed(default)) {
             None => Vec::new(),
             Some(_) if head.text[..key_end].ends_with('{') => {
@@ -294,7 +296,8 @@ impl Edit {
 
     fn replace(&self, mut values: Vec<(&Line, Range<usize>)>, context: &Context<'_>) -> Option<Vec<Changed>> {
         // In a description of programs, the template `ttl: {{ ttl }}` follows the setting `"ttl": 30`.
-        let (setting, template) = (format!("\"{}\":", self.option), ["{{", &self.option, "}}"].concat());
+        let setting = format!("\"{}\":", self.option);
+        let template = ["{{", &self.option, "}}"].concat();
         if values.iter().any(|(line, _)| line.text.contains(&setting)) {
             values.retain(|(line, value)| !line.text[value.start..].replace(' ', "").starts_with(&template));
         }
@@ -338,8 +341,11 @@ impl Edit {
 
     /// Writes the option as its neighbour is written: in a line of its own, or as a further flag.
     fn imitating(&self, line: &Line, found: &Captures<'_>) -> Option<Changed> {
-        let (neighbour, between, value) = (found.name("name")?, &found["between"], found.name("value")?);
-        let (start, rest) = (&line.text[..neighbour.start()], &line.text[value.end()..]);
+        let neighbour = found.name("name")?;
+        let between = &found["between"];
+        let value = found.name("value")?;
+        let start = &line.text[..neighbour.start()];
+        let rest = &line.text[value.end()..];
         let mut name = self.option.trim_end_matches(" *").to_owned();
         if !neighbour.as_str().contains(|c: char| c.is_lowercase()) {
             name = name.to_uppercase().replace('-', "_");
@@ -350,7 +356,8 @@ impl Edit {
             .fold(None, |open: Option<char>, c| open.xor(Some(c)))
             .into_iter()
             .collect();
-        let (option, is_flag) = (format!("{name}{between}{}{quote}", self.to), start.ends_with("--"));
+        let option = format!("{name}{between}{}{quote}", self.to);
+        let is_flag = start.ends_with("--");
         let is_alone = Regex::new(r#"^\s*(?:- ["']?(?:--)?)?(?:sentinel |[A-Z]+_)?$"#)
             .expect("it is valid")
             .is_match(start);

@@ -149,8 +149,8 @@ fn a_comment_at_the_end_of_a_line_is_neither_read_nor_changed() {
 
 #[test]
 fn a_template_is_changed_through_its_setting_of_the_same_name() {
-    let (setting, template) =
-        ("\"synchronous_mode\": false,\n", "synchronous_mode: {{ synchronous_mode }}\n");
+    let setting = "\"synchronous_mode\": false,\n";
+    let template = "synchronous_mode: {{ synchronous_mode }}\n";
     let both = format!("{setting}{template}");
     assert_eq!(after("synchronous_mode", &both), both.replace("false", "true"));
     assert_eq!(after("synchronous_mode", template), "Nowhere");

@@ -126,7 +126,9 @@ impl Config {
 
 impl RealSystem for Config {
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel> {
-        let (mut build, mut hosts, mut addresses) = (Builder::new(network), BTreeMap::new(), Vec::new());
+        let mut build = Builder::new(network);
+        let mut hosts = BTreeMap::new();
+        let mut addresses = Vec::new();
         for (node, at) in self.containers.iter().zip(1..) {
             let host = *hosts.entry(node.address).or_insert_with(|| {
                 addresses.push(node.address);

@@ -50,12 +50,13 @@ pub(super) fn prepare(
     clients: Range<usize>,
     real: &mut RealPrograms,
 ) -> Result<(), String> {
-    let (subject, hide) =
-        (subject_of(&plan, config)?, |message: String| plan.project.passwords.hide(&message));
+    let subject = subject_of(&plan, config)?;
+    let hide = |message: String| plan.project.passwords.hide(&message);
     real.deployment.date = subject.date;
     watch::follow_hints(&subject, &mut real.deployment).map_err(hide)?;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment).map_err(hide)?;
-    let (findings, config) = (real.findings.clone(), config.clone());
+    let findings = real.findings.clone();
+    let config = config.clone();
     // An entry point may print a password and then fail.
     let passwords = plan.passwords().iter().map(str::to_owned).collect();
     findings.replace(Findings {
@@ -66,7 +67,8 @@ pub(super) fn prepare(
     });
     let start = Rc::new(Start { plan, config, subject, clients, findings });
     if start.config.continues_survey || !start.config.is_surveyed() {
-        let (first, second) = (start.clone(), start.clone());
+        let first = start.clone();
+        let second = start.clone();
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
             Box::new(move |world| Ok(Box::new(first.survey(world)?))),
@@ -87,7 +89,8 @@ struct Start {
 
 impl Start {
     fn identity(&self) -> String {
-        let (plan, Config { profiles, variables, replace_images, managed, .. }) = (&self.plan, &self.config);
+        let plan = &self.plan;
+        let Config { profiles, variables, replace_images, managed, .. } = &self.config;
         let clients = (
             &plan.hints.check,
             &plan.hints.test,
@@ -100,7 +103,8 @@ impl Start {
 
     /// Finds the roles, as if no drills existed.
     fn survey(&self, world: &mut dyn Startup) -> Result<Seen, String> {
-        let (plan, findings) = (&self.plan, &mut *self.findings.borrow_mut());
+        let plan = &self.plan;
+        let findings = &mut *self.findings.borrow_mut();
         let subject = Subject { nodes: plan.nodes(), shards: Vec::new(), ..self.subject.clone() };
         let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
         let formation = watch.await_cluster();

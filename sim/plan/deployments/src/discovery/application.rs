@@ -76,7 +76,8 @@ impl TestedApplication {
         let mut given = TestedApplication::default();
         for line in lines(options) {
             line.check_form(Wording::Compose).map_err(|why| format!("--{why}"))?;
-            let (option, mut text) = (line.option, line.text.to_owned());
+            let option = line.option;
+            let mut text = line.text.to_owned();
             if line.is_request && is_file(&text) {
                 let content = content_of(Path::new(&text)).map_err(|why| format!("--{option}: {why}"))?;
                 text = stored(Path::new(&text)).map_or(content, |path| path.display().to_string());
@@ -159,8 +160,8 @@ impl ProjectHints {
             _ if !is_surveyed || stored.is_some() == self.tests_application() => {}
             // In drills without `tested_application`, the check takes the place of the database's client.
             (None, [check]) if self.test.is_empty() && self.client.is_none() => {
-                (self.client, self.is_client_a_check) =
-                    (Some(ClientProgram::BuiltIn(client_of(check)?.into())), true);
+                self.client = Some(ClientProgram::BuiltIn(client_of(check)?.into()));
+                self.is_client_a_check = true;
                 self.check.clear();
             }
             _ => {
@@ -181,7 +182,8 @@ mod tests {
     fn drills_without_a_tested_application_keep_the_check_as_their_client() {
         let hints =
             || ProjectHints { check: vec!["http://app/health".to_owned()], ..ProjectHints::default() };
-        let (mut stored, mut new) = (hints(), hints());
+        let mut stored = hints();
+        let mut new = hints();
         stored.settle_checks(None, true).unwrap();
         new.settle_checks(None, false).unwrap();
         assert_eq!(stored.built_in_client().unwrap().servers, ["app:80"]);

@@ -41,7 +41,8 @@ pub(crate) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
             // A run finds the client of a server's folder by this name.
             let manager =
                 own().find(|it| it.product.purpose == Purpose::Manager && main.product.client.is_none());
-            (node.role, node.product) = (main.role, manager.unwrap_or(main).product.name.clone());
+            node.role = main.role;
+            node.product = manager.unwrap_or(main).product.name.clone();
             node.port = (main.role < NodeRole::Service).then_some(main.port);
         }
         node.role = subject.instances[at]
@@ -157,8 +158,8 @@ fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> S
 
 /// Names each database that runs beside the tested one. Those without a folder for containers are known by the names of their images.
 fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
-    let (tested, mut others) =
-        (&formation.with_role(NodeRole::Data)[0].product, BTreeMap::<_, Vec<_>>::new());
+    let tested = &formation.with_role(NodeRole::Data)[0].product;
+    let mut others = BTreeMap::<_, Vec<_>>::new();
     for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.role == NodeRole::Service) {
         let own = Vec::from_iter(formation.servers.iter().filter(|it| it.node == at).map(|it| &it.product));
         let image = node.image.rsplit('/').next().and_then(|name| name.split([':', '@']).next());
@@ -236,7 +237,8 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
         )
     });
     let silent = formation.silent.iter().map(|node| {
-        let (name, hint) = (&nodes[*node].name, subject.wording().hint("role: service"));
+        let name = &nodes[*node].name;
+let hint = subject.wording().hint("role: service");
         format!("{name} listens on no port that others can reach ({hint} says that it need not, and `role: job` that the drills must wait for its end)")
     });
     let unused = subject.catalog.own().filter(|product| !is_used(product, formation));
@@ -263,7 +265,8 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
 
 /// Returns the name of each group that decides by a quorum, with the number of its members and the number that it needs.
 pub(crate) fn quorums(subject: &Subject, formation: &Formation) -> Vec<(String, usize, usize)> {
-    let (data, arbiters) = (formation.with_role(NodeRole::Data), formation.with_role(NodeRole::Arbiter));
+    let data = formation.with_role(NodeRole::Data);
+    let arbiters = formation.with_role(NodeRole::Arbiter);
     let of_data = formation.timing.folders.iter().filter_map(|id| subject.catalog.by_id(id));
     // The arbiters of MongoDB vote together with its data nodes.
     let (voters, arbiters): (Vec<_>, Vec<_>) = arbiters
@@ -309,7 +312,8 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
 }
 
 pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) -> Value {
-    let (timing, data) = (&formation.timing, formation.with_role(NodeRole::Data));
+    let timing = &formation.timing;
+    let data = formation.with_role(NodeRole::Data);
     let about = [software.to_owned(), plural(data.len() as u64, "data node")]
         .into_iter()
         .chain(timing.setting.clone());

@@ -25,8 +25,9 @@ fn file_in(image: &Image, name: &str) -> Option<PathBuf> {
 }
 
 fn files_in_images(config: &Config) -> Result<BTreeMap<&'static str, PathBuf>, String> {
-    let (find, names, mut files) =
-        (super::programs::images(config), PROCESSES.map(control_plane::program), BTreeMap::new());
+    let find = super::programs::images(config);
+    let names = PROCESSES.map(control_plane::program);
+    let mut files = BTreeMap::new();
     for reference in &config.control_plane {
         let image = find(reference)?;
         let found = Vec::from_iter(names.iter().filter_map(|name| Some((*name, file_in(&image, name)?))));

@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 
 /// Returns the name of each pod of an object, and the name that it shares with the pods that can replace it.
 fn pods_of(object: &Value, nodes: u8) -> Vec<(String, String)> {
-    let (name, spec) = (object.name(), &object["spec"]);
+    let name = object.name();
+    let spec = &object["spec"];
     let count = |field: &str| spec[field].as_u64().unwrap_or(1).min(CONTAINERS_MAX as u64 + 1);
     let generated = |count| (1..=count).map(|at| (format!("{name}-pod{at}"), name.to_owned())).collect();
     let fixed = |pod: String| (pod.clone(), pod);
@@ -30,7 +31,8 @@ fn pods_of(object: &Value, nodes: u8) -> Vec<(String, String)> {
 
 /// Returns the containers without roles, or none if the kubelet would have to choose other names.
 pub(super) fn containers(manifests: &Manifests, config: &Config) -> Vec<Container> {
-    let (mut all, mut taken) = (Vec::new(), BTreeSet::from_iter(super::programs::reserved_names()));
+    let mut all = Vec::new();
+    let mut taken = BTreeSet::from_iter(super::programs::reserved_names());
     for object in manifests.objects() {
         let template = if object["kind"] == "Pod" { object } else { &object["spec"]["template"] };
         for (pod, stem) in pods_of(object, config.nodes) {

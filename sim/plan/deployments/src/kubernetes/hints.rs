@@ -127,8 +127,8 @@ impl Hints {
                 self.fields.clone().into_iter().filter(|(key, _)| {
                     key != "ignore" && key != DNS_PODS && !OF_CLUSTER.contains(&key.as_str())
                 });
-            (self.project, self.place) =
-                (ProjectHints::read(&of_project.collect(), place, Wording::Manifests)?, place.clone());
+            self.project = ProjectHints::read(&of_project.collect(), place, Wording::Manifests)?;
+            self.place = place.clone();
         }
         Ok(())
     }

@@ -51,7 +51,8 @@ impl Document {
 
 /// Splits a text at its lines `---`, as `kubectl` does. Each item of a list becomes a document.
 fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Document>, String> {
-    let (lines, mut documents) = (Vec::from_iter(text.lines()), Vec::new());
+    let lines = Vec::from_iter(text.lines());
+    let mut documents = Vec::new();
     let is_separator = |line: &&str| line.starts_with("---");
     if let Some(at) =
         lines.iter().position(|line| is_separator(line) && line[3..].trim().starts_with(|next| next != '#'))
@@ -62,7 +63,8 @@ fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Docume
         ));
     }
     for node in yaml::documents(ledger, text, place).map_err(|error| error.to_string())? {
-        let (line, object) = (node.entry.place().line, node.cursor().peek_json());
+        let line = node.entry.place().line;
+        let object = node.cursor().peek_json();
         if let Some(items) = object["items"].as_array() {
             documents.extend(items.iter().map(|item| Document {
                 text: as_text([item.clone()].into_iter()),
@@ -152,7 +154,8 @@ impl Manifests {
                 file: path.file_name().unwrap_or_default().display().to_string(),
                 line: document.line,
             };
-            let (object, skipped) = (&document.object, reason_to_skip(&document.object)?);
+            let object = &document.object;
+            let skipped = reason_to_skip(&document.object)?;
             let idle = WITHOUT_EFFECT.iter().find(|(kind, _)| object["kind"] == *kind).map(|(_, why)| *why);
             self.left_out.extend(skipped.or(idle).map(|why| {
                 format!("the {} {} has no effect, because {why}", object["kind"].text(), object.name())

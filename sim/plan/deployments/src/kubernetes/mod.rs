@@ -91,10 +91,10 @@ impl Config {
         let mut next_node = 0;
         let slot = |containers: &[Container]| {
             let mut slot = Slot::default();
-            (slot.group, slot.names) =
-                (containers[0].group.clone(), containers.iter().map(|it| it.name.clone()).collect());
-            (slot.first_node, slot.is_checked) =
-                (next_node, containers.iter().any(|it| it.role == NodeRole::Data));
+            slot.group = containers[0].group.clone();
+            slot.names = containers.iter().map(|it| it.name.clone()).collect();
+            slot.first_node = next_node;
+            slot.is_checked = containers.iter().any(|it| it.role == NodeRole::Data);
             next_node += containers.len();
             slot
         };
@@ -142,7 +142,8 @@ impl Config {
 
 impl RealSystem for Config {
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel> {
-        let (mut build, slots) = (Builder::new(network), self.slots());
+        let mut build = Builder::new(network);
+        let slots = self.slots();
         let mut addresses = Vec::from_iter(slots.iter().map(|slot| self.add_slot(&mut build, slot, false)));
         let host = build.host("control-plane", "control-plane", "here");
         addresses.push(ADDRESS);

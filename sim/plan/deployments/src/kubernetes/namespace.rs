@@ -23,7 +23,8 @@ pub(super) fn misplaced_service(manifests: &Manifests) -> Option<String> {
     let host = Regex::new(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b").expect("it is valid");
     let services = Vec::from_iter(manifests.objects().filter(|it| it["kind"] == "Service"));
     manifests.public_texts().flat_map(|text| host.captures_iter(text)).find_map(|found| {
-        let (name, wanted) = (&found[1], &found[2]);
+        let name = &found[1];
+let wanted = &found[2];
         let mut named = services.iter().filter(|it| it.name() == name);
         let is_there = named.clone().any(|it| manifests.namespace_of(it) == wanted);
         let unplaced = named.find(|it| !is_there && it["metadata"]["namespace"].text().is_empty())?;
@@ -47,7 +48,8 @@ mod tests {
             "kind: Service\nmetadata: {{name: db}}\n---\nkind: ConfigMap\ndata: {{peer: '{host}'}}\n"
         );
         std::fs::write(&file, text).unwrap();
-        let (files, namespace) = (vec![file.path().display().to_string()], namespace.map(str::to_owned));
+        let files = vec![file.path().display().to_string()];
+        let namespace = namespace.map(str::to_owned);
         Manifests::read(&Config { files, namespace, ..Config::default() }).unwrap()
     }
 

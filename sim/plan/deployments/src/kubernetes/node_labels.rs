@@ -140,7 +140,8 @@ pub(super) fn chosen<'a>(
         demands.extend(found.into_iter().map(|demand| (object, demand)));
     }
     demands.compact_sort_by_key(|(object, demand)| (is_optional(object), demand.len()));
-    let (mut wishes, mut labels) = (Vec::<Wish<'a>>::new(), config.node_labels.clone());
+    let mut wishes = Vec::<Wish<'a>>::new();
+    let mut labels = config.node_labels.clone();
     for (object, demand) in demands {
         let attempts = Vec::from_iter(demand.into_iter().map(|list| {
             let all =
@@ -148,7 +149,10 @@ pub(super) fn chosen<'a>(
             (labels_for(config, &all), all)
         }));
         match attempts.into_iter().min_by_key(|(result, _)| result.is_err()) {
-            Some((Ok(found), all)) => (labels, wishes) = (found, all),
+            Some((Ok(found), all)) => {
+                labels = found;
+                wishes = all;
+            }
             Some((Err(key), all)) if !is_optional(object) => return Err(contradiction(&key, &all)),
             _ => {}
         }

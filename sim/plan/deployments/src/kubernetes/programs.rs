@@ -22,8 +22,8 @@ fn replaced<'a>(config: &'a Config, image: &'a str) -> &'a str {
 }
 
 pub(super) fn images(config: &Config) -> Images {
-    let (store, config) =
-        (crate::images::store(&Vec::from_iter(config.images.iter().map(PathBuf::from))), config.clone());
+    let store = crate::images::store(&Vec::from_iter(config.images.iter().map(PathBuf::from)));
+    let config = config.clone();
     Box::new(move |name| store.image(replaced(&config, name)).map_err(|error| error.to_string()))
 }
 
@@ -63,7 +63,8 @@ pub(super) fn check_images(config: &Config, manifests: &Manifests) -> Result<(),
 /// Fails if the image of a workload is missing.
 pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap<String, String>, String> {
     let written = images_of_workloads(manifests).chain(config.control_plane.iter().map(String::as_str));
-    let (written, find): (BTreeSet<&str>, _) = (written.collect(), images(config));
+    let written: BTreeSet<&str> = written.collect();
+    let find = images(config);
     // An operator chooses its images itself. If the manifests have changed, those of the first start may be gone.
     let seen: BTreeSet<&str> = config.containers.iter().map(|it| &*it.image).collect();
     let all: Vec<&str> =
@@ -85,7 +86,8 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
 
 fn settings(config: &Config) -> Settings {
     let mut settings = Settings::new(config.containers.len(), (config.nodes, config.zones), images(config));
-    (settings.proxy_delay, settings.dns_cache) = (config.proxy_delay.0, config.dns_cache.0);
+    settings.proxy_delay = config.proxy_delay.0;
+    settings.dns_cache = config.dns_cache.0;
     config.namespace().clone_into(&mut settings.namespace);
     settings.node_labels.clone_from(&config.node_labels);
     settings.has_outside_clients = config.outside_clients;

@@ -76,7 +76,9 @@ pub(super) fn await_pods(
 ) -> Result<Option<String>, String> {
     let settled_after =
         SETTLED_AFTER[usize::from(manifests.objects().any(|it| it["kind"] == "CustomResourceDefinition"))];
-    let (mut seen, mut progress_at, mut waited_at) = (BTreeSet::new(), Duration::ZERO, Duration::ZERO);
+    let mut seen = BTreeSet::new();
+    let mut progress_at = Duration::ZERO;
+    let mut waited_at = Duration::ZERO;
     activity::enter(Phase::Starting(vec!["the control plane".to_owned()]));
     while world.wait(ROUND) {
         let now = world.now();
@@ -90,7 +92,8 @@ pub(super) fn await_pods(
         activity::enter(Phase::Starting(vec![what.clone()]));
         // The output of a probe may differ each time.
         let is_new = seen.insert(format!("{what} {}", why.split('(').next().unwrap_or_default()));
-        (progress_at, waited_at) = (if is_new { now } else { progress_at }, now);
+        progress_at = if is_new { now } else { progress_at };
+        waited_at = now;
         if now > START_WITHIN.min(progress_at + PATIENCE) {
             let details =
                 if let Some(node) = node { world.explanation(node) } else { failed_creation(world) };

@@ -148,7 +148,8 @@ pub(super) fn choose(
     {
         return Ok(());
     }
-    let (deadline, mut failure) = (watch.world.now() + config.proxy_delay.0 + PATIENCE, None);
+    let deadline = watch.world.now() + config.proxy_delay.0 + PATIENCE;
+    let mut failure = None;
     while watch.world.wait(ROUND) && watch.world.now() < deadline {
         let cluster = cluster_of(watch.world);
         let found = match &config.service {

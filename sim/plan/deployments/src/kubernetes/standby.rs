@@ -22,7 +22,8 @@ pub(super) fn planned(
     (cluster, manifests): (&Cluster, &Manifests),
 ) -> Option<Config> {
     let slot = cluster.slots().iter().find(|it| it.names.contains(&single.primary))?;
-    let (old, name) = (&slot.names[0], slot.workload()?);
+    let old = &slot.names[0];
+    let name = slot.workload()?;
     let workload = manifests.workloads().find(|it| is_called(it, &name))?;
     let pod = format!("{}-standby-0", workload.name());
     let has_endpoint = config.service.is_some() || config.application.is_some();
@@ -75,7 +76,8 @@ fn change_variables(container: &mut Value, commands: &Standby) {
 
 /// Copies a workload without its labels, its probes and its data. A probe could end the standby while it waits for the primary.
 fn copy_of(workload: &Value, namespace: &str) -> Value {
-    let (mut template, name) = (workload["spec"]["template"].clone(), format!("{}-standby", workload.name()));
+    let mut template = workload["spec"]["template"].clone();
+    let name = format!("{}-standby", workload.name());
     template["metadata"]["labels"] = json!({ LABEL: "true" });
     let spec = &mut template["spec"];
     for container in spec["containers"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut)
@@ -123,7 +125,8 @@ pub(super) fn add(config: &Config, manifests: &mut Manifests) -> Result<Vec<(Str
     let Some(managed) = &config.managed else { return Ok(Vec::new()) };
     let find = || {
         let primary = config.containers.iter().find(|it| it.name == managed.primary)?;
-        let (namespace, name) = (primary.group.split('/').next()?, managed.workload.as_ref()?);
+        let namespace = primary.group.split('/').next()?;
+        let name = managed.workload.as_ref()?;
         let workload = manifests
             .workloads()
             .find(|it| is_called(it, name) && manifests.namespace_of(it) == namespace)?;
@@ -139,7 +142,8 @@ pub(super) fn add(config: &Config, manifests: &mut Manifests) -> Result<Vec<(Str
     };
     let (original, at, namespace, commands) = find().ok_or_else(missing)?;
     let host = |name: &str| format!("{name}.{namespace}.svc.cluster.local");
-    let (labels, source) = (&original["spec"]["template"]["metadata"]["labels"], "firedrill-first-primary");
+    let labels = &original["spec"]["template"]["metadata"]["labels"];
+    let source = "firedrill-first-primary";
     let mut objects = vec![original.clone(), copy_of(&original, namespace)];
     let words = words_of(&original["spec"]["template"]["spec"]["containers"][at], config)?;
     let wrapper = literal(&commands.wrapper(&host(source), managed.port));
@@ -147,7 +151,8 @@ pub(super) fn add(config: &Config, manifests: &mut Manifests) -> Result<Vec<(Str
         objects.iter_mut().zip([commands.words_of_primary(&words), [wrapper, words].concat()])
     {
         let container = &mut object["spec"]["template"]["spec"]["containers"][at];
-        (container["command"], container["args"]) = (json!(words), json!([]));
+        container["command"] = json!(words);
+        container["args"] = json!([]);
         change_variables(container, &commands);
     }
     objects.push(service(source, namespace, &json!({ "selector": labels, "clusterIP": "None" })));

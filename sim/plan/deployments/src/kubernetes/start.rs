@@ -59,7 +59,8 @@ pub(super) fn prepare(
     real.deployment.date = subject.date;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
         .map_err(|why| manifests.passwords.hide(&why))?;
-    let (findings, config) = (real.findings.clone(), config.clone());
+    let findings = real.findings.clone();
+    let config = config.clone();
     let passwords = manifests.passwords.iter().map(str::to_owned).collect();
     findings.replace(Findings {
         digests: programs::digests(&config, &manifests)?,
@@ -68,7 +69,8 @@ pub(super) fn prepare(
     });
     let start = Rc::new(Start { manifests, config, subject, clients, findings });
     if start.config.continues_survey {
-        let (first, second) = (start.clone(), start.clone());
+        let first = start.clone();
+        let second = start.clone();
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
             Box::new(move |world| {
@@ -94,7 +96,8 @@ struct Start {
 
 impl Start {
     fn identity(&self) -> String {
-        let (it, hints) = (&self.config, &self.subject.hints);
+        let it = &self.config;
+        let hints = &self.subject.hints;
         let cluster = (&it.namespace, &it.node_labels, it.proxy_delay, it.dns_cache, it.attach_time);
         let images = (&it.replace_images, &it.control_plane);
         let clients = (&hints.check, &hints.test, &hints.invariant, watch::has_client_program(&self.subject));
@@ -103,7 +106,8 @@ impl Start {
 
     /// Finds the roles, as if no drills existed.
     fn survey(&self, world: &mut dyn Startup) -> Result<Seen, String> {
-        let (manifests, config) = (&self.manifests, self.config.without_roles());
+        let manifests = &self.manifests;
+        let config = self.config.without_roles();
         let findings = &mut *self.findings.borrow_mut();
         let mut subject = Subject { nodes: Vec::new(), shards: Vec::new(), ..self.subject.clone() };
         let not_ready = await_pods(world, manifests, &config)?;
@@ -126,7 +130,8 @@ impl Start {
 
     /// Waits until the pods have the roles that the drills expect, and prepares the run.
     fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
-        let (config, findings) = (&self.config, &mut *self.findings.borrow_mut());
+        let config = &self.config;
+        let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
         let agrees = findings.survey_of_pods.as_ref().is_some_and(|it| config.agrees_with(&it.config));
         let not_ready = if agrees { None } else { await_pods(world, &self.manifests, config)? };
@@ -196,8 +201,8 @@ fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>)
     survey.warnings.splice(0..0, namespace::misplaced_service(manifests));
     survey.config.starts_degraded |= not_ready.is_some();
     survey.warnings.extend(not_ready.map(Sentence::without_last_lines).map(str::to_owned));
-    (survey.config.digests, survey.left_out) =
-        (programs::digests(&survey.config, manifests)?, manifests.left_out.clone());
+    survey.config.digests = programs::digests(&survey.config, manifests)?;
+    survey.left_out = manifests.left_out.clone();
     Ok(())
 }
 

@@ -88,8 +88,8 @@ impl ClientTls {
         let wrong = |field, what: &str| {
             Mistake::new(format!("`{field}` needs {what} in the form of PEM")).below(&["tls", field])
         };
-        let (authority, identity) =
-            (filled(fill, "tls", &self.authority)?, filled(fill, "tls", &self.identity)?);
+        let authority = filled(fill, "tls", &self.authority)?;
+        let identity = filled(fill, "tls", &self.identity)?;
         let mut tls = Tls::default();
         tls.authorities = Certificate::all_in(&authority).into();
         tls.identity = PrivateKey::all_in(&identity)
@@ -110,8 +110,8 @@ impl ClientTls {
 impl BuiltInClient {
     /// The settings, whose `servers` are empty unless the description names some.
     pub(crate) fn settings(&self, variables: &Variables) -> Result<Settings, Mistake> {
-        let (is_sentinel, is_http) =
-            (self.protocol == Protocol::RedisSentinel, self.protocol == Protocol::Http);
+        let is_sentinel = self.protocol == Protocol::RedisSentinel;
+        let is_http = self.protocol == Protocol::Http;
         self.protocol.refuse_foreign(&[
             ("database", self.database.is_some(), self.protocol.has_databases()),
             ("user", self.user.is_some(), self.protocol != Protocol::Zookeeper),
@@ -194,9 +194,11 @@ impl BuiltInClient {
             [(&mut client.user, "USERNAME"), (&mut client.password, "PASSWORD"), (&mut client.group, "GROUP")]
         {
             if let Some(text) = given(name)
-                .filter(|_| field.is_none() && (name != "GROUP" || self.protocol == Protocol::RedisSentinel))
+                && field.is_none()
+                && (name != "GROUP" || self.protocol == Protocol::RedisSentinel)
             {
-                (*field, variables) = (Some(format!("{{{{ {name} }}}}")), variables.with(name, text));
+                *field = Some(format!("{{{{ {name} }}}}"));
+                variables = variables.with(name, text);
             }
         }
         let fitting = given("MODE").map(|mode| format!("redis-{mode}").replace("-single", ""));

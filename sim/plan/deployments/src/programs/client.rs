@@ -94,7 +94,8 @@ impl ShippedClient {
             show_libraries(&mut program, environment);
             program
         };
-        let (mut is_installed, mut other_failure) = (false, None);
+        let mut is_installed = false;
+        let mut other_failure = None;
         let has_library = |interpreter: &Installed| {
             let Err(LoneFailure { exit, why, .. }) =
                 firedrill_binary::result_of(&with_libraries(interpreter, &check))
@@ -174,7 +175,8 @@ impl ClientProgram {
         if let ClientProgram::BuiltIn(client) = self {
             return client.settings_in_turn(setting, 0).map(drop);
         }
-        let (own, variables) = (self.spelled_out(), &setting.variables);
+        let own = self.spelled_out();
+        let variables = &setting.variables;
         variables.files(&own.files)?;
         let command = variables.command(&own.command, &variables.environment(&own.environment)?);
         match command.map_err(|it| it.below(&["command"]))?.words.is_empty() == own.library.is_some() {

@@ -89,7 +89,9 @@ impl HttpRequest {
         variables: &Variables,
     ) -> Result<Endpoint, Mistake> {
         self.check_fields(kind)?;
-        let (request, shared, variables) = (self.clone(), shared.to_vec(), variables.clone());
+        let request = self.clone();
+        let shared = shared.to_vec();
+        let variables = variables.clone();
         let render = move |operation: &Operation, node: Option<&str>| {
             request.message(kind, &shared, &variables_of(&variables, operation, node))
         };
@@ -130,8 +132,8 @@ impl HttpRequest {
             ClientOperation::Remove => "DELETE",
             _ => "POST",
         };
-        let (method, path) =
-            (fill("method", self.method.as_deref().unwrap_or(usual))?, fill("path", &self.path)?);
+        let method = fill("method", self.method.as_deref().unwrap_or(usual))?;
+        let path = fill("path", &self.path)?;
         if !is_token(&method) {
             return Err(Mistake::new("a method is one word, such as PUT").below(&["method"]));
         }

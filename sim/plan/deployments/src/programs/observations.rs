@@ -78,7 +78,8 @@ impl Patterns {
 
     /// Reads a log, every line of which is a note too.
     pub(crate) fn log(&self) -> Log {
-        let (patterns, mut role) = (self.clone(), None);
+        let patterns = self.clone();
+        let mut role = None;
         let events: Log = Box::new(move |line| {
             let mut facts = patterns.facts(line);
             // Some programs state their role in every round, which is no new promotion.
@@ -187,10 +188,8 @@ impl Question {
 
 impl Ready {
     pub(super) fn monitor(&self, port: Option<u16>, make: Templates<'_>) -> Result<Monitor<bool>, Mistake> {
-        let (pattern, is_http) = (
-            self.matches.as_deref().map(|it| regex(it, "matches")).transpose()?,
-            self.question.http.is_some(),
-        );
+        let pattern = self.matches.as_deref().map(|it| regex(it, "matches")).transpose()?;
+        let is_http = self.question.http.is_some();
         let log = || {
             pattern.as_ref().map(|_| Query::Log).ok_or_else(|| {
                 Mistake::new("`ready` needs `command`, `http`, `send` or `matches`, or else a `protocol`")
@@ -231,7 +230,8 @@ impl Status {
         if self.events.is_empty() {
             return Err(Mistake::new("`status` needs `events`, such as {\"primary\": \"Mode: leader\"}"));
         }
-        let (is_command, is_http) = (self.question.command.is_some(), self.question.http.is_some());
+        let is_command = self.question.command.is_some();
+        let is_http = self.question.http.is_some();
         let read = move |succeeded: bool, reply: &str| match is_http {
             true => patterns.facts_of_response(reply),
             false if is_command && !succeeded => Vec::new(),
@@ -261,8 +261,8 @@ mod tests {
 
     #[test]
     fn a_status_query_that_fails_announces_no_primary() {
-        let (command, http) =
-            (|| serde_json::json!({"command": "role"}), || serde_json::json!({"http": "/"}));
+        let command = || serde_json::json!({"command": "role"});
+        let http = || serde_json::json!({"http": "/"});
         assert_eq!(roles(command(), true, "leader"), [Role::Primary]);
         assert_eq!(roles(command(), false, "error: no leader and no follower"), []);
         assert_eq!(roles(http(), true, "HTTP/1.0 200 OK\r\n\r\nleader"), [Role::Primary]);

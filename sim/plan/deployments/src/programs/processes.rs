@@ -312,7 +312,8 @@ fn program_of(
 ) -> Result<(Program, Additions), Mistake> {
     let process = instance.process;
     let in_field = |field: &'static str| move |mistake: Mistake| mistake.below(&[field]);
-    let (path, own) = (path.clone(), process.environment.clone());
+    let path = path.clone();
+    let own = process.environment.clone();
     let environment_with = move |variables: &Variables| {
         variables.environment(&own).map(|own| path.clone().into_iter().chain(own).collect::<BTreeMap<_, _>>())
     };
@@ -345,8 +346,8 @@ fn program_of(
     let patterns = Patterns::new(&process.log, me).map_err(in_field("log"))?;
     program.log = Box::new(move || patterns.log());
     program.start_delay = process.start_after.unwrap_or_default().0;
-    (program.restart_after, program.leaves_children) =
-        (process.restart_after.map(|span| span.0), process.leaves_children);
+    program.restart_after = process.restart_after.map(|span| span.0);
+    program.leaves_children = process.leaves_children;
     additions.has_watchdog = process.watchdog;
     additions.capabilities = (process.capabilities.iter())
         .map(|capability| match capability {

@@ -87,7 +87,8 @@ fn collect_fields<'a>(value: &'a Value, fields: &mut BTreeSet<&'a str>) {
 fn names_in(line: &str) -> Vec<(&str, &str, &str)> {
     let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
     // A line without an opening tag continues the tag of an earlier line.
-    let (mut is_inside, mut quote) = (!line.contains("{{") && !line.contains("{%"), None);
+    let mut is_inside = !line.contains("{{") && !line.contains("{%");
+    let mut quote = None;
     let mut names = Vec::new();
     for (at, letter) in line.char_indices() {
         let (before, rest) = line.split_at(at);

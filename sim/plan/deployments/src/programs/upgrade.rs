@@ -39,7 +39,8 @@ impl Config {
                 "{path} runs already: give `--upgrade-to` another program, or `--run` the old one"
             ));
         }
-        let (instances, members) = (self.instances(), self.upgraded());
+        let instances = self.instances();
+        let members = self.upgraded();
         let (programs, _) = self.servers_of(layout, &Installed::search_path(&new))?;
         for (node, program) in
             programs.into_iter().filter(|(node, _)| members.contains(&instances[*node].name()))

@@ -103,7 +103,8 @@ impl Estimate<'_> {
     }
 
     pub fn steps(&self) -> Result<Vec<Step>, String> {
-        let (rates, mut all) = (&self.size.rates, Vec::new());
+        let rates = &self.size.rates;
+        let mut all = Vec::new();
         for step in &self.folder.steps {
             let bytes = self.bytes(&step.bytes)?.into_iter().flatten().max().unwrap_or(0);
             let rate = match step.work {
@@ -140,13 +141,12 @@ impl Estimate<'_> {
             else {
                 continue;
             };
-            let (mut limit, means) = (
-                Limit::default(),
-                rule.means.replace("{needs}", &data_size(needs)).replace("{has}", &data_size(has)),
-            );
+            let mut limit = Limit::default();
+            let means = rule.means.replace("{needs}", &data_size(needs)).replace("{has}", &data_size(has));
             limit.text = format!("{} {means} (calculated)", node.name);
-            (limit.kind, limit.member, limit.in_full_copy) =
-                (rule.kind.clone(), node.name.clone(), rule.in_full_copy);
+            limit.kind = rule.kind.clone();
+            limit.member = node.name.clone();
+            limit.in_full_copy = rule.in_full_copy;
             found.push(limit);
         }
         Ok(found)
@@ -174,22 +174,28 @@ impl Estimate<'_> {
 
     /// Returns the costs for a server that really holds this much. The caller adds what concerns its processes.
     pub fn costs(&self, held: Option<u64>) -> Result<Costs, String> {
-        let (Size { data_size, write_rate, rates, .. }, mut costs) = (self.size, Costs::default());
-        (costs.disk, costs.link) = (rates.with_disk(None), rates.of_link());
+        let Size { data_size, write_rate, rates, .. } = self.size;
+        let mut costs = Costs::default();
+        costs.disk = rates.with_disk(None);
+        costs.link = rates.of_link();
         [costs.copy, costs.load, costs.import] =
             [rates.copy, rates.load.filter(|_| self.folder.in_memory), rates.import]
                 .map(|rate| rate.map(|it| it.0));
         let marks = self.values()? * MARKS_PER_VALUE;
-        if let Some(size) = data_size.filter(|_| marks > 0) {
+        if let Some(size) = data_size
+            && marks > 0
+        {
             costs.weight = size.0.saturating_sub(held.unwrap_or(0)).div_ceil(marks);
-            (costs.arguments, costs.logs) = (self.folder.arguments.clone(), self.folder.logs.clone());
+            costs.arguments = self.folder.arguments.clone();
+            costs.logs = self.folder.logs.clone();
         }
         costs.steps = self.steps()?;
         let known = &mut costs.known;
-        (known.held, known.data_size, known.write_rate) =
-            (held, data_size.map(|it| it.0), write_rate.map(|it| it.0));
-        (known.limits, known.log_keeps) =
-            (self.limits()?, self.bytes(&self.folder.log_keeps)?.into_iter().flatten().min());
+        known.held = held;
+        known.data_size = data_size.map(|it| it.0);
+        known.write_rate = write_rate.map(|it| it.0);
+        known.limits = self.limits()?;
+        known.log_keeps = self.bytes(&self.folder.log_keeps)?.into_iter().flatten().min();
         known.recopies = self.folder.in_memory;
         known.full_copy = SimTime((self.size.copy_time() + self.size.load_time()).as_micros() as u64);
         Ok(costs)

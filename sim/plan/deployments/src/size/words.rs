@@ -43,7 +43,8 @@ impl Estimate<'_> {
             found.assumed.push("hardly any writes, so no log needs replaying and no buffer overflows (`--write-rate` sets yours)".to_owned());
         }
         if let Some(step) = self.steps()?.into_iter().find(|it| it.kind == WorkKind::Replay) {
-            let (bytes, time) = (data_size(step.bytes), ms(step.bytes as f64 * 1e3 / step.rate as f64));
+            let bytes = data_size(step.bytes);
+            let time = ms(step.bytes as f64 * 1e3 / step.rate as f64);
             found.assumed.push(format!("a crash comes just before a checkpoint, so a server replays {bytes} of its log in {time} (calculated)"));
         }
         Ok(found)

@@ -76,7 +76,8 @@ fn stop(fit: &Fit<'_>, down: u64) -> Result<(Action, u64), Reason> {
 
 /// Returns the failover of the database, with its length.
 fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Action, u64), Reason> {
-    let (takes, (primary, standby)) = (millis(fit.profile.failover_takes), fit.standby()?);
+    let takes = millis(fit.profile.failover_takes);
+    let (primary, standby) = fit.standby()?;
     let target = Target::named(primary);
     Ok((Action::Failover { target, to: standby.to_owned(), old_primary, takes }, takes))
 }
@@ -124,7 +125,8 @@ const NAME_SERVER_DOWN: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: One(|fit| {
-        let (target, lasts) = (users_and_witness(fit)?, millis(fit.profile.away_for));
+        let target = users_and_witness(fit)?;
+        let lasts = millis(fit.profile.away_for);
         let faults = vec![
             Action::Dns { target: target.clone(), harm: DnsHarm::Failing, lasts }.at(fit.after(0)),
             Action::Reset(target).at(fit.after(1_000)),

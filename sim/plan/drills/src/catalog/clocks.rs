@@ -33,7 +33,8 @@ const CLOCK_JUMP: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: Variants(|fit| {
-        let (jump, lasts) = (jump(fit), fit.long());
+        let jump = jump(fit);
+        let lasts = fit.long();
         let plan = |variant: Option<&str>, Victim { target, words }: Victim| {
             let step = |skew| {
                 let action = Action::Clock { target: target.clone(), skew, lasts };
@@ -63,8 +64,8 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin],
     evidence: &[],
     plan: One(|fit| {
-        let (strike, delay) =
-            (fit.platform.power_off(&Victim::primary()), fit.objectives.first_detection_ms / 2);
+        let strike = fit.platform.power_off(&Victim::primary());
+        let delay = fit.objectives.first_detection_ms / 2;
         let target = Target::Several(
             [Target::Data].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
         );
@@ -84,7 +85,8 @@ const CLOCK_DRIFT: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin],
     evidence: &[Evidence::Writer],
     plan: One(|fit| {
-        let (strike, lead) = (fit.isolation(&Victim::primary()), millis(fit.profile.round) + 2_000);
+        let strike = fit.isolation(&Victim::primary());
+        let lead = millis(fit.profile.round) + 2_000;
         let lasts = lead + strike.lasts;
         // Drifts add up, and the primary is among the servers.
         let faults = vec![

@@ -132,7 +132,8 @@ const ROLLING_UPDATE: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: One(|fit| {
-        let (workloads, lasts) = (fit.cluster()?.workloads()?, fit.cluster()?.rollout());
+        let workloads = fit.cluster()?.workloads()?;
+        let lasts = fit.cluster()?.rollout();
         let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
         let faults = vec![
             command(fit, &rollout("restart")),
@@ -178,7 +179,8 @@ const DNS_DOWN: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: One(|fit| {
-        let (cluster, Strike { action, lasts, .. }) = (fit.cluster()?, deletion(fit)?);
+        let cluster = fit.cluster()?;
+        let Strike { action, lasts, .. } = deletion(fit)?;
         require(cluster.pods.uses_dns, "no pod has looked a name up")?;
         let outage = Action::Dns { target: Target::all(&cluster.pods.nodes), harm: DnsHarm::Failing, lasts };
         let story = format!(

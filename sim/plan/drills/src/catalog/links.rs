@@ -44,7 +44,8 @@ const PARTIAL_CUT: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: Variants(|fit| {
-        let (primary, lasts) = (fit.primary(), fit.long());
+        let primary = fit.primary();
+        let lasts = fit.long();
         // A proxy or an application chooses the primary for all its clients.
         let with_client = fit.topology.route == Route::Direct;
         let client = if with_client { " One client cannot reach the former either." } else { "" };
@@ -111,9 +112,11 @@ const FLAPPING_LINK: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: One(|fit| {
-        let (primary, other, detection) =
-            (fit.primary(), one_replica(fit), fit.objectives.first_detection_ms);
-        let (down, up) = (detection + 2_000, (detection / 2).max(1_000));
+        let primary = fit.primary();
+        let other = one_replica(fit);
+        let detection = fit.objectives.first_detection_ms;
+        let down = detection + 2_000;
+        let up = (detection / 2).max(1_000);
         let times = fit.long().div_ceil(down + up).max(FLAPS_MIN);
         let story = format!(
             "The link between {} and {} fails {times} times for {}, and works for {} in between.",

@@ -30,7 +30,8 @@ pub(super) const GROUP: Group = Group {
 
 /// Returns the groups of alike members with a role, without the first primary. The first of the largest groups comes first.
 fn groups<'a>(fit: &Fit<'a>, role: NodeRole) -> Vec<Vec<&'a str>> {
-    let (names, primary) = (fit.names(role), fit.topology.first_primary.as_deref());
+    let names = fit.names(role);
+    let primary = fit.topology.first_primary.as_deref();
     let own = fit.topology.alike.iter().filter(|group| names.contains(&&*group[0]));
     let mut groups: Vec<Vec<&str>> = own
         .map(|group| group.iter().map(String::as_str).filter(|name| Some(*name) != primary).collect())

@@ -156,7 +156,8 @@ impl Entry {
 
     /// Returns the reason for which the profile leaves one of its plans out.
     fn exclusion<'a>(self, name: &str, fit: &Fit<'a>) -> Option<&'a str> {
-        let (only, without) = (&fit.profile.only, &fit.profile.without);
+        let only = &fit.profile.only;
+        let without = &fit.profile.without;
         // The user has asked for these in another place than `only`.
         let is_requested = self.needs(Need::NewRelease) || self.needs(Need::UnsafeSettings);
         let is_chosen = is_requested || only.is_empty() || only.iter().any(|start| name.starts_with(start));

@@ -109,7 +109,8 @@ impl Need {
     }
 
     pub fn check(self, fit: &Fit<'_>) -> Result<(), Reason> {
-        let (topology, profile) = (fit.topology, fit.profile);
+        let topology = fit.topology;
+        let profile = fit.profile;
         match self {
             Need::OwnDatabase => require(topology.managed.is_none(), "the database stands for a managed one"),
             Need::Failover => {

@@ -217,7 +217,8 @@ const VOLUME_LOST: Drill = Drill {
     needs: &[],
     evidence: &[Evidence::DataGone],
     plan: One(|fit| {
-        let (victims, repair) = (fit.possible_primaries(), fit.rejoin("volume-lost"));
+        let victims = fit.possible_primaries();
+        let repair = fit.rejoin("volume-lost");
         let mut strikes =
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
         let is_command = matches!(strikes[0].action, Action::Command { .. });
@@ -237,7 +238,8 @@ const SLOW_DISK: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: One(|fit| {
-        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let Victim { target, words } = fit.primary();
+        let lasts = fit.long();
         let story = format!(
             "Each sync of the disk of {words} takes 200 ms longer for {}. No failover should follow.",
             in_words(lasts)
@@ -256,7 +258,8 @@ const DISK_FULL: Drill = Drill {
     needs: &[Need::GrowingFiles],
     evidence: &[],
     plan: One(|fit| {
-        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let Victim { target, words } = fit.primary();
+        let lasts = fit.long();
         let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
         let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Full, lasts }, story);
         // A server may refuse only the writes that need a new block, so the first refusal can come late.
@@ -276,7 +279,8 @@ const DISK_HANGS: Drill = Drill {
     needs: &[Need::Peer, Need::Syncs],
     evidence: &[],
     plan: One(|fit| {
-        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let Victim { target, words } = fit.primary();
+        let lasts = fit.long();
         let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
         let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Stuck, lasts }, story);
         Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
@@ -292,7 +296,8 @@ const MANAGER_HANGS: Drill = Drill {
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
     evidence: &[],
     plan: One(|fit| {
-        let (program, lasts) = (fit.manager()?.to_owned(), fit.long());
+        let program = fit.manager()?.to_owned();
+        let lasts = fit.long();
         let mut story =
             format!("On the primary, {program} hangs for {}, while the database runs on.", in_words(lasts));
         let mut faults = vec![Action::Hang { target: Target::Primary, program, lasts }.at(fit.start())];

@@ -30,7 +30,8 @@ fn cycle(fit: &Fit<'_>) -> Result<u64, Reason> {
 
 /// Plans the restore of the latest state, or of the state at the time `point`.
 fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
-    let (restore, cycle) = (fit.restore()?, cycle(fit)?);
+    let restore = fit.restore()?;
+    let cycle = cycle(fit)?;
     // A job that has stopped after its first backup must have missed two, and each seed meets another moment of the cycle.
     let rounds = 3
         + (2 * restore.backup_ms.unwrap_or(0)) / cycle
@@ -112,7 +113,8 @@ const LATE: Drill = Drill {
         let mut plan = plan(fit, &story, None, None)?;
         if let Some(Fault { action: Action::Restore { delay, calculated, .. }, .. }) = plan.faults.last_mut()
         {
-            (*delay, *calculated) = (Some(wait), None);
+            *delay = Some(wait);
+            *calculated = None;
         }
         plan.expect.retain(|it| !matches!(it, Expect::RestoreTime | Expect::LeastRestoreTime));
         Ok(Plan { lasts: plan.lasts + wait, ..plan })
@@ -140,7 +142,8 @@ const AFTER_OUTAGE: Drill = Drill {
     needs: &[Need::Archive],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
-        let (target, lasts) = (Target::named(fit.archive()?), 2 * cycle(fit)?);
+        let target = Target::named(fit.archive()?);
+        let lasts = 2 * cycle(fit)?;
         after(
             fit,
             "the archive was unreachable",
@@ -157,7 +160,8 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
     needs: &[Need::Archive],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
-        let (target, lasts) = (Target::named(fit.archive()?), 2 * cycle(fit)?);
+        let target = Target::named(fit.archive()?);
+        let lasts = 2 * cycle(fit)?;
         after(
             fit,
             "the archive was full",
@@ -176,7 +180,8 @@ const AFTER_CRASH: Drill = Drill {
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         // Two cycles hold a transfer even if the job's own work lengthens its period.
-        let (from, lasts) = (fit.latest_start(), 2 * cycle(fit)?);
+        let from = fit.latest_start();
+        let lasts = 2 * cycle(fit)?;
         let crash = Action::Crash(Target::named(fit.archive()?), Restart::After(RESTART_MS));
         let story = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
         plan(fit, story, Some((crash.at(At::FirstSend(from, from + lasts)), lasts)), None)

@@ -99,7 +99,9 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         // The arbiters may need an election of their own before they can decide on a failover.
-        let (arbiter, long, gap) = (fit.last_arbiter()?, fit.long(), 10_000);
+        let arbiter = fit.last_arbiter()?;
+        let long = fit.long();
+        let gap = 10_000;
         let lasts = gap + long + REPAIR_AFTER_MS;
         // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are struck.
         let mut faults = vec![
@@ -261,7 +263,8 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
-        let (first, away) = (fit.platform.outage(), 2 * fit.platform.outage());
+        let first = fit.platform.outage();
+        let away = 2 * fit.platform.outage();
         let faults = vec![
             Action::HostCrash { target: Target::Primary, down: first + RESTART_MS }.at(fit.start()),
             Action::HostCrash { target: Target::Primary, down: away }.at(At::AfterStart(first)),

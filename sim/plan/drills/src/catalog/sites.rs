@@ -37,7 +37,8 @@ fn of_each_site(
 ) -> Result<Vec<Plan>, Reason> {
     let sites = fit.sites()?;
     let plan = |site: &String| {
-        let (commands, target) = (sites.failover.get(site), sites.target(site));
+        let commands = sites.failover.get(site);
+        let target = sites.target(site);
         let reaction = commands.map_or(0, |_| millis(sites.reaction));
         let down = fit.platform.outage() + reaction;
         let lasts = fit.platform.power_off(&target.clone().into()).lasts + reaction;

@@ -23,7 +23,8 @@ fn operator(fit: &Fit<'_>, action: Action) -> Step {
 
 /// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
 fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
-    let (upgrade, data) = (fit.upgrade()?, fit.names(NodeRole::Data));
+    let upgrade = fit.upgrade()?;
+    let data = fit.names(NodeRole::Data);
     let strikes = fit.platform.upgrade(upgrade, rollout)?.into_iter();
     let mut steps: Vec<Step> =
         strikes.map(|strike| fit.step(strike, fit.rejoin("planned-restart"))).collect();

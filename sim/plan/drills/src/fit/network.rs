@@ -30,7 +30,8 @@ impl<'a> Fit<'a> {
 
     /// Returns a cut between two groups. In Kubernetes it separates their pods, and spares the other pods of those nodes.
     pub fn link(&self, target: Target, from: Target, lasts: u64) -> Link {
-        let (target, from) = (self.alone(target), self.alone(from));
+        let target = self.alone(target);
+        let from = self.alone(from);
         Link { target, from, direction: Direction::Both, lasts, with_client: false, repeats: None }
     }
 

@@ -64,8 +64,8 @@ impl Fit<'_> {
 
     fn scenario(&self, name: &str, plan: &Plan) -> Value {
         let (mut load, probe) = self.load_and_probe(plan.load);
-        let (mut heal, mut tail) =
-            (self.latest_start() + plan.lasts + 1_000, millis(self.profile.rejoins) + self.rebuild());
+        let mut heal = self.latest_start() + plan.lasts + 1_000;
+        let mut tail = millis(self.profile.rejoins) + self.rebuild();
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
             let waits = plan.faults.iter().filter(|fault| fault.at == At::Whole).count() as u64;
             heal += START_WITHIN_MS + waits * (self.whole_within() + 2_000);

@@ -17,7 +17,8 @@ impl Changes {
     /// Adds the files with the manifests from a pipe. An update keeps the text that it replaces as a backup.
     pub fn add_piped(&mut self, folder: &Path, files: &Copies, is_update: bool) -> Result<(), Error> {
         for (name, fresh) in files {
-            let (path, backup) = (folder.join(name), format!("{name}.bak"));
+            let path = folder.join(name);
+            let backup = format!("{name}.bak");
             self.copies.push(name.clone());
             match read_text(&path)? {
                 Some(old) if old == *fresh => continue,

@@ -79,7 +79,8 @@ impl Changes {
         record: Option<&Record>,
         replaced_metrics: &[&str],
     ) -> Result<Changes, Error> {
-        let (mut changes, mut merged) = (Changes::default(), Files::new());
+        let mut changes = Changes::default();
+        let mut merged = Files::new();
         for (name, fresh) in files {
             let base = record.and_then(|record| record.generated.get(name));
             let value = match (read(&folder.join(name))?, base) {
@@ -251,7 +252,8 @@ fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
     }
     copies::insert_texts(&mut system, folder, copies)?;
     for (name, scenario) in scenarios {
-        let (mut whole, mut own) = (scenario.clone(), scenario["system"].clone());
+        let mut whole = scenario.clone();
+        let mut own = scenario["system"].clone();
         whole["system"] = system.clone();
         if own
             .as_object_mut()

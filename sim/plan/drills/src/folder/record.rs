@@ -120,7 +120,8 @@ pub(crate) fn seen_from(folder: &Path, file: &Path) -> PathBuf {
         return file.to_owned();
     }
     let absolute = |path: &Path| normalized(&std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
-    let (folder, file) = (absolute(folder), absolute(file));
+    let folder = absolute(folder);
+    let file = absolute(file);
     let common = folder.components().zip(file.components()).take_while(|(a, b)| a == b).count();
     let up = folder.components().skip(common).map(|_| Component::ParentDir);
     up.chain(file.components().skip(common)).collect()

@@ -77,7 +77,8 @@ impl Kubernetes<'_> {
         }
         let shards = 0..self.setting.topology.shards.max(1);
         let replicas = Vec::from_iter(shards.map(|shard| format!("replicas:{shard}"))).join("+");
-        let (pod, timeout) = ("--namespace $NAMESPACE pod/$POD", ms(self.rollout()));
+        let pod = "--namespace $NAMESPACE pod/$POD";
+        let timeout = ms(self.rollout());
         // The successor has the same name. It may not exist at once, which `kubectl wait` takes for an error.
         Ok(format!(
             "{replicas} kubectl delete {pod} --timeout {timeout}; \
@@ -159,7 +160,8 @@ impl Platform for Kubernetes<'_> {
     }
 
     fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
-        let (workloads, timeout) = (self.workloads()?, ms(self.rollout()));
+        let workloads = self.workloads()?;
+        let timeout = ms(self.rollout());
         let container = self.pods.seen.iter().find_map(|pod| Some(&*pod.containers[pod.data_container?].0));
         // A command runs once for each of its targets, and any data node gives it the namespace.
         let first = self.setting.topology.names(NodeRole::Data)[0];

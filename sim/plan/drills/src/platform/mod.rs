@@ -127,7 +127,8 @@ pub(crate) trait Platform {
             return Err("the upgrade replaces only one member");
         }
         let replace = |target: Target| {
-            let (grace, back) = (self.grace(&target), rollout == Rollout::Back);
+            let grace = self.grace(&target);
+            let back = rollout == Rollout::Back;
             Strike {
                 action: Action::Upgrade { target: target.clone(), grace, back },
                 ..self.stop(&target.into())

@@ -188,7 +188,9 @@ impl Profile {
 
     /// Takes the fields `restore`, `sites` and `only` of another profile.
     pub fn set_disasters(&mut self, from: Profile) {
-        (self.restore, self.sites, self.only) = (from.restore, from.sites, from.only);
+        self.restore = from.restore;
+        self.sites = from.sites;
+        self.only = from.only;
     }
 
     /// Returns the names of the drills that it changes or builds on.

@@ -63,11 +63,14 @@ fn draft(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
 
 /// Returns the report of a case, followed by its drills as they are written.
 fn written(path: &Path) -> Result<String, Error> {
-    let (case, out): (Case, _) = (read(path), tempfile::tempdir().expect("there is room"));
+    let case: Case = read(path);
+    let out = tempfile::tempdir().expect("there is room");
     let mut request = Request::default();
     request.from.extend(case.system.is_none().then(|| path.to_owned()));
-    (request.rto, request.rpo) = (case.rto.map(|time| time.0), case.rpo.map(|time| time.0));
-    (request.system, request.upgrade_to) = (case.system, case.upgrade_to);
+    request.rto = case.rto.map(|time| time.0);
+    request.rpo = case.rpo.map(|time| time.0);
+    request.system = case.system;
+    request.upgrade_to = case.upgrade_to;
     request.out = out.path().to_owned();
     let mut text = firedrill_drills::write(&request, draft)?.findings();
     for file in files_in(out.path(), "json").iter().filter(|file| !file.ends_with("deployment.json")) {
@@ -78,7 +81,8 @@ fn written(path: &Path) -> Result<String, Error> {
 
 #[test]
 fn stored_deployments_get_their_stored_drills() {
-    let (renews, mut changes) = (std::env::var_os("UPDATE_GOLDEN").is_some(), Vec::new());
+    let renews = std::env::var_os("UPDATE_GOLDEN").is_some();
+    let mut changes = Vec::new();
     let cases = files_in(Path::new(FOLDER), "json");
     assert!(cases.len() >= 12, "{cases:?}");
     for case in cases {
@@ -101,7 +105,8 @@ fn stored_deployments_get_their_stored_drills() {
 
 #[test]
 fn the_manual_has_the_table_of_the_catalogue() {
-    let (path, page) = ("../../../docs/manual/drills.md", firedrill_drills::manual_page());
+    let path = "../../../docs/manual/drills.md";
+    let page = firedrill_drills::manual_page();
     if std::env::var_os("FIREDRILL_WRITE_DOCS").is_some() {
         std::fs::write(path, &page).expect("the page can be written");
     }

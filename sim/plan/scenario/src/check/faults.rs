@@ -137,7 +137,8 @@ fn check_time(place: &str, fault: &Fault, scenario: &Scenario) -> Checked {
         At::Time(time) | At::Range(_, time) => *time,
         At::Event { .. } | At::Trigger(_) => return Ok(()),
     };
-    let (place, heal_at) = (format!("{place}.at"), scenario.heal_at());
+    let place = format!("{place}.at");
+    let heal_at = scenario.heal_at();
     refuse_if(at > heal_at, || {
         let heal = heal_at.0.as_secs_f64();
         let by = if scenario.heal_at.is_none() { ", two thirds of the `duration`" } else { "" };

@@ -16,7 +16,9 @@ pub(super) fn check(scenario: &Scenario) -> Checked {
     }
     for (at, fault) in scenario.faults.iter().enumerate() {
         let has_standby = matches!(fault, Fault::Failover(_)) && config.managed.is_some();
-        if let Some((what, help)) = unsupported(fault).filter(|_| !has_standby) {
+        if let Some((what, help)) = unsupported(fault)
+            && !has_standby
+        {
             return Err(Invalid::new(
                 format!("faults[{at}].{}", fault.kind()),
                 format!("{what} is not simulated in Kubernetes"),

@@ -146,7 +146,8 @@ fn check_phases(kind: &str, load: &Load) -> Checked {
 
 /// What would not fit into memory, or never end.
 fn check_extent(scenario: &Scenario) -> Checked {
-    let (kind, load) = (scenario.workload.kind(), scenario.workload.load());
+    let kind = scenario.workload.kind();
+    let load = scenario.workload.load();
     refuse_if(scenario.duration < Span::secs(1), || {
         Invalid::new("duration", "a run of less than a second shows nothing")
     })?;
@@ -248,7 +249,9 @@ fn check_metric(place: &str, metric: &str, workload: &Workload) -> Checked {
 
 /// The load begins before it ends, and faults heal in between.
 fn check_times(scenario: &Scenario) -> Checked {
-    let (begins, duration, heal_at) = (load_begins(scenario), scenario.duration, scenario.heal_at());
+    let begins = load_begins(scenario);
+    let duration = scenario.duration;
+    let heal_at = scenario.heal_at();
     refuse_if(begins >= duration, || {
         let what = format!("the run ends at {duration}, and the first operation comes at {begins}");
         Invalid::new("duration", what).help("choose a longer `duration`")

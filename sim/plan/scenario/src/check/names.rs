@@ -130,7 +130,8 @@ fn check_shards(scenario: &Scenario, view: &View) -> Checked {
 }
 
 fn check_links(scenario: &Scenario, view: &View) -> Checked {
-    let (known, network) = (view.zones_and_regions(), &scenario.network);
+    let known = view.zones_and_regions();
+    let network = &scenario.network;
     refuse_if(network.link_bandwidth.is_some_and(|it| it.0 == 0 || network.links.is_empty()), || {
         Invalid::new("network.link_bandwidth", "a bandwidth must be above 0, and applies only to `links`")
             .help("name the two zones in `network.links`")
@@ -170,7 +171,8 @@ type Placed<'s> = BTreeMap<HostIndex, (&'s String, &'s String)>;
 
 /// The zones or racks of a scenario: a machine stands in one.
 fn check_places<'s>(field: &str, places: &'s Zones, view: &View) -> Result<Placed<'s>, Invalid> {
-    let (known, kind) = (view.node_names(), field.trim_end_matches('s'));
+    let known = view.node_names();
+    let kind = field.trim_end_matches('s');
     let mut placed = BTreeMap::new();
     for (zone, names) in places {
         refuse_if(zone.is_empty() || zone.contains(['+', ':']), || {

@@ -194,7 +194,8 @@ mod tests {
 
     #[test]
     fn one_way_cuts_have_one_direction_per_pair() {
-        let (a, b) = (hosts(1), vec![HostIndex(5), HostIndex(6)]);
+        let a = hosts(1);
+        let b = vec![HostIndex(5), HostIndex(6)];
         assert_eq!(split(&a, &b, Direction::Outbound), [(a[0], b[0]), (a[0], b[1])]);
         assert_eq!(split(&a, &b, Direction::Inbound), [(b[0], a[0]), (b[1], a[0])]);
         assert_eq!(split(&a, &b, Direction::Both).len(), 4);

@@ -145,7 +145,8 @@ mod tests {
     use serde_json::{Value, json};
 
     fn disk(mut fields: Value) -> Fault {
-        (fields["target"], fields["at"]) = (json!("data-1"), json!("10s"));
+        fields["target"] = json!("data-1");
+        fields["at"] = json!("10s");
         serde_json::from_value(json!({ "disk": fields })).expect("it is a fault")
     }
 

@@ -43,7 +43,8 @@ impl FaultKind for Failover {
         Some(self.takes)
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
-        let (targets, standbys) = (view.resolve(&self.target, random), view.resolve(&self.to, random));
+        let targets = view.resolve(&self.target, random);
+        let standbys = view.resolve(&self.to, random);
         let (Some(&primary), Some(&standby)) = (targets.first(), standbys.first()) else {
             return Plan::default();
         };

@@ -28,9 +28,10 @@ impl FaultKind for Idle {
         vec![("target", &self.target), ("from", &self.from)]
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
-        let (targets, peers) = (view.resolve(&self.target, random), view.resolve(&self.from, random));
-        let (inside, outside) =
-            (view.hosts_meant(&self.target, &targets), view.hosts_meant(&self.from, &peers));
+        let targets = view.resolve(&self.target, random);
+        let peers = view.resolve(&self.from, random);
+        let inside = view.hosts_meant(&self.target, &targets);
+        let outside = view.hosts_meant(&self.from, &peers);
         let mut pairs = split(&inside, &outside, Direction::Both);
         pairs.retain(|(one, other)| one != other);
         Plan {

@@ -126,8 +126,8 @@ impl FaultKind for Restore {
         };
         let (clients, others): (Vec<_>, Vec<_>) =
             view.all_hosts().into_iter().partition(|host| view.has_clients(*host));
-        let (mut actions, mut steps) =
-            (vec![Action::Block(split(&clients, &others, Direction::Both))], Vec::new());
+        let mut actions = vec![Action::Block(split(&clients, &others, Direction::Both))];
+        let mut steps = Vec::new();
         if let Some(words) = &self.destroy {
             steps.extend(targets.iter().map(|node| Step::Run(*node, words.clone())));
             steps.extend(self.delay.map(Step::Wait));

@@ -87,7 +87,8 @@ impl Json<'_> {
             (b'[', Step::Index(_)) => false,
             _ => return Some(None),
         };
-        let (mut at, mut index) = (self.space(at + 1), 0);
+        let mut at = self.space(at + 1);
+        let mut index = 0;
         while !matches!(self.byte(at)?, b'}' | b']') {
             let begins = at;
             let mut found = matches!(step, Step::Index(wanted) if *wanted == index);
@@ -115,7 +116,8 @@ impl Json<'_> {
 
     /// The byte after the value or key that begins at `at`.
     fn skip(&self, at: usize) -> Option<usize> {
-        let (mut at, mut depth) = (at, 0_usize);
+        let mut at = at;
+        let mut depth = 0_usize;
         loop {
             match self.byte(at)? {
                 b'"' => {

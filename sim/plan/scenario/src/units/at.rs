@@ -89,7 +89,8 @@ impl<'de> Visitor<'de> for AtVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<At, A::Error> {
-        let (mut on, mut trigger) = (None, Trigger::default());
+        let mut on = None;
+        let mut trigger = Trigger::default();
         while let Some(key) = map.next_key::<String>()? {
             match key.as_str() {
                 "on" => on = Some(map.next_value::<String>()?),

@@ -41,7 +41,8 @@ impl std::str::FromStr for Length {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
         let (from, to) = text.split_once("..").unwrap_or((text, text));
-        let (from, to): (Span, Span) = (from.trim().parse()?, to.trim().parse()?);
+        let from: Span = from.trim().parse()?;
+        let to: Span = to.trim().parse()?;
         if from > to {
             return Err(format!("the range `{text}` ends before it begins"));
         }
@@ -71,7 +72,8 @@ mod tests {
 
     #[test]
     fn a_range_is_drawn_from_and_a_fixed_length_draws_nothing() {
-        let (mut random, mut untouched) = (stream(1, 1, 0, 0), stream(1, 1, 0, 0));
+        let mut random = stream(1, 1, 0, 0);
+        let mut untouched = stream(1, 1, 0, 0);
         let fixed: Length = "20s".parse().expect("a time");
         assert_eq!(fixed.draw(&mut random), Span::secs(20));
         let range: Length = "20s .. 30s".parse().expect("a range, with room around its dots");

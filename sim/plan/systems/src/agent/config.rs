@@ -66,7 +66,8 @@ impl Config {
         if let Some(impossible) = self.impossible_ticks() {
             return Some(impossible);
         }
-        let (semantics, asked) = (self.coordination.semantics, self.options.lease.ttl);
+        let semantics = self.coordination.semantics;
+        let asked = self.options.lease.ttl;
         let service = match semantics {
             LeaseSemantics::Etcd => "etcd",
             LeaseSemantics::Consul { .. } => "Consul",

@@ -129,7 +129,8 @@ impl Config {
         // A port that nobody dials is not open.
         let ports = &ports[..ports.len() - usize::from(!self.options.lease.keeper_beside)];
         for (at, host) in machines.agents.iter().enumerate() {
-            let (shared, id) = (settings.clone(), NodeId(at as u8 + 1));
+            let shared = settings.clone();
+            let id = NodeId(at as u8 + 1);
             build.process(&format!("agent-{}", id.0), NodeClass::Data, *host, ports, Some(Shard(0)), {
                 move || Box::new(node::DataNode::new(shared.clone(), id))
             });
@@ -154,7 +155,8 @@ impl Config {
         let peers: Vec<_> =
             machines.coordinators.iter().map(|host| build.address(*host, RAFT_PORT)).collect();
         for (at, host) in machines.coordinators.iter().enumerate() {
-            let (shared, peers) = (settings.clone(), peers.clone());
+            let shared = settings.clone();
+            let peers = peers.clone();
             let ports = [(COORDINATION_PORT, Kind::Coordination), (RAFT_PORT, Kind::Raft)];
             build.process(&self.coordinator_name(at), NodeClass::Arbiter, *host, &ports, None, move || {
                 Box::new(coordination::Coordinator::new(shared.clone(), at, &peers))

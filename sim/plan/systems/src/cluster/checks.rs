@@ -73,7 +73,8 @@ impl Config {
 
     /// What is wrong with how clients are told of the nodes.
     fn doubt_of_names(&self) -> Option<Problem> {
-        let (announced, preferred) = (self.options.announce_hostname, self.options.preferred_endpoint_type);
+        let announced = self.options.announce_hostname;
+        let preferred = self.options.preferred_endpoint_type;
         if *self.version == Version::Redis6_2 && (announced || preferred != EndpointType::Ip) {
             let what =
                 "`cluster-announce-hostname` and `cluster-preferred-endpoint-type` need Redis 7.0 or later";
@@ -125,7 +126,8 @@ impl Config {
             let meant = members.iter().filter(|member| !primaries_only || member.replica_of.is_none());
             meant.map(|member| member.name.clone()).collect()
         };
-        let (all, primaries) = (names(false), names(true));
+        let all = names(false);
+        let primaries = names(true);
         let targets = self.rolling.as_ref().map_or(&[][..], |rolling| &rolling.targets);
         let lists = [
             ("no_failover", &self.no_failover[..]),
@@ -162,7 +164,8 @@ mod tests {
     use firedrill_protocols::units::Span;
 
     fn reshard(from: &str, to: &str, first: u16, last: u16) -> Config {
-        let (from, to) = (from.to_owned(), to.to_owned());
+        let from = from.to_owned();
+        let to = to.to_owned();
         let reshard =
             Reshard { from, to, first, last, begins_after: Span::secs(1), batch: 10, atomic: false };
         Config { reshard: Some(reshard), ..Config::default() }

@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn a_replica_that_moves_to_another_shard_is_promoted_there() {
-        let (created, mut all) = ([0, 1].map(|at| (NodeIndex(at), Some(Shard(at)))), Migrations::default());
+        let created = [0, 1].map(|at| (NodeIndex(at), Some(Shard(at))));
+        let mut all = Migrations::default();
         let mut place = |node, fact| all.place(NodeIndex(node), (Shard(node), fact), &created);
         assert_eq!(place(0, follows(1)), Some((Shard(1), Observation::Role(Role::Replica))));
         assert_eq!(place(0, Observation::Writable(true)), Some((Shard(1), Observation::Writable(true))));

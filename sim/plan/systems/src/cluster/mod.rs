@@ -284,9 +284,11 @@ impl Config {
 impl ClientConfig {
     /// These settings over a library's.
     fn retries(&self, base: Retries) -> Retries {
-        let (mut connection, mut down) = (base.connection, base.down);
+        let mut connection = base.connection;
+        let mut down = base.down;
         if self.retry_after.is_some() {
-            (connection.pause, down.pause) = (Pause::Usual, Pause::Usual);
+            connection.pause = Pause::Usual;
+            down.pause = Pause::Usual;
         }
         if let Some(most) = self.max_attempts.map(NonZeroU32::get) {
             connection.most = most;

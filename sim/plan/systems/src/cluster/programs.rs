@@ -19,7 +19,8 @@ const HAND_OVER: &str = include_str!("hand-over.sh");
 impl Config {
     /// No release asks a replica for an ordinary manual failover on SIGTERM, so a hook does it, as in Kubernetes.
     fn add_hand_over(&self, server: &Server, program: &mut Program) -> Result<(), String> {
-        let (cli, path) = (server.cli("hand_over")?, "/etc/redis/hand_over");
+        let cli = server.cli("hand_over")?;
+        let path = "/etc/redis/hand_over";
         cli.show_to(program);
         program.files.push((path.to_owned(), HAND_OVER.into()));
         let variables = [
@@ -41,7 +42,8 @@ impl Config {
         settings.retain(|setting| !(notifies && *setting == "hand_over"));
         refuse_settings(&settings)?;
         let specs = self.specs(&self.members(), |host: HostIndex| layout.hosts[usize::from(host.0)].ip);
-        let (members, login) = (members(&specs), (PORT_CLIENT, self.accounts.requirepass.as_str()));
+        let members = members(&specs);
+        let login = (PORT_CLIENT, self.accounts.requirepass.as_str());
         let mut programs = BTreeMap::new();
         for (at, spec) in specs.iter().enumerate() {
             let ours = process_lines(PORT_CLIENT, &self.access) + &self.configuration(spec);
@@ -51,7 +53,8 @@ impl Config {
             let usual = usual.replace("cluster-enabled yes", "cluster-enabled no");
             let config = server.configuration(&layout.processes[at].name, &ours, &usual);
             let writable = accepts_writes(login, spec.shard, self.replication.required_replicas());
-            let (is_asked, members) = (writable.is_some(), members.clone());
+            let is_asked = writable.is_some();
+            let members = members.clone();
             let mut program =
                 server.program(config, false, move || cluster_log(is_asked, at, members.clone()));
             program.monitors.extend(writable);
@@ -59,8 +62,9 @@ impl Config {
             if notifies {
                 self.add_hand_over(&server, &mut program)?;
             }
-            let (launch, state, announces) =
-                (program.launch, nodes_conf(at, &specs), self.options.announce_ip);
+            let launch = program.launch;
+            let state = nodes_conf(at, &specs);
+            let announces = self.options.announce_ip;
             program.launch = Box::new(move |start: &Start| {
                 let mut launch = launch(start);
                 launch.files.extend(

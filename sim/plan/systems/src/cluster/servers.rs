@@ -22,7 +22,9 @@ impl Config {
         command.push("{config}".to_owned());
         let spec = &specs[at];
         let look = accepts_writes(self.replication.required_replicas(), &self.accounts.requirepass);
-        let (shard, asked, password) = (spec.shard, look.is_some(), self.accounts.requirepass.clone());
+        let shard = spec.shard;
+        let asked = look.is_some();
+        let password = self.accounts.requirepass.clone();
         let replicas = specs.iter().filter(|other| other.replica_of == Some(NodeId(at as u16))).count();
         let replicas = spec.replica_of.is_none().then_some(replicas as u16);
         let members = members.clone();
@@ -78,7 +80,8 @@ impl Config {
 
     /// Settings that only some releases have: our name of each, whether it is set, and its line.
     fn of_some_releases(&self) -> [(&'static str, bool, String); 3] {
-        let (options, defaults) = (&self.options, Options::default());
+        let options = &self.options;
+        let defaults = Options::default();
         let timeout = options.manual_failover_timeout;
         [
             (
@@ -224,7 +227,8 @@ pub(super) fn cluster_log(asked: bool, me: usize, members: Members) -> Log {
         let before = place.accepts_writes();
         for fact in &facts {
             if let Observation::Role(role) = fact {
-                (place.is_primary, place.holds_back) = (*role == Role::Primary, false);
+                place.is_primary = *role == Role::Primary;
+                place.holds_back = false;
             }
         }
         facts.extend(place.hear(line, letter));

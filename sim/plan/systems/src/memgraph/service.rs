@@ -40,7 +40,8 @@ impl Config {
     pub(super) fn add_load_balancer(&self, build: &mut Builder<Memgraph>, machines: &Machines) {
         let Some(settings) = self.service else { return };
         let host = build.host("load-balancer", OUTSIDE, "here");
-        let (clients, pods) = (build.address(host, BOLT_PORT), build.address(host, PORT_PODS));
+        let clients = build.address(host, BOLT_PORT);
+        let pods = build.address(host, PORT_PODS);
         build.names().everywhere(&external("coordinators"), Resolution::Ip(*clients.ip()));
         let ports = [(BOLT_PORT, Kind::Bolt), (PORT_PODS, Kind::Metrics)];
         build.process("load-balancer", NodeClass::Service, host, &ports, None, move || {

@@ -50,7 +50,8 @@ impl Config {
         build.names().everywhere(MAIN, main);
         let Some(settings) = self.operator else { return };
         build.program(REPOINT, Program { renames: Some((0, 1)), ..Program::default() });
-        let (host, replicas) = (build.host(ON_CALL, ON_CALL, "here"), self.replicas());
+        let host = build.host(ON_CALL, ON_CALL, "here");
+        let replicas = self.replicas();
         build.process(ON_CALL, NodeClass::Service, host, &[], None, move || {
             Box::new(Operator::new(settings, MAIN.to_owned(), replicas.clone()))
         });
@@ -59,7 +60,8 @@ impl Config {
     /// Describes a setting that would have no effect because there are coordinators, or because there are none.
     pub(super) fn unfit_for_edition(&self) -> Option<String> {
         if self.is_standalone() {
-            let (given, default) = (json!(self), json!(Config::default()));
+            let given = json!(self);
+            let default = json!(Config::default());
             let pointer = OF_COORDINATORS.split(' ').find(|it| given.pointer(it) != default.pointer(it))?;
             let name = pointer[1..].replace('/', ".");
             return Some(format!(

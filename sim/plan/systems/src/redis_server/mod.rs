@@ -138,7 +138,8 @@ pub(super) fn time_of(line: &str) -> Option<u32> {
 /// a moment, and calls itself one. So does a replica of a cluster when it starts. With `asked`, whether a primary accepts writes is
 /// found by [`accepts_writes`].
 pub(super) fn data_log(shard: Shard, asked: bool, clustered: bool) -> Log {
-    let (mut serves, mut known) = (false, None);
+    let mut serves = false;
+    let mut known = None;
     Box::new(move |line| {
         let Some((letter, words)) = parse(line) else { return Vec::new() };
         let starts = words.starts_with(&["Ready", "to", "accept", "connections"]);
@@ -195,7 +196,8 @@ pub(super) fn ask(server: SocketAddrV4, password: &str, command: &str) -> io::Re
         write!(stream, "AUTH {}\r\n", quoted(password))?;
     }
     write!(stream, "{command}\r\n")?;
-    let (mut answer, mut piece) = (Vec::new(), [0; 4096]);
+    let mut answer = Vec::new();
+    let mut piece = [0; 4096];
     loop {
         if let Some(text) = bulk(&answer) {
             return Ok(text);

@@ -93,7 +93,9 @@ fn lines_of(text: &str, groups: &[String]) -> Vec<Line> {
         }
     }
     let line = |(text, words): &(String, Vec<String>)| {
-        let (written, mut text, mut words) = (text.clone(), text.clone(), words.clone());
+        let written = text.clone();
+        let mut text = text.clone();
+        let mut words = words.clone();
         let mut renamed = None;
         let is_sentinels = words[0].eq_ignore_ascii_case("sentinel") && words.len() > 2;
         let option = present_name(&words[..1 + usize::from(is_sentinels)].join(":"));
@@ -171,12 +173,13 @@ pub(super) struct Merged {
 /// Merges the lines that the scenario's settings give, `ours`, into a user's file. `usual` are those lines for the default settings.
 /// A setting overrides the file unless one of the files of this kind of node agrees with it, so that they may differ among themselves.
 pub(super) fn merged(own: &str, of_its_kind: &[String], ours: &str, usual: &str) -> Merged {
-    let (ours, usual) = (lines_of(ours, &[]), lines_of(usual, &[]));
+    let ours = lines_of(ours, &[]);
+    let usual = lines_of(usual, &[]);
     let group =
         |line: &Line| Some(line.text.strip_prefix("sentinel monitor ")?.split(' ').next()?.to_owned());
     let groups: Vec<String> = ours.iter().filter_map(group).collect();
-    let (own, all): (_, Vec<Vec<Line>>) =
-        (lines_of(own, &groups), of_its_kind.iter().map(|text| lines_of(text, &groups)).collect());
+    let own = lines_of(own, &groups);
+    let all: Vec<Vec<Line>> = of_its_kind.iter().map(|text| lines_of(text, &groups)).collect();
     let agrees = |file: &[Line], key: &str| {
         value_in(file, key).or_else(|| value_in(&usual, key)) == value_in(&ours, key)
     };
@@ -257,10 +260,8 @@ mod tests {
 
     #[test]
     fn persistence_is_kept_or_replaced_as_a_whole() {
-        let (own, log) = (
-            "appendonly yes\nappendfsync no\nsave 900 1\n",
-            "save \"\"\nappendonly yes\nappendfsync everysec\n",
-        );
+        let own = "appendonly yes\nappendfsync no\nsave 900 1\n";
+        let log = "save \"\"\nappendonly yes\nappendfsync everysec\n";
         assert_eq!(merge(own, log).text, own);
         assert_eq!(merge(own, "save \"\"\n").text, "save \"\"\n");
         assert_eq!(

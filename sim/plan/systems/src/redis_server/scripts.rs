@@ -10,7 +10,8 @@ pub(crate) fn shell(script: &Script) -> String {
         [] => "0".to_owned(),
         exits => exits.iter().map(u8::to_string).collect::<Vec<_>>().join(" "),
     };
-    let (seconds, micros) = (script.takes.0.as_secs(), script.takes.0.subsec_micros());
+    let seconds = script.takes.0.as_secs();
+    let micros = script.takes.0.subsec_micros();
     // Of its arguments the first is the group, and the sixth the new address.
     let rename = if script.moves_name { format!("echo \"{MEANS}$1 $6\"") } else { ":".to_owned() };
     format!(

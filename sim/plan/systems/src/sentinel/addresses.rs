@@ -73,7 +73,8 @@ impl Config {
         }
         let ips =
             |hosts: &[HostIndex]| hosts.iter().map(|host| *build.address(*host, 0).ip()).collect::<Vec<_>>();
-        let (data, sentinels) = (ips(data), ips(sentinels));
+        let data = ips(data);
+        let sentinels = ips(sentinels);
         for (ip, name) in self.names_of(&data, &sentinels) {
             build.names().everywhere(&name, Resolution::Ip(ip));
         }

@@ -100,7 +100,8 @@ impl Config {
             Checked::Ping => exchange("PING", "+PONG"),
             Checked::Connect | Checked::Nothing => return Vec::new(),
         };
-        let (user, password) = (&self.client.user, crate::redis_server::quoted(&self.client.password));
+        let user = &self.client.user;
+        let password = crate::redis_server::quoted(&self.client.password);
         let login =
             (!self.client.password.is_empty()).then(|| exchange(&format!("AUTH {user} {password}"), "+OK"));
         ["option tcp-check".to_owned()].into_iter().chain(login).chain([question]).collect()

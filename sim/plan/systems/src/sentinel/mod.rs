@@ -381,8 +381,9 @@ impl SystemUnderTest for Config {
     }
 
     fn problems(&self) -> Vec<Problem> {
-        let (sentinels, replicas, least) =
-            (self.sentinels, self.replicas, self.data.replication.required_replicas());
+        let sentinels = self.sentinels;
+        let replicas = self.replicas;
+        let least = self.data.replication.required_replicas();
         let data = (u32::from(replicas) + 1) * u32::from(self.groups.max(1));
         let nodes = data.saturating_add(sentinels.into());
         let mut found = Vec::new();
@@ -482,7 +483,8 @@ impl SystemUnderTest for Config {
     }
 
     fn servers(&self) -> Option<Servers> {
-        let (data, program) = (&self.data, self.run.clone()?);
+        let data = &self.data;
+        let program = self.run.clone()?;
         Some(Servers {
             only_modelled: self.only_modelled(&redis_server::lacks(&program)),
             program,
@@ -564,22 +566,25 @@ impl Config {
         (names, sentinels): (&Hosts, &Known),
     ) {
         for (at, host) in hosts.iter().enumerate() {
-            let (group, place) =
-                (at / usize::from(self.nodes_of_a_group()), at % usize::from(self.nodes_of_a_group()));
+            let group = at / usize::from(self.nodes_of_a_group());
+            let place = at % usize::from(self.nodes_of_a_group());
             let follows = (place > 0).then_some(groups[group][0]);
             let mut settings = data::Settings { hosts: names.clone(), ..self.data_node(follows, place) };
             if self.data.without_masterauth.contains(&format!("data-{}", at + 1)) {
                 settings.accounts.masterauth.clear();
             }
-            let (me, shard) = (groups[group][place], Shard(group as u16));
-            let (is_first, follows_itself) = (Cell::new(true), self.data.restarts_following_itself);
+            let me = groups[group][place];
+            let shard = Shard(group as u16);
+            let is_first = Cell::new(true);
+            let follows_itself = self.data.restarts_following_itself;
             let question = self.data.start_script.map(|_| self.question(sentinels, at, group as u16));
             let in_new_pods = self.data.start_script == Some(StartScript::AsksSentinelsInNewPods);
             let has_password = self.data.accounts.ask_for_password();
             let is_closed = self.data.access.is_closed(self.version(), has_password);
-            let (name, ports) = (format!("data-{}", at + 1), [(PORT_DATA, Kind::Data)]);
-            let (announces, primary) =
-                (self.data.announce_ip.in_place_of(me), self.monitored_host(group as u16));
+            let name = format!("data-{}", at + 1);
+            let ports = [(PORT_DATA, Kind::Data)];
+            let announces = self.data.announce_ip.in_place_of(me);
+            let primary = self.monitored_host(group as u16);
             build.process(&name, NodeClass::Data, *host, &ports, Some(shard), move || {
                 let is_again = !is_first.replace(false);
                 let node = DataNode::new(settings.clone(), me).of_shard(shard).closed(is_closed);
@@ -659,10 +664,12 @@ impl Config {
         let settings = Settings { hosts: hosts.clone(), ..self.sentinel(primaries) };
         let mut sentinels = Vec::new();
         for (at, host) in machines.iter().enumerate() {
-            let (settings, me) = (settings.clone(), build.address(*host, PORT_SENTINEL));
+            let settings = settings.clone();
+            let me = build.address(*host, PORT_SENTINEL);
             sentinels.push(me);
             let announces = self.announce_ip.in_place_of(me);
-            let (name, ports) = (format!("sentinel-{}", at + 1), [(PORT_SENTINEL, Kind::Sentinel)]);
+            let name = format!("sentinel-{}", at + 1);
+            let ports = [(PORT_SENTINEL, Kind::Sentinel)];
             build.process(&name, NodeClass::Arbiter, *host, &ports, None, move || {
                 Box::new(Sentinel::new(settings.clone(), me).announcing(announces))
             });

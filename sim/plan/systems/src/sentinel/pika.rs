@@ -27,8 +27,9 @@ const OF_CLIENT: [(&str, &str); 2] = [
 impl Config {
     /// Describes each setting that does not fit the server: one of Redis with Pika, or one of Pika with another server.
     pub(super) fn unfit_for_pika(&self) -> Vec<String> {
-        let (version, ids, nodes) =
-            (self.version(), self.data.replication_ids.len(), self.nodes_of_a_group());
+        let version = self.version();
+        let ids = self.data.replication_ids.len();
+        let nodes = self.nodes_of_a_group();
         if !version.is_pika() {
             let what = format!("only Pika has `replication_ids`, and this is {version}: remove them");
             return Vec::from_iter((ids > 0).then_some(what));

@@ -55,7 +55,8 @@ impl Config {
                 })
                 .collect()
         };
-        let (data, sentinels) = (places(NodeClass::Data), places(NodeClass::Arbiter));
+        let data = places(NodeClass::Data);
+        let sentinels = places(NodeClass::Arbiter);
         let ips = |places: &[Place]| places.iter().map(|place| *place.address.ip()).collect::<Vec<_>>();
         let hosts = self.hosts_of(&ips(&data), &ips(&sentinels));
         let size = usize::from(self.nodes_of_a_group());
@@ -153,7 +154,8 @@ impl Config {
         follows: Option<SocketAddrV4>,
         hosts: &Hosts,
     ) -> Program {
-        let (data, size) = (&self.data, usize::from(self.nodes_of_a_group()));
+        let data = &self.data;
+        let size = usize::from(self.nodes_of_a_group());
         let shard = Shard((at / size) as u16);
         let mut config =
             process_lines(PORT_DATA, &data.access) + &self.data_lines(shard, at % size, follows, hosts);
@@ -210,7 +212,8 @@ impl Config {
         }
         let usual = self.usual().group_lines(primaries, hosts);
         let config = server.configuration(&format!("sentinel-{}", at + 1), &config, &usual);
-        let (groups, hosts) = (self.groups(), hosts.clone());
+        let groups = self.groups();
+        let hosts = hosts.clone();
         let log = move || sentinel_log(groups, hosts.clone());
         let mut program = server.program(config, true, log);
         let scripts = self.scripts().into_iter();
@@ -271,7 +274,8 @@ impl Config {
         (name, text): (&str, &str),
         at: usize,
     ) -> Result<Command, String> {
-        let (cli, path) = (server.cli(name)?, format!("/etc/redis/{name}"));
+        let cli = server.cli(name)?;
+        let path = format!("/etc/redis/{name}");
         cli.show_to(program);
         program.files.push((path.clone(), text.into()));
         // The sentinel of the node's own pod comes last, because it may not have started yet.

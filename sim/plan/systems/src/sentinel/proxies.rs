@@ -67,7 +67,8 @@ impl Config {
                 Checked::Ping => check_ping(&login),
                 Checked::Connect | Checked::Nothing => Check::new(Vec::new()),
             };
-            let (nodes, names) = (nodes.to_vec(), names.clone());
+            let nodes = nodes.to_vec();
+            let names = names.clone();
             build.process(name, NodeClass::Service, host, &[(port, Kind::Data)], None, move || {
                 Box::new(HaProxy::new(settings, check.clone(), nodes.clone()).by_names(&names))
             });
@@ -126,7 +127,8 @@ impl Config {
         }
         let proxies: Vec<SocketAddrV4> = clients.iter().map(|host| build.address(*host, PORT_PODS)).collect();
         for (host, number) in data.iter().zip(1..) {
-            let (check, proxies) = (check(&self.proxy_login(), true), proxies.clone());
+            let check = check(&self.proxy_login(), true);
+            let proxies = proxies.clone();
             let pod = build.address(*host, PORT_DATA);
             build.process(&format!("kubelet-{number}"), NodeClass::Service, *host, &[], None, move || {
                 Box::new(Kubelet::new(settings, check.clone(), pod, proxies.clone()))

@@ -88,7 +88,8 @@ impl Pika {
 impl Config {
     /// Names the settings that a real Pika cannot be given.
     pub(super) fn not_for_real_pika(&self) -> Vec<String> {
-        let (given, usual) = (json!(self.data), json!(DataNodes::default()));
+        let given = json!(self.data);
+        let usual = json!(DataNodes::default());
         let changed =
             given.as_object().into_iter().flatten().filter(|(name, value)| usual[name.as_str()] != **value);
         let changed = changed
@@ -105,7 +106,8 @@ impl Config {
         follows: Option<SocketAddrV4>,
     ) -> Program {
         let size = usize::from(self.nodes_of_a_group());
-        let (shard, node) = (Shard((at / size) as u16), format!("data-{}", at + 1));
+        let shard = Shard((at / size) as u16);
+        let node = format!("data-{}", at + 1);
         let (config, changes) =
             self.pika_configuration(at % size, follows, server.own_file(&node).unwrap_or_default());
         server.note_changes(&node, changes);
@@ -152,8 +154,8 @@ impl Config {
             ("requirepass", data.accounts.requirepass.clone()),
             ("masterauth", data.accounts.masterauth.clone()),
         ];
-        let (mut options, mut changes) =
-            (Vec::from_iter(own.iter().map(|(name, value)| (*name, &**value))), Vec::new());
+        let mut options = Vec::from_iter(own.iter().map(|(name, value)| (*name, &**value)));
+        let mut changes = Vec::new();
         let lines =
             file.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(':'));
         for (name, value) in lines.map(|(name, value)| (name.trim(), value.trim())) {

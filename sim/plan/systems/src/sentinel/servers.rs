@@ -54,14 +54,17 @@ impl Config {
     ) -> Option<Server> {
         let mut command = self.program()?;
         command.push("{config}".to_owned());
-        let (data, replicas) = (&self.data, self.replicas);
+        let data = &self.data;
+        let replicas = self.replicas;
         let mut config = common(me) + &self.data_lines(shard, at, follows, hosts);
         let announced = data.announce_ip.in_place_of(me).unwrap_or(me);
-        let (name, port) = (hosts.show(announced), announced.port());
+        let name = hosts.show(announced);
+        let port = announced.port();
         let _ = writeln!(config, "replica-announce-ip {name}\nreplica-announce-port {port}");
         let look = accepts_writes(data.replication.required_replicas(), &data.accounts.requirepass);
         let asked = look.is_some();
-        let (is_primary, password) = (follows.is_none(), data.accounts.requirepass.clone());
+        let is_primary = follows.is_none();
+        let password = data.accounts.requirepass.clone();
         Some(Server {
             command,
             config,
@@ -85,8 +88,8 @@ impl Config {
         let mut config = common(me);
         config += &self.own_address(me, hosts);
         config += &self.group_lines(primaries, hosts);
-        let (groups, members) =
-            (self.groups(), format!(",slaves={},sentinels={}", self.replicas, self.sentinels));
+        let groups = self.groups();
+        let members = format!(",slaves={},sentinels={}", self.replicas, self.sentinels);
         let mut files = self.hosts_file();
         files.extend(self.scripts().into_iter().map(|(option, script)| (option, real::shell(script))));
         let hosts = hosts.clone();
@@ -106,7 +109,8 @@ impl Config {
         let mut config = String::new();
         let scripts = self.scripts();
         for group in self.sentinel(primaries).groups {
-            let (name, options) = (&group.name, &group.options);
+            let name = &group.name;
+            let options = &group.options;
             let host = group.host.unwrap_or_else(|| hosts.show(group.primary).into());
             let port = group.primary.port();
             let _ = writeln!(config, "sentinel monitor {name} {host} {port} {}", group.quorum);

@@ -244,11 +244,14 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> 
         && (extras.keeps_any_start || starts::is_worth_keeping(&scenario.system, start));
     let mut failure = keepers::failure(start).filter(|_| branches);
     if branches && failure.is_none() {
-        let (scenario, detail, extras) = (scenario.clone(), detail.clone(), extras.clone());
+        let scenario = scenario.clone();
+        let detail = detail.clone();
+        let extras = extras.clone();
         let ran = keepers::with_start(start, move |kept| {
             let began = cpu_time::ThreadTime::now();
             let mut ran = run_here(&scenario, seed, &detail, extras, kept);
-            (ran.cost.supervisor_cpu, ran.cost.snapshots_memory) = (began.elapsed(), kept.snapshots.bytes());
+            ran.cost.supervisor_cpu = began.elapsed();
+            ran.cost.snapshots_memory = kept.snapshots.bytes();
             ran
         });
         let Some(error) = ran.report.failed_copy else { return ran };
@@ -272,7 +275,8 @@ fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras,
         else {
             let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
             let programs = ran.outcome.records.programs.get_or_insert_default();
-            (programs.busy_loops, programs.starts) = (places.collect(), starts::count(&scenario.system));
+            programs.busy_loops = places.collect();
+            programs.starts = starts::count(&scenario.system);
             programs.not_copied = ran.report.not_copied.take();
             crate::systems::servers::add_releases(&scenario.system, programs);
             masking::apply(scenario, &mut ran.outcome);
@@ -305,7 +309,8 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
                 system.programs(&layout)?;
             let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
             deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
-            (deployment.disk_mode, deployment.mtu) = (scenario.disk.mode, scenario.network.mtu);
+            deployment.disk_mode = scenario.disk.mode;
+            deployment.mtu = scenario.network.mtu;
             if !scenario.system.runs_containers() {
                 let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
                 deployment.questions = questions_of(scenario, &deployment, &port);
@@ -315,11 +320,13 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
             let settings =
                 kernel_settings(scenario, &layout, starts::seed_of(&scenario.system, seed), detail);
-            let (wire, mut branching) = (system.wire_of(&layout), Branching::default());
-            (branching.seed, branching.at) = (seed, load_begins(scenario).0);
+            let wire = system.wire_of(&layout);
+            let mut branching = Branching::default();
+            branching.seed = seed;
+            branching.at = load_begins(scenario).0;
             branching.bytes_max = keepers::budget()? / keepers::IDLE_KEEPERS_MAX as u64;
-            (branching.shares_first_fault, branching.reuse) =
-                (starts::shares_first_fault(scenario), extras.reuse);
+            branching.shares_first_fault = starts::shares_first_fault(scenario);
+            branching.reuse = extras.reuse;
             // The keeper was chosen by the scenario, but the files that it names may have changed since.
             branching.deployment =
                 (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));
@@ -333,7 +340,8 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
                 kept.findings = findings.take();
             }
             let programs = ran.outcome.records.programs.get_or_insert_default();
-            (programs.software, programs.changes) = (software + &kept.findings.software, changes);
+            programs.software = software + &kept.findings.software;
+            programs.changes = changes;
             super::fingerprints::add_deployment(&mut programs.fingerprints, &kept.findings);
             programs.disk_mode = scenario.disk.mode.name().to_owned();
             Ok(ran)
@@ -348,8 +356,8 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
 
 impl Extras {
     fn add_to<S: System>(&self, deployment: &mut Deployment, layout: &Layout<S>) -> Result<(), String> {
-        (deployment.without_fast_path, deployment.known_loops) =
-            (self.without_fast_path, self.busy_loops.clone());
+        deployment.without_fast_path = self.without_fast_path;
+        deployment.known_loops = self.busy_loops.clone();
         let Some((words, at, node)) = &self.inspection else { return Ok(()) };
         let names: Vec<&str> = layout.processes.iter().map(|process| process.name.as_str()).collect();
         let unknown = || format!("there is no node `{node}`, only {}", names.join(", "));
@@ -409,7 +417,8 @@ fn complete(
 
 fn programs_in(report: &Report) -> Programs {
     let mut programs = Programs::default();
-    (programs.problems, programs.hanging_clients) = (report.problems.clone(), report.hanging.clone());
+    programs.problems = report.problems.clone();
+    programs.hanging_clients = report.hanging.clone();
     programs.application.clone_from(&report.application);
     programs.data = Some(report.data.clone());
     programs.fingerprints = super::fingerprints::of(report);
@@ -422,8 +431,10 @@ fn programs_in(report: &Report) -> Programs {
     }
     for found in &report.crashes {
         let mut crash = Crash::default();
-        (crash.node, crash.at) = (found.node.clone(), SimTime(found.at.as_micros() as u64));
-        (crash.how, crash.last_lines) = (found.exit.to_string(), found.last_lines.clone());
+        crash.node = found.node.clone();
+        crash.at = SimTime(found.at.as_micros() as u64);
+        crash.how = found.exit.to_string();
+        crash.last_lines = found.last_lines.clone();
         programs.crashes.push(crash);
     }
     programs

@@ -140,7 +140,8 @@ fn attempt(
     request.clients = layout_of(scenario, planned, SIMULATED).processes.len() - request.containers.len();
     request.containers.iter_mut().zip(processes).for_each(|(container, own)| container.processes = own);
     let engine = firedrill_docker::start(&request)?;
-    let (config, releases) = (planned.at_addresses(&engine.addresses()), engine.releases().to_owned());
+    let config = planned.at_addresses(&engine.addresses());
+    let releases = engine.releases().to_owned();
     let layout = layout_of(scenario, &config, SIMULATED);
     let RealPrograms { mut deployment, findings, .. } = config.programs_for_engine(layout.processes.len())?;
     let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
@@ -152,8 +153,10 @@ fn attempt(
         firedrill_binary::start(layout, &settings, None, deployment).map_err(|error| error.to_string())?;
     findings.borrow().mask_passwords();
     let mut outcome = super::binary::outcome_of(world, (scenario, setup, seed), detail);
-    let (programs, findings) = (outcome.records.programs.get_or_insert_default(), findings.take());
+    let programs = outcome.records.programs.get_or_insert_default();
+    let findings = findings.take();
     super::fingerprints::add_deployment(&mut programs.fingerprints, &findings);
-    (programs.software, programs.engine) = (findings.software, releases);
+    programs.software = findings.software;
+    programs.engine = releases;
     Ok(outcome)
 }

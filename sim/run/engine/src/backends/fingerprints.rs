@@ -20,7 +20,8 @@ pub(super) fn of(report: &Report) -> Fingerprints {
     // Some other set of files, or a file that becomes executable, changes only the first digest.
     let entries = prints.modes.iter().map(|(name, mode)| format!("{name} {}", mode.starts_with('7')));
     prints.of_read_files = Some([sum_of(prints.read.values().cloned().chain(entries)), sum_of(unusual)]);
-    (prints.cpu, prints.kernel) = (cpu_fingerprint().to_owned(), host::kernel().to_owned());
+    prints.cpu = cpu_fingerprint().to_owned();
+    prints.kernel = host::kernel().to_owned();
     prints.surroundings.clone_from(host::surroundings());
     prints
 }

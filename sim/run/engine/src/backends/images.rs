@@ -64,10 +64,11 @@ mod tests {
     #[test]
     fn a_command_keeps_the_entry_point_and_an_entry_point_drops_the_default_command() {
         let mut defaults = Config::default();
-        (defaults.entrypoint, defaults.command) = (vec!["enter".to_owned()], vec!["serve".to_owned()]);
+        defaults.entrypoint = vec!["enter".to_owned()];
+        defaults.command = vec!["serve".to_owned()];
         let words = |entrypoint: Option<&str>, command: &str| {
-            let (entrypoint, command) =
-                (entrypoint.map(str::to_owned), command.split_whitespace().map(str::to_owned).collect());
+            let entrypoint = entrypoint.map(str::to_owned);
+            let command = command.split_whitespace().map(str::to_owned).collect();
             LoneContainer { entrypoint, command, ..LoneContainer::default() }.command(&defaults).words
         };
         assert_eq!(words(None, ""), ["enter", "serve"]);

@@ -43,7 +43,8 @@ fn difference(wanted: &Release<Version>, software: &str) -> Option<String> {
             && wanted.number().is_none_or(|number| found.number() == Some(number))
     });
     let name = serde_json::json!(wanted);
-    let (name, installed) = (name.as_str()?, words.join(" "));
+    let name = name.as_str()?;
+    let installed = words.join(" ");
     let installed = if words.len() > 1 { installed } else { format!("an unknown release of {installed}") };
     (!is_same).then(|| {
         format!(

@@ -92,7 +92,8 @@ impl Keeper {
     fn new(start: Start) -> Keeper {
         let (work, orders) = mpsc::channel::<Work>();
         let serve = move || {
-            let (mut kept, mut seen) = (Kept::default(), 0);
+            let mut kept = Kept::default();
+            let mut seen = 0;
             loop {
                 match orders.recv_timeout(IDLE_FOR / 2) {
                     Ok(work) => work(&mut kept),
@@ -132,8 +133,9 @@ pub(super) fn with_start<T: Send + 'static>(
         all.lacking = all.lacking.max(dropped.map_or(0, |(_, bytes)| *bytes));
         found.map(|at| Keeper { start, ..all.idle.remove(at) })
     };
-    let (keeper, (sender, done), span) =
-        (known.unwrap_or_else(|| Keeper::new(start)), mpsc::channel(), tracing::Span::current());
+    let keeper = known.unwrap_or_else(|| Keeper::new(start));
+    let (sender, done) = mpsc::channel();
+    let span = tracing::Span::current();
     let _ = keeper
         .work
         .send(Box::new(move |kept| _ = sender.send((span.in_scope(|| work(kept)), kept.snapshots.bytes()))));
@@ -144,7 +146,9 @@ pub(super) fn with_start<T: Send + 'static>(
 
 /// Returns the keepers for which there is no room.
 fn put_back(keeper: Keeper) -> Vec<Keeper> {
-    let (budget, mut all, mut surplus) = (budget().unwrap_or(0), keepers(), Vec::new());
+    let budget = budget().unwrap_or(0);
+    let mut all = keepers();
+    let mut surplus = Vec::new();
     all.ended += 1;
     let deployment = keeper.start.deployment;
     let needed = keeper.bytes + all.idle.iter().map(|keeper| keeper.bytes).sum::<u64>();

@@ -69,6 +69,7 @@ pub(crate) fn expect_runs_of<'a>(scenarios: impl Iterator<Item = &'a Scenario>) 
 }
 
 pub(super) fn shares_first_fault(scenario: &Scenario) -> bool {
-    let (own, all) = (first_fault(scenario), FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner));
+    let own = first_fault(scenario);
+    let all = FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner);
     all.iter().filter(|it| **it == own).count() > 1
 }

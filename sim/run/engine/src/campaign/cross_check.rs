@@ -35,7 +35,8 @@ pub fn cross_check(
     let same =
         |line: &&RunLine| here.iter().any(|other| other.seed == line.seed && other.failed() == line.failed());
     let agree = there_lines.iter().filter(same).count() as u64;
-    let (p50_here, p50_there) = (median(here), median(&there_lines));
+    let p50_here = median(here);
+    let p50_there = median(&there_lines);
     let margin_ms = p50_here.map(|p50| (2.0 * TICK_MS * HOPS).max(p50 * MARGIN_SHARE));
     let close = |line: &&RunLine| {
         let other = here.iter().find(|other| other.seed == line.seed);

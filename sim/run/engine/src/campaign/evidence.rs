@@ -143,8 +143,8 @@ impl Evidence {
     }
 
     fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 6] {
-        let (all, Evidence { problems, crashes, provoked_exits, hanging, busy_loops, not_copied, .. }) =
-            (plural(runs, "run"), self);
+        let all = plural(runs, "run");
+        let Evidence { problems, crashes, provoked_exits, hanging, busy_loops, not_copied, .. } = self;
         let may_crash = counts_crashes(scenario);
         [
             (
@@ -199,11 +199,13 @@ impl Evidence {
     }
 
     fn of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 5] {
-        let (runs, all) = (summary.runs, plural(summary.runs, "run"));
+        let runs = summary.runs;
+        let all = plural(summary.runs, "run");
         let inert = summary.inert.saturating_sub(self.problems.runs);
         let forgiven = inert * 1_000_000 <= runs * u64::from(scenario.inert_max().ppm);
         let about_recovery = |e: &ExpectationResult| e.measured.is_none() && e.expect.starts_with("rto");
-        let (flawed, untrue) = (&self.flawed_starts, &self.untrue_stories);
+        let flawed = &self.flawed_starts;
+        let untrue = &self.untrue_stories;
         [
             (
                 untrue.runs > 0,
@@ -238,7 +240,8 @@ impl Evidence {
 
     fn of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 6] {
         let all = plural(summary.runs, "run");
-        let (unknown, disagree) = (summary.linearizable.unknown, summary.truth_disagreements);
+        let unknown = summary.linearizable.unknown;
+        let disagree = summary.truth_disagreements;
         let Evidence { dead, stuck, .. } = *self;
         let about_stuck = scenario.expect.iter().any(|text| text.starts_with("stuck"));
         let unread = &self.without_final_state;

@@ -100,7 +100,8 @@ impl Queue {
             self.groups.get_mut(&start)?.later.pop_front()
         })?;
         let group = self.groups.get_mut(&self.starts[at])?;
-        (group.threads, group.not_begun) = (group.threads + 1, group.not_begun - 1);
+        group.threads = group.threads + 1;
+        group.not_begun = group.not_begun - 1;
         if group.not_begun == 0 {
             self.groups.remove(&self.starts[at]);
         }
@@ -114,7 +115,8 @@ mod tests {
 
     #[test]
     fn after_the_first_pass_each_thread_takes_a_start_of_its_own_and_then_helps_another() {
-        let (mut queue, mut last) = (Queue::new(vec![1, 1, 2, 2, 2, 2, 3, 3], 2), [None; 2]);
+        let mut queue = Queue::new(vec![1, 1, 2, 2, 2, 2, 3, 3], 2);
+        let mut last = [None; 2];
         let taken = [0, 1, 0, 1, 1, 0, 1, 0, 0].map(|thread| {
             let next = queue.next(last[thread]);
             last[thread] = next.map(|(at, _)| at);

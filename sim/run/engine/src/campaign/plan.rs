@@ -130,7 +130,8 @@ impl std::str::FromStr for Part {
     fn from_str(text: &str) -> Result<Self, String> {
         let form = || format!("`{text}` is no part; write slice:K/N, the Kth of N parts, such as slice:1/4");
         let (number, of) = text.strip_prefix("slice:").and_then(|k| k.split_once('/')).ok_or_else(form)?;
-        let (number, of) = (number.trim().parse(), of.trim().parse());
+        let number = number.trim().parse();
+        let of = of.trim().parse();
         let (Ok(number), Ok(of @ 1..)) = (number, of) else { return Err(form()) };
         if number < 1 || number > of {
             return Err(format!("parts are counted from 1: slice:1/{of} to slice:{of}/{of}"));

@@ -127,7 +127,8 @@ mod tests {
     #[test]
     fn a_run_comes_back_from_either_form_and_not_from_a_torn_one() {
         let run = StoredRun { seed: Seed(u64::MAX), why: "worst recovery".into(), ..StoredRun::default() };
-        let (plain, packed) = (pack_run(&run, "r.json"), pack_run(&run, "r.json.gz"));
+        let plain = pack_run(&run, "r.json");
+        let packed = pack_run(&run, "r.json.gz");
         assert!(plain.starts_with(b"{") && packed.starts_with(&MAGIC));
         assert_eq!(unpack_run(&plain).expect("whole"), run);
         assert_eq!(unpack_run(&packed).expect("whole"), run);

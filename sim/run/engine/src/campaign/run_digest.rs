@@ -46,7 +46,8 @@ fn short(text: &str) -> String {
 impl RunDigest {
     /// Returns `None` if a replay would not have the line's digest: the run has none, is in real time, or was ended at a violation.
     pub fn of(job: &Job, line: &RunLine) -> Option<RunDigest> {
-        let (scenario, measured) = (&job.loaded.scenario, &line.measurement);
+        let scenario = &job.loaded.scenario;
+        let measured = &line.measurement;
         let was_ended = matches!(measured.linearizable, Linearizability::Violated { .. })
             && line.sim_seconds < scenario.duration.0.as_secs_f64()
             && scenario.workload.load().until_whole.is_none();

@@ -127,7 +127,8 @@ impl Runs {
         write_line(&RunLine { cpu_seconds: None, ..line.clone() }, &mut text)?;
         self.medium.seek(SeekFrom::Start(self.end))?;
         self.medium.write_all(&text)?;
-        let (job, length) = (job as u32, text.len() as u32);
+        let job = job as u32;
+        let length = text.len() as u32;
         let cpu_seconds = line.cpu_seconds.map_or(f32::NAN, |seconds| seconds as f32);
         let place = Place { job, length, seed: line.seed.0, at: self.end, cpu_seconds };
         self.places.push(place);
@@ -187,7 +188,8 @@ impl Runs {
             return work(&mut lines);
         }
         std::thread::scope(|scope| {
-            let (mut senders, mut receivers) = (Vec::new(), Vec::new());
+            let mut senders = Vec::new();
+            let mut receivers = Vec::new();
             for _ in 0..cores() {
                 let (sender, texts) = mpsc::sync_channel::<Vec<io::Result<(Vec<u8>, Place)>>>(2);
                 let (done, receiver) = mpsc::sync_channel::<Vec<io::Result<RunLine>>>(2);

@@ -232,8 +232,11 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     let mut judging: Vec<Judging<'_>> = expectations.iter().map(Judging::new).collect();
     // This holds the worst run for each expectation.
     let mut worst: Vec<Option<FailureLine>> = vec![None; expectations.len()];
-    let (mut failed, mut causes) = (Vec::new(), Causes::default());
-    let (mut gatherer, mut evidence, mut hash) = (Gatherer::default(), Evidence::default(), Xxh3::new());
+    let mut failed = Vec::new();
+    let mut causes = Causes::default();
+    let mut gatherer = Gatherer::default();
+    let mut evidence = Evidence::default();
+    let mut hash = Xxh3::new();
     for line in lines {
         let line = line?;
         let line = line.borrow();

@@ -149,7 +149,8 @@ impl Work<'_> {
         std::thread::scope(|scope| {
             for _ in 0..threads.clamp(1, tasks.len().max(1)) {
                 let sender = sender.clone();
-                let (next, stop) = (&next, &stop);
+                let next = &next;
+                let stop = &stop;
                 scope.spawn(move || {
                     let mut last = None;
                     while !interrupt.load(Ordering::Relaxed) && !stop.load(Ordering::Relaxed) {
@@ -194,7 +195,8 @@ impl Work<'_> {
             return Some(at..at + 1);
         }
         let mut next = next.lock().expect("no worker fails while it takes tasks");
-        let (from, left) = (*next, self.tasks.get(*next..)?);
+        let from = *next;
+        let left = self.tasks.get(*next..)?;
         *next += if left.is_empty() { return None } else { (self.together)(left) };
         Some(from..*next)
     }

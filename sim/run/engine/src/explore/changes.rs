@@ -33,7 +33,8 @@ pub fn changes(
     origins: Option<&[usize]>,
     stated: Stated,
 ) -> Vec<String> {
-    let (old, new) = (before.to_value(), after.to_value());
+    let old = before.to_value();
+    let new = after.to_value();
     let mut found = Vec::new();
     for part in PARTS {
         differences(part, &old[part], &new[part], &mut found);
@@ -59,7 +60,8 @@ pub fn changes(
             found.push(format!("an added {}", fault_in_words(&added)));
             continue;
         };
-        let (old, new) = (&old["faults"][origin][kind], &new["faults"][at][kind]);
+        let old = &old["faults"][origin][kind];
+        let new = &new["faults"][at][kind];
         let is_alone = before.faults.iter().filter(|other| other.kind() == kind).count() == 1;
         let name = if is_alone { kind.to_owned() } else { format!("faults[{origin}].{kind}") };
         for field in fields(old, new).into_iter().filter(|field| !is_stated(field)) {

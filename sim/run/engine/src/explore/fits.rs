@@ -36,7 +36,8 @@ pub fn cut_short(before: &Scenario, changed: &Scenario) -> Option<String> {
     }
     let mut pairs = changed.faults.iter().zip(&before.faults);
     let (fault, _) = pairs.find(|(fault, old)| lost(changed, fault) > lost(before, old))?;
-    let (heal_at, lasts) = (changed.heal_at().0, fault.over_after()?);
+    let heal_at = changed.heal_at().0;
+    let lasts = fault.over_after()?;
     let end = heal_at + lost(changed, fault);
     let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
     let needed = |time: Duration| Span::secs(time.as_secs_f64().ceil() as u64);

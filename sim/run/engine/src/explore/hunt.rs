@@ -325,7 +325,8 @@ impl Hunt<'_> {
         };
         let scenarios: Vec<(Span, Scenario)> = lengths.iter().filter_map(with).collect();
         // The edges need some runs too.
-        let (left, lengths) = (self.runs_max.saturating_sub(lab.runs()), scenarios.len() as u64);
+        let left = self.runs_max.saturating_sub(lab.runs());
+        let lengths = scenarios.len() as u64;
         let each = (left / (lengths + 2 * EDGE_STEPS as u64)).max(u64::from(left >= lengths));
         let others = self.scenarios[worst.from].1.iter().copied().filter(|seed| *seed != worst.seed);
         let seeds = std::iter::once(worst.seed).chain(others);
@@ -354,7 +355,8 @@ impl Hunt<'_> {
             let mut made: Vec<&Found> =
                 of_all_seeds.iter().filter_map(|made| made[at % share].as_ref()).collect();
             made.compact_sort_by(|a, b| a.value.total_cmp(&b.value));
-            let (mildest, last) = (*made.first()?, *made.last()?);
+            let mildest = *made.first()?;
+            let last = *made.last()?;
             if last.value > worse.value {
                 *worse = last.clone();
             }
@@ -445,7 +447,8 @@ pub fn kept(found: &Found, original: &Scenario, run: &Measurement, worst: Worst)
     let allows = |text: &String| original.about_shortened_faults().any(|about| about == text);
     scenario.expect.retain(|text| is_hunted(text) || !is_target(text) || allows(text));
     if !Promise::broken(&scenario, run).iter().any(|promise| is_hunted(promise.text())) {
-        let (metric, bound) = (worst.metric(), (seen * 0.75) as u64);
+        let metric = worst.metric();
+        let bound = (seen * 0.75) as u64;
         scenario.expect.push(match worst {
             Worst::Rpo => format!("{metric} <= {bound}"),
             Worst::Rto | Worst::SplitBrain => format!("{metric} <= {bound}ms"),
@@ -468,7 +471,8 @@ mod tests {
             run.rto.first = Some(measure::Span { ms, censored });
             run
         };
-        let (ends, never) = (run(50_000.0, false), run(20_000.0, true));
+        let ends = run(50_000.0, false);
+        let never = run(20_000.0, true);
         assert!(Worst::Rto.of(&never) > Worst::Rto.of(&ends));
         let path = std::path::Path::new(crate::gallery::BUILT_IN).join("sentinel/primary-crash.json");
         let scenario = crate::scenario::load(&path).expect("it is in the gallery").scenario;

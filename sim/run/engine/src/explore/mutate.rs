@@ -195,7 +195,8 @@ mod tests {
     fn other_timing_leaves_the_target_the_data_and_the_load_alone() {
         let text = r#"{"name": "a/b", "system": {"sentinel": {}}, "workload": {"append": {"clients": 4, "rate": "100/s"}},
             "duration": "40s", "faults": [{"crash": {"target": "primary", "at": "15s", "restart_after": "5s"}}]}"#;
-        let (first, mut random) = (load_text(text, "a").expect("it is valid").scenario, stream(5, 1, 1, 1));
+        let first = load_text(text, "a").expect("it is valid").scenario;
+        let mut random = stream(5, 1, 1, 1);
         let without_times = |scenario: &Scenario| {
             let mut value = scenario.to_value();
             (value["faults"][0]["crash"]["at"], value["faults"][0]["crash"]["restart_after"]) =

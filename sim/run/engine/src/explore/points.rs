@@ -92,7 +92,8 @@ impl Points {
         }
         let mut points = Points { choice, ..Points::default() };
         for combination in combinations {
-            let (mut jobs, mut today) = (Vec::new(), true);
+            let mut jobs = Vec::new();
+            let mut today = true;
             for (loaded, seeds) in &scenarios {
                 let scenario = with(&loaded.scenario, &combination)?;
                 today &= scenario == loaded.scenario;
@@ -151,7 +152,8 @@ fn dimension(loaded: &[Loaded], values: &Values) -> Result<Dimension, PointsErro
     let unit_hidden =
         *kind == Kind::Time && found.as_ref().is_some_and(|field| !field.path.ends_with(&values.name));
     if let Some(number) = texts.iter().find(|text| unit_hidden && text.parse::<f64>().is_ok()) {
-        let (name, help) = (&values.name, "write a time with its unit, as \"5s\" or \"500ms\"");
+        let name = &values.name;
+        let help = "write a time with its unit, as \"5s\" or \"500ms\"";
         return Err(PointsError::Values(format!("{name}={number}: a number without a unit\n  help: {help}")));
     }
     match (found, unknown) {
@@ -205,7 +207,8 @@ fn variants(scenario: &Scenario, conditions: &[&Dimension]) -> Result<Vec<Scenar
 
 /// The scenario with these values. What it does not have stays as it is.
 fn with(scenario: &Scenario, combination: &Combination<'_>) -> Result<Scenario, PointsError> {
-    let (before, mut scenario) = (scenario, scenario.clone());
+    let before = scenario;
+    let mut scenario = scenario.clone();
     for (name, text) in combination {
         let Ok(field) = find(&scenario, name) else { continue };
         let changed = set_text(&scenario, &field.path, text).map_err(|error| PointsError::Value {

@@ -64,7 +64,8 @@ fn of_a_run(text: &str, opposite: bool) -> Option<Expectation> {
     let expectation = expect::parse(text).ok()?;
     if let Some(share) = expectation.share() {
         // What is to be true in most runs is a promise for each. What is to show in a few is none, unless it shows a known bug.
-        let (at_least, condition) = (share.operator() == Operator::AtLeast, text.rsplit_once(" in ")?.0);
+        let at_least = share.operator() == Operator::AtLeast;
+        let condition = text.rsplit_once(" in ")?.0;
         let is_usual = at_least == (share.ratio() >= 0.5);
         return of_a_run(condition, opposite == at_least).filter(|_| is_usual || opposite);
     }

@@ -89,7 +89,8 @@ impl<'a> Race<'a> {
         jobs.sort_unstable();
         jobs.dedup();
         let missing = |job: &usize| {
-            let (job, seeds) = (*job, &self.points.jobs[*job].seeds);
+            let job = *job;
+            let seeds = &self.points.jobs[job].seeds;
             let from = self.lines[job].len();
             (from..target.min(seeds.len())).map(move |at| (at, Task { job, seed: seeds[at] }))
         };

@@ -221,7 +221,8 @@ impl Search<'_> {
     /// Search the shortest length between one that is too short and the present one.
     fn shorten(&mut self, fault: usize) {
         let Some((field, Span(now))) = length(&self.best.scenario, fault) else { return };
-        let (mut short, mut long) = (Duration::ZERO, now);
+        let mut short = Duration::ZERO;
+        let mut long = now;
         while long - short > LENGTH_STEP.max(long / LENGTH_PART) {
             let between: Vec<Duration> =
                 (1..=LENGTHS).map(|part| rounded(short + (long - short) * part / (LENGTHS + 1))).collect();

@@ -82,7 +82,8 @@ pub(super) fn with_fewer_nodes(scenario: &Scenario, field: &str) -> Vec<Scenario
 
 /// The same with a tenth of the operations.
 pub(super) fn with_lower_rate(scenario: &Scenario) -> Option<Scenario> {
-    let (kind, load) = (scenario.workload.kind(), scenario.workload.load());
+    let kind = scenario.workload.kind();
+    let load = scenario.workload.load();
     let rate = crate::scenario::Rate { per_1000s: load.rate.per_1000s / 10 };
     // Clients still write a few times a second: losses and stalls are seen.
     let is_enough = rate.per_1000s >= 2_000 * load.clients as u64;
@@ -91,7 +92,8 @@ pub(super) fn with_lower_rate(scenario: &Scenario) -> Option<Scenario> {
 
 /// The same with fewer clients, the rate of each unchanged.
 pub(super) fn with_fewer_clients(scenario: &Scenario) -> Vec<Scenario> {
-    let (kind, load) = (scenario.workload.kind(), scenario.workload.load());
+    let kind = scenario.workload.kind();
+    let load = scenario.workload.load();
     let fewer = |clients: u64| {
         let rate = load.rate.per_1000s * clients / load.clients as u64;
         let rate = crate::scenario::Rate { per_1000s: rate.max(1) };

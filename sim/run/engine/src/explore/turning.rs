@@ -102,7 +102,8 @@ impl Question<'_> {
 
     /// Look closer where the share of failures rises, until one event is left and its moment is known.
     fn refined(&self, lab: &Lab<'_>, mut curve: Vec<Point>, differs: Differs) -> Turning {
-        let (mut jump, mut repeated) = (None, Vec::new());
+        let mut jump = None;
+        let mut repeated = Vec::new();
         // Repetitions can move the steepest rise to moments that are far apart, which then need a closer look too.
         for _ in 0..ROUNDS {
             if !self.look_closer(lab, &mut curve, differs) && jump.is_some() {
@@ -236,7 +237,8 @@ fn is_clear(before: Point, after: Point) -> bool {
 
 /// A moment that parts these events in two halves; `None` if all happen at the same time.
 fn middle(events: &[&Line]) -> Option<SimTime> {
-    let (first, last) = (events.first()?.at, events.last()?.at);
+    let first = events.first()?.at;
+    let last = events.last()?.at;
     let half = events[events.len() / 2].at;
     let parted =
         if half > first { half } else { events.iter().map(|line| line.at).find(|at| *at > first)? };

@@ -187,7 +187,9 @@ fn beyond(sweep: &Sweep, at: usize, name: &str, call: &Call) -> Option<Untested>
         value.as_str()?.parse::<Span>().ok().map(Span::micros)
     };
     let tried: Vec<u64> = sweep.points.iter().map(time).collect::<Option<_>>()?;
-    let (low, high, best) = (*tried.iter().min()?, *tried.iter().max()?, tried[at]);
+    let low = *tried.iter().min()?;
+    let high = *tried.iter().max()?;
+    let best = tried[at];
     let span = |micros| Span(std::time::Duration::from_micros(micros));
     let (word, next) = match best {
         _ if low == high || best == 0 => return None,

@@ -63,7 +63,8 @@ pub fn find(scenario: &Scenario, name: &str) -> Result<Field, NameError> {
     let named: Vec<&Field> = all.iter().filter(|field| means(field, &wanted)).collect();
     let there: Vec<&Field> = named.iter().copied().filter(|field| field.value.is_some()).collect();
     let candidates = if there.is_empty() { &named } else { &there };
-    let (name, scenario) = (name.to_owned(), scenario.name.clone());
+    let name = name.to_owned();
+    let scenario = scenario.name.clone();
     match candidates.as_slice() {
         [one] => Ok((*one).clone()),
         [] => Err(NameError::Unknown { near: near(&all, &name), times: times(&all), name, scenario }),
@@ -190,7 +191,9 @@ impl std::str::FromStr for Values {
 
 /// Splits at the commas that stand outside brackets and quotes.
 fn split(values: &str) -> Vec<String> {
-    let (mut parts, mut depth, mut quoted) = (vec![String::new()], 0_i32, false);
+    let mut parts = vec![String::new()];
+    let mut depth = 0_i32;
+    let mut quoted = false;
     for letter in values.chars() {
         match letter {
             '"' => quoted = !quoted,
@@ -248,7 +251,9 @@ fn steps(kind: &Kind, text: &str, from: &str, to: &str) -> Result<Vec<String>, S
         part.parse::<Span>().map(Span::micros)
     };
     let (to, by) = to.split_once('/').map_or((to, None), |(to, by)| (to, Some(by)));
-    let (from, to, by) = (number(from)?, number(to)?, by.map(number).transpose()?);
+    let from = number(from)?;
+    let to = number(to)?;
+    let by = by.map(number).transpose()?;
     if from > to || by == Some(0) {
         return Err(format!("`{text}` is an empty range; write FROM..TO/STEP, as 1s..10s/1s"));
     }

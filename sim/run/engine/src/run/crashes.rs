@@ -91,8 +91,10 @@ mod tests {
             planned: false,
         });
         let mut crash = Crash::default();
-        (crash.node, crash.at) = (node.to_owned(), SimTime(seconds * 1_000_000));
-        (crash.how, crash.last_lines) = (how.to_owned(), vec![log.to_owned()]);
+        crash.node = node.to_owned();
+        crash.at = SimTime(seconds * 1_000_000);
+        crash.how = how.to_owned();
+        crash.last_lines = vec![log.to_owned()];
         cause(&crash, &SystemConfig::Sentinel(Box::default()), &records).is_some()
     }
 
@@ -120,7 +122,8 @@ mod tests {
 
     #[test]
     fn only_a_disk_error_explains_an_end_long_after_it() {
-        let (soon, late) = (("db-1", 13, "signal 6"), ("db-1", 30, "signal 6"));
+        let soon = ("db-1", 13, "signal 6");
+        let late = ("db-1", 30, "signal 6");
         for label in ["disk of db-1 hangs", "disk of db-1 takes 20ms longer for each sync"] {
             assert_eq!(
                 [soon, late].map(|crash| explains(("disk", label), crash, "Watchdog fired")),

@@ -27,7 +27,8 @@ pub(super) fn check(
         phase: Phase::Checking,
         ..Activity::default()
     });
-    let ((sender, result), records) = (channel(), records.clone());
+    let (sender, result) = channel();
+    let records = records.clone();
     let thread = std::thread::spawn(move || drop(sender.send(linearizability(&records, &survivors, budget))));
     loop {
         let was_stopped = activity::is_stopped();

@@ -95,8 +95,11 @@ fn states_by_class<'a>(
     steps: &[DurableStep],
     calls: &'a [Rc<str>],
 ) -> BTreeMap<(Rc<str>, Traits<&'a str>), Vec<usize>> {
-    let (records, variant, mut all) = (&ran.outcome.records, &ran.variant, BTreeMap::<_, Vec<_>>::new());
-    let (prefix, end) = (if plan.is_first_start() { "new " } else { "" }, steps.last().map_or(0, micros));
+    let records = &ran.outcome.records;
+    let variant = &ran.variant;
+    let mut all = BTreeMap::<_, Vec<_>>::new();
+    let prefix = if plan.is_first_start() { "new " } else { "" };
+    let end = steps.last().map_or(0, micros);
     for (node, info) in records.topology.nodes.iter().enumerate() {
         let mut faults =
             records.journal.faults.iter().filter(|it| it.kind != "command" && it.began.at.0 < end);
@@ -136,22 +139,22 @@ impl Classes {
             is_cut_off: (0..ran.outcome.records.topology.nodes.len()).any(is_full),
             ..Classes::default()
         };
-        let (digest, mut repeated) = (plan.digest(), plan.clone());
+        let digest = plan.digest();
+        let mut repeated = plan.clone();
         let mut dice = Dice::new(digest, 0, 0);
         // If the first start does not lead to a whole system even without a crash, its trials cannot demand one.
         if plan.is_first_start() && !ran.broken.is_empty() {
             repeated.storm.iter_mut().for_each(|step| step.breaks.push(RuleName::NotWhole));
         }
-        let (time, steps) = (usable_time(plan, ran).unwrap_or_default(), &ran.durable_steps);
+        let time = usable_time(plan, ran).unwrap_or_default();
+        let steps = &ran.durable_steps;
         let steps = &steps[..steps.partition_point(|step| micros(step) < time.end)];
         let steps =
             &steps[steps.partition_point(|step| (step.slice_began.as_micros() as u64) < time.start)..];
         let calls = states::calls_of(steps);
         for ((group, traits), indices) in states_by_class(plan, ran, steps, &calls) {
-            let (way, states) = (
-                Some(Way::to(&steps[..=*dice.pick(&indices)], &calls, (plan, digest), ran)),
-                indices.len() as u64,
-            );
+            let way = Some(Way::to(&steps[..=*dice.pick(&indices)], &calls, (plan, digest), ran));
+            let states = indices.len() as u64;
             let class =
                 Class { group: group.to_string(), traits: traits.owned(), states, way, ..Class::default() };
             own.by_name.insert(format!("{group} {traits:?}"), class);
@@ -193,11 +196,10 @@ impl Classes {
             (Purpose::History { .. }, Some(Part { number, of })) => {
                 let is_foreign =
                     |name: &str| xxhash_rust::xxh3::xxh3_64(name.as_bytes()) % of as u64 != number as u64 - 1;
-                found
-                    .by_name
-                    .iter_mut()
-                    .filter(|(name, _)| is_foreign(name))
-                    .for_each(|(_, it)| (it.states, it.way) = (0, None));
+                found.by_name.iter_mut().filter(|(name, _)| is_foreign(name)).for_each(|(_, it)| {
+                    it.states = 0;
+                    it.way = None;
+                });
             }
             (Purpose::History { .. }, None) => {}
             // A trial must repeat its storm, which costs more than a history that many trials share.
@@ -219,8 +221,8 @@ impl Classes {
         let before = self.by_name.len();
         for (name, new) in other.by_name {
             if let Some(known) = self.by_name.get_mut(&name) {
-                (known.states, known.progress) =
-                    (known.states + new.states, known.progress.max(new.progress));
+                known.states = known.states + new.states;
+                known.progress = known.progress.max(new.progress);
                 known.way = new.way.or(known.way.take());
             } else if self.by_name.len() < CLASSES_MAX {
                 self.by_name.insert(name, new);

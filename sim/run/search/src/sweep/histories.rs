@@ -64,7 +64,8 @@ impl List {
     pub fn of(subject: &Subject) -> List {
         use {History::*, Kind::*};
         let variant = subject.variant(&[]).unwrap_or_default();
-        let (starts, mut overlaps) = (vec![FirstStart], (0..chores(&variant).len()).map(Overlap));
+        let starts = vec![FirstStart];
+        let mut overlaps = (0..chores(&variant).len()).map(Overlap);
         let busy = Vec::from_iter(overlaps.by_ref().take(EARLY_CHORES).chain([Absence]));
         let drills = vec![Failover(HostCrash), Restart(Terminate)];
         // The least tested code of a container is its entry point, and that of a plain server is its rare work.
@@ -92,7 +93,8 @@ impl List {
 
     /// Returns no plan if the settings of its round rule the history out.
     pub fn plan(&self, subject: &Subject, seed: u64, number: usize) -> Option<Plan> {
-        let (history, round) = (self.round[number % self.per_round()], number / self.per_round());
+        let history = self.round[number % self.per_round()];
+        let round = number / self.per_round();
         let mut dice = Dice::new(seed, PURPOSE_OF_DICE, number as u64);
         // Many commands need a setting, whereas the drills should first meet the system as it is.
         let mut settings = match history {
@@ -124,7 +126,8 @@ impl List {
 
 /// Gives each setting one of its values, in turn. The first round skips those that rule a command out or add members.
 fn settings_of_round(subject: &Subject, seed: u64, round: usize) -> Vec<Setting> {
-    let (mut dice, mut chosen) = (Dice::new(seed, PURPOSE_OF_SETTINGS, 0), Vec::new());
+    let mut dice = Dice::new(seed, PURPOSE_OF_SETTINGS, 0);
+    let mut chosen = Vec::new();
     let own = subject.variant(&[]).unwrap_or_default();
     let is_as_good = |it: Variant| {
         it.data.len() == own.data.len()
@@ -182,10 +185,12 @@ impl History {
             variant.commands.iter().partition(|it| it.is_harmless());
         // A description writes data before it tidies up, so its own order comes first.
         if round > 0 {
-            (harmless, others) = (dice.shuffled(harmless), dice.shuffled(others));
+            harmless = dice.shuffled(harmless);
+            others = dice.shuffled(others);
         }
-        let (primary, replica, has_peers) =
-            (dice.primary(variant), dice.replica(variant), variant.data.len() > 1);
+        let primary = dice.primary(variant);
+        let replica = dice.replica(variant);
+        let has_peers = variant.data.len() > 1;
         let node = if self == History::Tour && round.is_multiple_of(2) { &replica } else { &primary };
         let steps = match self {
             History::FirstStart => vec![first_start(variant)],
@@ -239,7 +244,8 @@ fn first_start(variant: &Variant) -> Step {
 
 impl Dice {
     fn tour(&mut self, commands: &[&Command], node: &str, pace: u64, variant: &Variant) -> Vec<Step> {
-        let (mut at, mut steps) = (pace, Vec::new());
+        let mut at = pace;
+        let mut steps = Vec::new();
         for command in commands {
             let step = Step { at, ..self.command_on(node, variant, command) };
             at = step.end()

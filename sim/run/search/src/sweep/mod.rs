@@ -101,9 +101,10 @@ impl Search {
 
     /// Returns the next history or the next trials. It returns no plan if the sweep is complete.
     pub(crate) fn draw_sweep(&mut self, subject: &Subject) -> Vec<Plan> {
-        let (sweep, classes) = (&mut self.sweep, &mut self.coverage.classes);
-        let (mut dice, all) =
-            (Dice::new(self.seed, PURPOSE_OF_DICE, sweep.runs), histories::List::of(subject));
+        let sweep = &mut self.sweep;
+        let classes = &mut self.coverage.classes;
+        let mut dice = Dice::new(self.seed, PURPOSE_OF_DICE, sweep.runs);
+        let all = histories::List::of(subject);
         sweep.planned = all.len();
         loop {
             let turn = std::mem::take(&mut sweep.turn);

@@ -70,7 +70,9 @@ impl Classes {
     /// Returns the names of classes with one trunk, whose families have had at most `most` trials.
     fn choose(&self, mut trunk: Option<u64>, most: u64, dice: &mut Dice) -> Vec<String> {
         let mut open = dice.shuffled(self.by_name.iter().map(|(name, class)| self.candidate(name, class)));
-        let (mut families, mut folders, mut chosen) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut families = BTreeMap::new();
+        let mut folders = BTreeMap::new();
+        let mut chosen = Vec::new();
         for it in &open {
             *families.entry(it.family.clone()).or_insert(0) += it.class.trials;
             *folders.entry(it.folder).or_insert(0) += it.class.trials;
@@ -105,8 +107,8 @@ impl Classes {
         most: u64,
         dice: &mut Dice,
     ) -> Vec<Plan> {
-        let (mut plans, has_containers) =
-            (Vec::new(), subject.variant(&[]).is_ok_and(|it| it.has_containers()));
+        let mut plans = Vec::new();
+        let has_containers = subject.variant(&[]).is_ok_and(|it| it.has_containers());
         for (turn, name) in self.choose(trunk, most, dice).iter().enumerate() {
             let class = self.by_name.get_mut(name).expect("it was just chosen");
             let way = class.way.take().expect("only classes with a way are chosen");

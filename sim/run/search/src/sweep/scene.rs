@@ -42,7 +42,8 @@ impl Call {
 impl Scene {
     /// Returns none if the plan crashes no member at a call to its disk.
     pub fn of(plan: &Plan, ran: &Ran) -> Option<Scene> {
-        let (records, steps) = (&ran.outcome.records, &ran.durable_steps);
+        let records = &ran.outcome.records;
+        let steps = &ran.durable_steps;
         let (node, fault) =
             plan.storm.iter().rev().find_map(|step| strike_of(step, ran.origin, records, steps))?;
         let mut starts =
@@ -51,7 +52,8 @@ impl Scene {
             starts.rfind(|it| it.instant < fault.began).map_or(0, |it| it.instant.at.0)..=fault.began.at.0;
         let earlier =
             steps.iter().rev().filter(|it| it.node == node && life.contains(&micros(it)) && matters(it));
-        let (name, last) = (&records.topology.nodes[node].name, earlier.clone().next()?);
+        let name = &records.topology.nodes[node].name;
+        let last = earlier.clone().next()?;
         let mut crashes = ran.measurement.programs.iter().flat_map(|it| &it.crashes);
         let crash = crashes.find(|it| it.at >= fault.began.at && Sentence::node_of(&it.node) == name);
         let error = crash.and_then(|it| last_complaint(it, records)).map(str::to_owned);

@@ -166,7 +166,9 @@ pub(super) fn of_node<'a>(
     node: usize,
     records: &Records,
 ) -> Vec<(usize, Traits<&'a str>)> {
-    let (career, mut processes, mut previous) = (Career::of(records, node), BTreeMap::new(), None);
+    let career = Career::of(records, node);
+    let mut processes = BTreeMap::new();
+    let mut previous = None;
     for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
         let start = career.last_start(micros(step));
         // Each command of a start script is a process of its own, and continues the work of the one before it.
@@ -181,10 +183,13 @@ pub(super) fn of_node<'a>(
     }
     let mut states = Vec::new();
     for (earlier, own) in processes.values() {
-        let (mut before, mut last, mut repeats) = ("", *earlier, 0);
+        let mut before = "";
+        let mut last = *earlier;
+        let mut repeats = 0;
         for (turn, &at) in own.iter().enumerate() {
-            let (step, call, next) =
-                (&steps[at], &*calls[at], own.get(turn + 1).map_or("", |next| &calls[*next]));
+            let step = &steps[at];
+            let call = &*calls[at];
+            let next = own.get(turn + 1).map_or("", |next| &calls[*next]);
             (before, repeats) = if call == last { (before, REPEATS_MAX.min(repeats + 1)) } else { (last, 1) };
             last = call;
             let common = Traits { call, ..career.traits_at(micros(step)) };

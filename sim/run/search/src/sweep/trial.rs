@@ -107,18 +107,22 @@ pub(crate) fn is_suspect(plan: &Plan, ran: &Ran) -> bool {
 impl Way {
     /// Leads to the last of these steps. `calls` has their kinds.
     pub fn to(steps: &[DurableStep], calls: &[Rc<str>], (plan, digest): (&Plan, u64), ran: &Ran) -> Way {
-        let (records, index) = (&ran.outcome.records, steps.len() - 1);
-        let (step, earlier) = (&steps[index], steps[..index].iter().rev());
+        let records = &ran.outcome.records;
+        let index = steps.len() - 1;
+        let step = &steps[index];
+        let earlier = steps[..index].iter().rev();
         let from = step.slice_began.as_micros() as u64;
         let in_slice = earlier.clone().take_while(|it| it.slice_began.as_micros() as u64 >= from);
         let equal =
             in_slice.filter(|it| (it.node, it.call, &it.path) == (step.node, step.call, &step.path)).count();
-        let (mut first, mut nth) = (from / 1_000, 1);
+        let mut first = from / 1_000;
+        let mut nth = 1;
         for (other, call) in earlier.zip(calls[..index].iter().rev()) {
             if micros(other) / 1_000 + QUIET < first || nth > WIDER_CALLS_MAX {
                 break;
             } else if other.node == step.node && *call == calls[index] {
-                (first, nth) = (micros(other) / 1_000, nth + 1);
+                first = micros(other) / 1_000;
+                nth = nth + 1;
             }
         }
         Way {
@@ -165,7 +169,8 @@ impl Way {
         (class, crash, depth): (&str, Crash, Depth),
         dice: &mut Dice,
     ) -> Option<Plan> {
-        let (variant, at) = (subject.variant(&earlier.settings).ok()?, self.at());
+        let variant = subject.variant(&earlier.settings).ok()?;
+        let at = self.at();
         // Without a whole system, a verdict could only wait in vain. A kubelet restarts a container later than a glance ends.
         let is_glance =
             (depth == Depth::Glance || earlier.excuses(RuleName::NotWhole)) && !variant.has_pods();

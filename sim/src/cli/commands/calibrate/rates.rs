@@ -55,7 +55,8 @@ fn measurement(line: &str) -> Option<(&str, u64, f64)> {
 fn run(product: &Product, script: &str, size: Bytes) -> Result<String, Failure> {
     // The shell gets Ctrl-C too, and ends its servers. This process must then still remove their data.
     let _signals = crate::cli::support::signals::listen();
-    let (folder, mut shell) = (tempfile::TempDir::with_prefix("firedrill-rates-")?, Command::new("bash"));
+    let folder = tempfile::TempDir::with_prefix("firedrill-rates-")?;
+    let mut shell = Command::new("bash");
     shell
         .arg("-c")
         .arg([include_str!("rates.sh"), script].concat())

@@ -10,7 +10,8 @@ use std::path::Path;
 
 /// Median and 90th percentile for the page, exact to 10 ms as the measurements are.
 fn both(values: &[f64]) -> String {
-    let (median, high) = (short(median(values)), short(quantile(values, 900)));
+    let median = short(median(values));
+    let high = short(quantile(values, 900));
     if median == high { median } else { format!("{median}–{high}") }
 }
 
@@ -169,7 +170,8 @@ impl Table {
         let tally = &mut self.tallies[at];
         tally.by_chance.push(by_chance);
         if let Fit::Outside(why) = fit {
-            let (backend, chance) = (self.backends[at], 100.0 * by_chance);
+            let backend = self.backends[at];
+            let chance = 100.0 * by_chance;
             self.outside
                 .push(format!("{set}, {figure} on {backend}: {why} (an exact model: in {chance:.0} %)"));
             return "OUTSIDE";

@@ -130,7 +130,8 @@ fn keep(folder: &Path, args: &Args, sides: &Sides) -> Result<(), Failure> {
 /// Returns the sides that the arguments name, and notes on what was changed to make them comparable.
 fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
     // `random:50` is drawn once: both sides run the same seeds.
-    let ((a_where, a_set), (b_where, b_set)) = (args.real.of_side(&args.a)?, args.real.of_side(&args.b)?);
+    let (a_where, a_set) = args.real.of_side(&args.a)?;
+    let (b_where, b_set) = args.real.of_side(&args.b)?;
     let is_real = [&a_where, &b_where].iter().any(|side| side.backend() != Backend::Kernel);
     let chosen = args.seeds.chosen()?.unwrap_or_else(|| default_seeds(&args.names, is_real));
     let seeds = chosen.list(select::entropy())?;
@@ -163,7 +164,8 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
         Side::scenarios(name.clone(), loaded, &seeds, &args.real)
     };
     let are_projects = compose::is_file(a) && compose::is_file(b);
-    let (mut a, mut b) = (side(a)?, side(b)?);
+    let mut a = side(a)?;
+    let mut b = side(b)?;
     let notes = if are_projects { sides::use_same_faults(&mut a, &mut b)? } else { Vec::new() };
     if !rest.is_empty() && !a.is_program() && !b.is_program() {
         let what = format!("`{}` is one too many: compare two things", rest.join(" "));
@@ -174,7 +176,8 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
 
 /// A scenario with other values.
 fn with(loaded: &Loaded, set: &[String]) -> Result<Loaded, Failure> {
-    let (before, mut loaded) = (loaded.scenario.clone(), loaded.clone());
+    let before = loaded.scenario.clone();
+    let mut loaded = loaded.clone();
     let mut paths: BTreeMap<String, &str> = BTreeMap::new();
     for text in set.iter().flat_map(|text| text.split_whitespace()) {
         let Some((name, value)) = text.split_once('=') else {

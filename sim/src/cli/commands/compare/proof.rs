@@ -93,7 +93,8 @@ impl Proof {
 
     /// Puts all this into the result, and gives the exit code.
     pub(super) fn conclude(self, sides: &mut Sides, comparison: &Comparison, gate: &Gate) -> Exit {
-        (sides.unproven, sides.missed) = (self.unproven, self.missed);
+        sides.unproven = self.unproven;
+        sides.missed = self.missed;
         sides.notes.extend(self.notes);
         if comparison.verdict == Change::Unpaired
             && comparison.scenarios.iter().all(|s| s.verdict != Change::Unpaired)

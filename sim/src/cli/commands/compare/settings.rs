@@ -34,7 +34,8 @@ pub(super) fn differences(a: &[Scenario], b: &[Scenario]) -> Vec<String> {
         let kinds = [a, b]
             .map(|side| Some(kinds(side)).filter(|kinds| !kinds.is_empty()).unwrap_or("none".to_owned()));
         let passwords = [a, b].map(Passwords::of);
-        let (a, b) = (settings(a), settings(b));
+        let a = settings(a);
+        let b = settings(b);
         let mut paths: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
         if kinds[0] != kinds[1] {
             // Fields of other faults are no changes.

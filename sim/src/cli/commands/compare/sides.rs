@@ -90,8 +90,9 @@ impl Side {
         }
         // Without a folder the shell's search path would be asked.
         let path = std::fs::canonicalize(path)?;
-        let (scenarios, folder, flags) =
-            (names.to_vec(), cli.scenarios.clone(), real.arguments_for_any_build());
+        let scenarios = names.to_vec();
+        let folder = cli.scenarios.clone();
+        let flags = real.arguments_for_any_build();
         let label = path.display().to_string();
         Ok(Side { label, from: From::Program { path, scenarios, seeds: seeds.clone(), folder, flags } })
     }
@@ -266,7 +267,9 @@ fn copy_times(from: &Value, to: &mut Value) {
         for (kind, fields) in fault.as_object_mut().into_iter().flatten() {
             for key in ["at", "for", "restart_after"] {
                 // Without `restart_after`, a restart policy decides, and that belongs to each project too.
-                if let Some(time) = from["faults"][at][kind].get(key).filter(|_| fields.get(key).is_some()) {
+                if let Some(time) = from["faults"][at][kind].get(key)
+                    && fields.get(key).is_some()
+                {
                     fields[key] = time.clone();
                 }
             }

@@ -177,7 +177,8 @@ fn turmoil_agrees(jobs: &[Job]) -> Result<bool, Failure> {
         let here: Vec<_> = job.seeds.iter().map(|seed| line_of(&job, *seed)).collect();
         let check = cross_check(&job, &here, Backend::Turmoil, CROSS_CHECKED, 2, &Interrupt::new(false))?;
         if check.agree < check.runs {
-            let (agree, runs) = (check.agree, check.runs);
+            let agree = check.agree;
+            let runs = check.runs;
             println!("{:<58} {agree} of {runs} verdicts equal", format!("on turmoil, {}", scenario.name));
             agrees = false;
         }
@@ -210,7 +211,8 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
     let backend = args.real.for_search()?;
     let are_usual = backend == Backend::Binary && args.names.is_empty();
     let names = if are_usual { REAL_SCENARIOS.map(str::to_owned).to_vec() } else { args.names.clone() };
-    let (seeds, mut jobs) = (Seeds::new(&seeds(args))?.list(0)?, Vec::new());
+    let seeds = Seeds::new(&seeds(args))?.list(0)?;
+    let mut jobs = Vec::new();
     for mut loaded in select::scenarios(cli, &names)? {
         args.real.put_into(&mut loaded)?;
         jobs.push(Job { loaded, seeds: seeds.clone(), own_seeds: false, backend });
@@ -222,7 +224,8 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
 fn other_way(jobs: &[Job], args: &Args) -> Result<Digests, String> {
     let runs: Vec<_> = jobs.iter().flat_map(|job| job.seeds.iter().map(move |seed| (job, *seed))).collect();
     let repeat = |&(job, seed): &(&Job, u64)| {
-        let (scenario, detail) = (&job.loaded.scenario, Default::default());
+        let scenario = &job.loaded.scenario;
+        let detail = Default::default();
         let shares = binary::shares_starts(scenario);
         // The first seed shows whether the runs that were made could use snapshots at all.
         let copy = (!shares || seed == job.seeds[0])
@@ -238,7 +241,8 @@ fn other_way(jobs: &[Job], args: &Args) -> Result<Digests, String> {
 /// The first job whose run is another one when every system call stops its program.
 fn fast_path_difference(jobs: &[Job], here: &Digests) -> Option<String> {
     let slowly = |job: &Job| {
-        let (scenario, seed) = (&job.loaded.scenario, *job.seeds.first()?);
+        let scenario = &job.loaded.scenario;
+        let seed = *job.seeds.first()?;
         let (outcome, _) = binary::run_measured(scenario, seed, false);
         Some(format!("{} {seed} {}", scenario.name, outcome.trace.hex()))
     };

@@ -143,17 +143,19 @@ impl<'a> Export<'a> {
     }
 
     fn experiments(&mut self, fault: &Fault, injected: &Injected) -> Vec<Experiments> {
-        let (targets, lasts) =
-            (&injected.plan.targets, Duration::from_micros(injected.until.0 - injected.began.0));
+        let targets = &injected.plan.targets;
+        let lasts = Duration::from_micros(injected.until.0 - injected.began.0);
         // A fault of a node strikes the pods that run there at its time.
-        let (own, actions) = (self.pods.hosts_of(targets), &injected.plan.actions);
+        let own = self.pods.hosts_of(targets);
+        let actions = &injected.plan.actions;
         let has_bad_dns =
             |host: &HostIndex| actions.iter().any(|it| matches!(it, Action::LookUps(at, _) if at == host));
         let hosts = Vec::from_iter(self.pods.hosts().filter(|host| own.contains(host) || has_bad_dns(host)));
         if hosts.is_empty() && !matches!(fault, Fault::Cut(_) | Fault::Slow(_)) {
             return Vec::new();
         }
-        let (pods, lasting) = (self.pods, Some(lasts));
+        let pods = self.pods;
+        let lasting = Some(lasts);
         let of_pods = |fields: Value| vec![with(pods.selecting(&hosts), &fields)];
         match fault {
             Fault::Crash(crash) if crash.new_address && !crash.forever => {
@@ -327,7 +329,8 @@ fn with(mut spec: Value, fields: &Value) -> Value {
 fn netem(slow: &Slow) -> Value {
     let percent = |chance: Chance| (f64::from(chance.ppm) / 1e4).to_string();
     let mut fields = json!({ "action": "netem" });
-    let (latency, jitter) = (slow.delay.0 + slow.jitter.0 / 2, slow.jitter.0 / 2);
+    let latency = slow.delay.0 + slow.jitter.0 / 2;
+    let jitter = slow.jitter.0 / 2;
     if !latency.is_zero() {
         fields["delay"] = json!({ "latency": duration(latency), "jitter": duration(jitter) });
     }

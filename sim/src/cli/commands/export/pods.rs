@@ -68,7 +68,8 @@ impl<'a> Pods<'a> {
     /// # Errors
     /// An option names a node that the scenario does not have, or two pods get the same name.
     pub fn new(args: &'a Args, scenario: &'a Scenario, topology: &'a Topology) -> Result<Self, String> {
-        let (view, nodes) = (view_of(scenario), &topology.nodes[..]);
+        let view = view_of(scenario);
+        let nodes = &topology.nodes[..];
         let containers = if let SystemConfig::Kubernetes(cluster) = &scenario.system {
             &cluster.containers[..]
         } else {

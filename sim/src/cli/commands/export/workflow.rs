@@ -40,7 +40,8 @@ pub(super) fn of(
     let whole_ms = |span: Duration| Duration::from_millis(span.as_millis() as u64);
     steps.compact_sort_by_key(|step| step.at);
     let first = steps.first().map(|step| step.at).unwrap_or_default();
-    let (mut branches, mut templates) = (Vec::new(), Vec::new());
+    let mut branches = Vec::new();
+    let mut templates = Vec::new();
     for (step, number) in steps.into_iter().zip(1..) {
         let name = format!("{}-{number}", step.fault.replace('_', "-"));
         let mut template = json!({ "name": name, "templateType": step.kind });
@@ -56,7 +57,8 @@ pub(super) fn of(
         if pause.is_zero() {
             branches.push(name);
         } else {
-            let (later, wait) = (format!("later-{number}"), format!("wait-{number}"));
+            let later = format!("later-{number}");
+            let wait = format!("wait-{number}");
             templates.push(json!({ "name": later, "templateType": "Serial", "children": [wait, name] }));
             templates.push(json!({ "name": wait, "templateType": "Suspend", "deadline": duration(pause) }));
             branches.push(later);

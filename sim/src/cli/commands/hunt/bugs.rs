@@ -59,7 +59,8 @@ impl Args {
 
 #[expect(clippy::disallowed_methods, reason = "the user says how long a search may take in real time")]
 pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
-    let (began, backend) = (Instant::now(), args.real.for_search()?);
+    let began = Instant::now();
+    let backend = args.real.for_search()?;
     let (strategy, usual_time) = args.bugs.strategy(backend)?;
     let mut loaded = system(cli, args)?;
     // Only the text as it was written shows whether the user has chosen the default disk mode.
@@ -87,8 +88,10 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
         let is_late = || time.is_some_and(|time| began.elapsed() >= time.mul_f64(1.0 - SHARE_FOR_SHRINKING));
         let lab = Lab::new(&subject, args.jobs.unwrap_or_else(cores), &|_| activity::is_stopped())
             .hurried_by(&is_late);
-        let (runs, mut bar, mut done, mut saved) =
-            (args.runs.unwrap_or(u64::MAX), ProgressBar::new(1.0), 0.0, began);
+        let runs = args.runs.unwrap_or(u64::MAX);
+        let mut bar = ProgressBar::new(1.0);
+        let mut done = 0.0;
+        let mut saved = began;
         let mut announced = search.findings.len();
         search.run(&lab, runs, &mut |search, changed| {
             let share = time

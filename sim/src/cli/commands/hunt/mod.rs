@@ -242,7 +242,8 @@ impl Kept<'_> {
             Some((activity::unless_stopped(replay)?.capsule, job))
         };
         if let Some((text, job)) = worst.and_then(replay) {
-            let (name, scenario) = ("real.capsule", &job.loaded.scenario);
+            let name = "real.capsule";
+            let scenario = &job.loaded.scenario;
             outputs::write_result(&self.args.out, &[(name, &text)])?;
             let capsule = shell_word(&self.args.out.join(name).to_string_lossy());
             confirmation.details.push(format!(

@@ -118,7 +118,8 @@ fn on_real_programs(entries: Vec<Loaded>, args: &Args, threads: usize) -> Result
         jobs.push(Job { loaded, seeds, own_seeds: false, backend: Backend::Binary });
     }
     let mut exit = Exit::Holds;
-    let (jobs, asked) = (select::supported(jobs)?, signals::listen());
+    let jobs = select::supported(jobs)?;
+    let asked = signals::listen();
     for job in jobs {
         let scenario = &job.loaded.scenario;
         let bar = Mutex::new(ProgressBar::saying(job.seeds.len() as f64, scenario.name.clone()));
@@ -132,7 +133,9 @@ fn on_real_programs(entries: Vec<Loaded>, args: &Args, threads: usize) -> Result
         drop(bar);
         let lines: Vec<_> = lines.into_iter().flatten().collect();
         let runs: Vec<Measurement> = lines.iter().map(|line| line.measurement.clone()).collect();
-        if let Some(exit) = asked.exit().filter(|_| runs.len() < job.seeds.len()) {
+        if let Some(exit) = asked.exit()
+            && runs.len() < job.seeds.len()
+        {
             let shows = !runs.is_empty()
                 && all_hold(&scenario.caught_by, &runs).and(must_name_its_signs(scenario)).is_ok();
             let so_far = if shows { ", in which the bug shows" } else { "" };

@@ -60,7 +60,8 @@ struct Entry {
 fn named_or_searched(cli: &Cli, names: &[String]) -> Result<Vec<Loaded>, Failure> {
     select::scenarios(cli, names).or_else(|failure| {
         let [word] = names else { return Err(failure) };
-        let (word, mut found) = (word.to_lowercase(), Vec::new());
+        let word = word.to_lowercase();
+        let mut found = Vec::new();
         for folder in [&[][..], &["museum".to_owned()]]
             .into_iter()
             .filter(|_| word.chars().all(|it| it.is_alphanumeric() || it == '-'))

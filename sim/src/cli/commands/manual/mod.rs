@@ -199,7 +199,8 @@ mod tests {
                 in_scripts.flat_map(str::lines).filter_map(|line| Some(line.split_once("firedrill ")?.1));
             in_sentences.chain(in_blocks).chain(in_scripts)
         });
-        let (mut count, mut refused) = (0, Vec::new());
+        let mut count = 0;
+        let mut refused = Vec::new();
         // A single word is the command's name, in a sentence about it.
         for command in commands.filter(|command| command.contains(' ')) {
             let command = command.split(['#', '>']).next().unwrap_or(command).replace(['[', ']', '\\'], "");

@@ -217,7 +217,8 @@ fn lacking(missing: &[String]) -> Failure {
 /// The runs of all parts, if they have been made to the last one.
 fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
     let mut all = Vec::new();
-    let (mut missing, mut settings) = (Vec::new(), other_build::Settings::default());
+    let mut missing = Vec::new();
+    let mut settings = other_build::Settings::default();
     for Stored { folder, plan } in parts {
         if let Some(later) = unfinished(folder)
             && plan.difference(&read_plan(&later)?).is_some()
@@ -235,7 +236,9 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
             false => settings.must_agree(folder, &jobs, &mut runs)?,
         }
         let lacks = runs.missing(&jobs).len();
-        if let Some(part) = plan.part.filter(|_| lacks > 0) {
+        if let Some(part) = plan.part
+            && lacks > 0
+        {
             missing.push(format!("{lacks} runs of {part} in {}", folder.display()));
         }
         all.push(runs);

@@ -100,7 +100,8 @@ fn copy_runs(outputs: &Outputs<'_>, runs: &Runs, campaign: &Campaign, store: &St
         }
         for (seed, why) in runs_to_keep(&runs.seeds(at), summary, outputs.keep) {
             let file = format!("{}-{seed}{PACKED}", file_name(&summary.name));
-            let (drawn, sample) = (format!("records/{file}"), format!("records/samples/{file}"));
+            let drawn = format!("records/{file}");
+            let sample = format!("records/samples/{file}");
             match find(&drawn).or_else(|| find(&sample).filter(|_| why == SAMPLE)) {
                 Some(bytes) => store.write(if why == SAMPLE { &sample } else { &drawn }, &bytes)?,
                 None => left_out += u64::from(why != SAMPLE),

@@ -159,7 +159,8 @@ fn print_logs(job: &Job, seed: u64, wanted: Option<&str>) -> Result<Exit, Failur
     let nodes: Vec<&String> =
         all.iter().filter(|node| wanted.is_none_or(|service| is_of(node, service))).collect();
     let Some(width) = nodes.iter().map(|name| name.len()).max() else {
-        let (wanted, all) = (printable(wanted.unwrap_or_default()), printable(&all.join(", ")));
+        let wanted = printable(wanted.unwrap_or_default());
+        let all = printable(&all.join(", "));
         return Err(Failure::Usage(format!("--logs: there is no `{wanted}`\n  help: choose from {all}")));
     };
     let records = job.backend.run(scenario, seed, &Detail { notes: true, ..Detail::default() }).records;
@@ -218,7 +219,8 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
         Detail { notes: true, messages: cli.verbose > 2 || args.page.is_some(), ..Detail::default() };
     let outcome = job.backend.run(scenario, seed, &detail);
     let replayed = Replay::of(job, seed, &outcome);
-    let (line, measurement) = (&replayed.line, replayed.line.measurement.clone());
+    let line = &replayed.line;
+    let measurement = replayed.line.measurement.clone();
     crate::cli::support::real::must_have_started(line)?;
     println!("{}  seed {seed}  trace {}  build {ENGINE}", printable(&scenario.name), outcome.trace.hex());
     measurement
@@ -366,7 +368,8 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let broken = line.expectations.iter().filter(|one| one.verdict == Judgement::Broken);
         let broken: Vec<String> = broken.map(|one| unmet(&one.expect, &stored.measurement)).collect();
         let scenario = &job.loaded.scenario;
-        let (name, story) = (&scenario.name, &scenario.story);
+        let name = &scenario.name;
+        let story = &scenario.story;
         let page = firedrill_reports::watch::page_expecting(name, story, &stored, &broken, &scenario.expect);
         write(path, page.as_bytes())?;
         println!("page to watch: {}", path.display());
@@ -423,7 +426,8 @@ fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> 
     let capsule = Capsule::read(path)?;
     let fingerprints = Capsule::read_fingerprints(path);
     fingerprints.iter().try_for_each(original::check_architecture)?;
-    let ((mut loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);
+    let (mut loaded, backend) = args.real.open(&capsule, path)?;
+    let seed = capsule.seed.0;
     if let Some(risk) = accept::risk_beside(path, &capsule.scenario.name) {
         loaded.accept(risk);
     }

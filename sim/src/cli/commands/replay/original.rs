@@ -57,7 +57,8 @@ impl Comparison {
 
 impl Original<'_> {
     pub(super) fn compare(&self, job: &Job, replay: &Replay) -> Comparison {
-        let (mut found, now) = (Comparison::default(), replay.fingerprints.clone().unwrap_or_default());
+        let mut found = Comparison::default();
+        let now = replay.fingerprints.clone().unwrap_or_default();
         let trace = match self {
             Original::Command(digest, _) => digest.trace(),
             Original::Capsule(capsule, _) => &capsule.trace_hash,
@@ -76,7 +77,9 @@ impl Original<'_> {
             Original::Capsule(capsule, earlier) => {
                 found.reasons.extend(change("the build of Firedrill", &capsule.engine, ENGINE));
                 found.reasons.extend(change("the backend", &capsule.backend, job.backend.name()));
-                if let Some(earlier) = earlier.as_ref().filter(|_| replay.fingerprints.is_some()) {
+                if let Some(earlier) = earlier.as_ref()
+                    && replay.fingerprints.is_some()
+                {
                     name_fingerprints(earlier, &now, &mut found);
                 }
             }
@@ -123,7 +126,8 @@ impl Original<'_> {
             }
             println!("only the violation is compared");
         }
-        let (capsule, line) = (capsule?, &replay.line);
+        let capsule = capsule?;
+        let line = &replay.line;
         match line.failed() || line.measurement.problems().is_empty() {
             true => println!("violation: {}", compared(&capsule.violations, &line.failures)),
             false => println!("violation: not checked, because the run is inconclusive"),
@@ -162,7 +166,8 @@ fn name_circumstance(it: Circumstance, now: &Fingerprints, written: &Scenario, f
 
 /// Refuses the capsule of a run on another architecture, whose programs are other files and make other calls.
 pub(super) fn check_architecture(earlier: &Fingerprints) -> Result<(), Failure> {
-    let (then, now) = (host::architecture_in(&earlier.surroundings), std::env::consts::ARCH);
+    let then = host::architecture_in(&earlier.surroundings);
+    let now = std::env::consts::ARCH;
     if then == now || earlier.cpu.is_empty() {
         return Ok(());
     }
@@ -189,7 +194,8 @@ fn name_fingerprints(earlier: &Fingerprints, now: &Fingerprints, found: &mut Com
 }
 
 fn other_entries(earlier: &Fingerprints, now: &Fingerprints) -> Vec<String> {
-    let (then, now) = (&earlier.modes, &now.modes);
+    let then = &earlier.modes;
+    let now = &now.modes;
     let changed = now
         .iter()
         .filter_map(|(path, mode)| change(&format!("the mode of {path} in a mount"), then.get(path)?, mode));

@@ -101,7 +101,8 @@ impl<'a> Collector<'a> {
         if let Some(store) = self.store {
             campaign.heading = vec![format!("The {line}. The final report takes the place of this one.")];
             campaign.exit = Some(campaign.verdict().worst(Verdict::Inconclusive).exit());
-            (campaign.cover, campaign.partial) = (self.cover.clone(), true);
+            campaign.cover = self.cover.clone();
+            campaign.partial = true;
             write_campaign(store, &campaign.reproducible())?;
             store.mark_as_provisional();
             line += &format!("; until the end, see {}", store.folder().join("report.html").display());
@@ -119,8 +120,12 @@ impl Progress for Collector<'_> {
         real::must_have_started(&line).map_err(std::io::Error::other)?;
         self.runs.append(task.job, &line)?;
         let has_failed = line.failed() && !self.may_fail[task.job];
-        (self.done, self.failed) = (self.done + 1, self.failed + usize::from(has_failed));
-        let (done, total, failed, is_open) = (self.done, self.total, self.failed, self.budget.is_some());
+        self.done = self.done + 1;
+        self.failed = self.failed + usize::from(has_failed);
+        let done = self.done;
+        let total = self.total;
+        let failed = self.failed;
+        let is_open = self.budget.is_some();
         self.bar.advance(self.work[task.job], || match is_open {
             true => format!("{done} runs, {failed} failed; new seeds until the time is up"),
             false => format!("{done} of {total} runs, {failed} failed"),
@@ -129,10 +134,13 @@ impl Progress for Collector<'_> {
             say(&harmless(&failure(&line), Style::Plain));
         }
         if done == ESTIMATE_AFTER && done < total && self.is_long(task) {
-            let (runs, time) = (plural((total - done) as u64, "run"), HumanDuration(self.bar.time_left()));
+            let runs = plural((total - done) as u64, "run");
+            let time = HumanDuration(self.bar.time_left());
             say(&format!("progress: the remaining {runs} will take about {time}"));
         }
-        if let Some(warning) = binary::lack_of_memory().filter(|_| !self.has_warned_of_memory) {
+        if let Some(warning) = binary::lack_of_memory()
+            && !self.has_warned_of_memory
+        {
             self.has_warned_of_memory = true;
             say(&format!("warning: {warning}"));
         }
@@ -161,7 +169,8 @@ impl Progress for Collector<'_> {
 fn work(job: &Job) -> f64 {
     /// A drill that ends when the deployment is whole takes about as long as this many, whatever its `duration` allows.
     const UNTIL_WHOLE: f64 = 1_000.0;
-    let (scenario, load) = (&job.loaded.scenario, job.loaded.scenario.workload.load());
+    let scenario = &job.loaded.scenario;
+    let load = job.loaded.scenario.workload.load();
     let per_second = |interval: Duration| 1.0 / interval.as_secs_f64().max(1e-3);
     let rate = per_second(load.rate.interval()) + per_second(scenario.probe.every.0);
     if load.until_whole.is_some() { UNTIL_WHOLE } else { scenario.duration.0.as_secs_f64() * rate }

@@ -130,7 +130,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut remaining = runs.missing(&jobs);
     breadth_first(&jobs, &mut remaining);
     known.iter().for_each(|known| known.put_first(&jobs, &mut remaining));
-    if let Some(store) = store.as_ref().filter(|_| args.resume && remaining.is_empty()) {
+    if let Some(store) = store.as_ref()
+        && args.resume
+        && remaining.is_empty()
+    {
         // No runs remain, so the report keeps its stored date.
         cover.date = cover::stored(store.folder())?.map_or(cover.date, |stored| stored.date);
     }
@@ -147,7 +150,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         store.iter().try_for_each(|store| store.write_plan(&Plan::of(&jobs, None)))?;
     }
     let is_whole = missing == 0 || !interrupt.load(Ordering::Relaxed);
-    if let Some(store) = store.as_mut().filter(|_| is_whole) {
+    if let Some(store) = store.as_mut()
+        && is_whole
+    {
         store.replace_earlier()?;
     }
     // The extra seeds of `--for` are left out of baselines.
@@ -281,7 +286,9 @@ fn make_runs<'a>(
         &mut collector,
     )?;
     let missing = remaining.len() - collector.done;
-    if let Some(budget) = budget.filter(|_| missing == 0) {
+    if let Some(budget) = budget
+        && missing == 0
+    {
         let new: Vec<Task> = budget.tasks(jobs.len()).collect();
         collector.budget = Some(budget);
         execute(jobs, &new, args.threads(), interrupt, &make, &mut collector)?;
@@ -303,7 +310,8 @@ fn compare_otherwise(
     interrupt: &Interrupt,
 ) -> Result<(), Failure> {
     if args.cross_check > 0 {
-        let (threads, table) = (args.threads(), args.table.as_deref());
+        let threads = args.threads();
+        let table = args.table.as_deref();
         cross_check::check(jobs, runs, campaign, args.cross_check, threads, table, interrupt)?;
     }
     compare_with_twins(args, jobs, campaign, interrupt);

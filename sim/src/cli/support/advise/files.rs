@@ -132,7 +132,8 @@ impl Files {
         self.texts.iter().for_each(|(_, text)| passwords.learn_text(text));
         let first = self.import.as_ref().and_then(|import| import.from.first()?.parent());
         let shown = |Changed { file, index, before, after, .. }: &Changed| {
-            let (path, mut line) = (&self.texts[*file].0, ChangedLine::default());
+            let path = &self.texts[*file].0;
+            let mut line = ChangedLine::default();
             line.file =
                 path.strip_prefix(first.unwrap_or(&self.drills)).unwrap_or(path).display().to_string();
             line.line = *index as u64 + 1;
@@ -158,7 +159,8 @@ impl Files {
         let hide_root = |text: String| text.replace(&*root.path().to_string_lossy(), "");
         if let Some(mut options) = self.import.clone() {
             options.from.iter_mut().chain(&mut options.env_files).for_each(|path| *path = moved(path));
-            (options.out, options.environment) = (moved(&self.drills), environment());
+            options.out = moved(&self.drills);
+            options.environment = environment();
             firedrill_import::import(&options).map_err(|error| hide_root(error.to_string()))?;
         }
         let job = |job: &Job| {
@@ -206,8 +208,10 @@ fn import_of(drills: &Path, system: &SystemConfig) -> Option<Options> {
         (None, SystemConfig::Kubernetes(config)) => config.files.iter().filter_map(absolute).collect(),
         (from, _) => from.filter(|from| !from.is_empty())?,
     };
-    (options.env_files, options.images) = (paths("env_files")?, paths("images").unwrap_or_default());
-    (options.update, options.real) = (true, system.runs_containers());
+    options.env_files = paths("env_files")?;
+    options.images = paths("images").unwrap_or_default();
+    options.update = true;
+    options.real = system.runs_containers();
     Some(options)
 }
 

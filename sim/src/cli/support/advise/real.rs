@@ -33,7 +33,8 @@ pub(super) fn advice(
 ) -> Option<Advice> {
     let mut advice = Advice::default();
     advice.on_real_programs = true;
-    let (mut kept, mut results) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut results = Vec::new();
     for (job, result) in jobs.iter().zip(&campaign.scenarios).filter(|(job, _)| !is_control(job)) {
         if Figures::of(result).inconclusive {
             advice.inconclusive.push(result.summary.name.clone());
@@ -42,8 +43,8 @@ pub(super) fn advice(
             results.push(result.clone());
         }
     }
-    (advice.today, advice.runs) =
-        (figures(&results), results.iter().map(|it| it.summary.runs).max().unwrap_or(0));
+    advice.today = figures(&results);
+    advice.runs = results.iter().map(|it| it.summary.runs).max().unwrap_or(0);
     let mut search = Search {
         original: files.clone(),
         files,
@@ -121,14 +122,16 @@ impl Search<'_> {
             let change = &candidate.advice.change;
             progress::say(&format!("advice: running all scenarios with this change: {}", printable(change)));
             let Some(results) = self.run(&copies.1) else { return false };
-            let (before, after) = (figures(&self.results), figures(&results));
+            let before = figures(&self.results);
+            let after = figures(&results);
             if is_worth_it(&before, &after) {
                 let lines = candidate.step(Some(&self.original)).unwrap_or_default().lines;
                 let mut step = step_of(&candidate.advice, after);
                 step.lines = lines;
                 self.advice.steps.push(step);
                 self.seen.push(change.clone());
-                (self.files, self.results) = (files, results);
+                self.files = files;
+                self.results = results;
                 return true;
             }
             let worse: Vec<&String> =
@@ -149,7 +152,8 @@ impl Search<'_> {
         let copies = match files.jobs(&self.jobs) {
             Ok(copies) => copies,
             Err(why) => {
-                let (change, first) = (&candidate.advice.change, why.lines().next().unwrap_or_default());
+                let change = &candidate.advice.change;
+                let first = why.lines().next().unwrap_or_default();
                 let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
                 let logs = Sentence::folder_of_logs(&why)
                     .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));

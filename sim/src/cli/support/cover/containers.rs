@@ -76,8 +76,8 @@ pub(super) fn describe_pods(config: &kubernetes::Config) -> Description {
     let nodes: Vec<Node> =
         config.containers.iter().filter(|it| it.role < NodeRole::Service).map(in_pod).collect();
     let groups: Vec<String> = ROLES.iter().filter_map(|(role, nouns)| group(&nodes, *role, nouns)).collect();
-    let (machines, zones) =
-        (plural(config.nodes.into(), "node"), plural(config.zones.min(config.nodes).into(), "zone"));
+    let machines = plural(config.nodes.into(), "node");
+    let zones = plural(config.zones.min(config.nodes).into(), "zone");
     Description {
         software: listed(&distinct(nodes.iter().map(|node| node.product.clone()))),
         topology: format!(

@@ -50,7 +50,8 @@ pub(super) fn needs_acknowledgements(job: &Job) -> bool {
 
 fn hardware(scenario: &Scenario) -> String {
     let time = |span: Span| format!("{} ms", number(span.0.as_secs_f64() * 1e3));
-    let (network, sync) = (scenario.network.latency, scenario.disk.sync);
+    let network = scenario.network.latency;
+    let sync = scenario.disk.sync;
     format!(
         "A message between machines takes {} and a disk sync {} (medians; the 99th percentiles are {} and {}).",
         time(network.p50),

@@ -186,7 +186,8 @@ impl Import {
 
     /// Names the generated drills that are not among these files, and those whose faults or expectations were edited.
     fn waived(&self, folder: &str, chosen: &[&str]) -> Vec<String> {
-        let (mut sentences, mut absent) = (Vec::new(), Vec::new());
+        let mut sentences = Vec::new();
+        let mut absent = Vec::new();
         for (file, generated) in self.generated.iter().filter(|(file, _)| *file != DEPLOYMENT) {
             let drill = file.trim_end_matches(".json");
             if !chosen.contains(&file.as_str()) {
@@ -227,7 +228,8 @@ impl Import {
 
     /// Returns the name of a scenario with the user's RTO, if the scenario still has its generated limit on the write gap.
     fn given_rto_ms(&self, job: &Job) -> Option<(String, u64)> {
-        let (generated, scenario) = (self.generated_expectations(job)?, &job.loaded.scenario);
+        let generated = self.generated_expectations(job)?;
+        let scenario = &job.loaded.scenario;
         let limit = scenario.expect.iter().find(|text| text.starts_with("write_gap.max"))?;
         generated.iter().any(|it| it == limit).then_some((scenario.name.clone(), self.rto_ms?))
     }

@@ -69,7 +69,8 @@ pub(crate) fn add_command(cover: &mut Cover, jobs: &[Job]) {
 }
 
 fn command(words: &[&str]) -> String {
-    let (mut kept, mut rest) = (vec!["firedrill".to_owned()], words.iter());
+    let mut kept = vec!["firedrill".to_owned()];
+    let mut rest = words.iter();
     let mut passwords = firedrill_secrets::Passwords::default();
     passwords.learn_command(words);
     while let Some(word) = rest.next() {

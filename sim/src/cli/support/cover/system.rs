@@ -127,7 +127,8 @@ fn redis(config: &Value, data: &Value, failover: &[&str]) -> Description {
     let limits = ["min-replicas-to-write", "min-replicas-max-lag"];
     let limits = &limits[..if data[limits[0]] == 0 { 1 } else { 2 }];
     let is_pika = product == "pika";
-    let (servers, (agree, all)) = (if is_pika { "Pika" } else { "Redis and Valkey" }, calibrated(is_pika));
+    let servers = if is_pika { "Pika" } else { "Redis and Valkey" };
+    let (agree, all) = calibrated(is_pika);
     Description {
         software: format!("{}{} {release}", product[..1].to_uppercase(), &product[1..]),
         settings: [settings(config, failover), settings(data, limits), vec![persistence.to_owned()]]

@@ -159,9 +159,13 @@ fn finds(
     let affected = case.subject(false, bench.gallery)?;
     firedrill_engine::backends::binary::drop_snapshots();
     let mut search = Search::new(&affected, seed, None, strategy);
-    let (mut used, mut found, mut lines) = (Duration::ZERO, None, Vec::new());
+    let mut used = Duration::ZERO;
+    let mut found = None;
+    let mut lines = Vec::new();
     while found.is_none() && !search.is_complete() && used < terms.budget {
-        let (began, left, known) = (ProcessTime::now(), terms.budget - used, search.findings.len());
+        let began = ProcessTime::now();
+        let left = terms.budget - used;
+        let known = search.findings.len();
         let is_over = |lab: &Lab<'_>| began.elapsed() + lab.programs_cpu() >= left;
         let lab = Lab::new(&affected, 1, &is_over);
         let mut has_line = true;

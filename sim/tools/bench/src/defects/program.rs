@@ -105,8 +105,8 @@ impl Half<'_> {
 
     /// Runs all drills of the cured files, unless the folder has their results from the same program and input.
     pub(super) fn run_all(&self) -> Result<Vec<Drill>, Stop> {
-        let (Program { digest, images, drills, .. }, Deployment { from, options, files, .. }) =
-            (self.program, self.deployment);
+        let Program { digest, images, drills, .. } = self.program;
+        let Deployment { from, options, files, .. } = self.deployment;
         let input = format!(
             "{:016x}\n",
             xxh3_64(format!("{:?}", (digest, images, drills, from, options, files)).as_bytes())
@@ -140,7 +140,8 @@ impl Half<'_> {
         let mut run = self.command("run");
         run.args(names.iter().map(|name| format!("../drills/{name}.json")));
         run.args(["--real", "--seeds", "1", "--jobs", "1", "--format", "json"]).args(options);
-        let (json, log) = (format!("{output}.json"), format!("{output}.log"));
+        let json = format!("{output}.json");
+        let log = format!("{output}.log");
         let status = self.execute(&mut run, &json, &log)?;
         if !Verdict::BY_WEIGHT.iter().any(|verdict| status.code() == Some(verdict.exit().into())) {
             return Err(Stop::Failed(format!("`run` ended with {status}: {}", self.error_in(&log)?)));

@@ -28,7 +28,8 @@ pub(crate) fn children_seconds() -> Result<f64, Error> {
 
 /// The CPU seconds of `run`, in an empty folder so that each build takes its own gallery.
 pub(super) fn seconds_of(program: &Path, scenario: &str, seeds: &str) -> Result<f64, Error> {
-    let (folder, before) = (tempfile::tempdir()?, children_seconds()?);
+    let folder = tempfile::tempdir()?;
+    let before = children_seconds()?;
     let arguments = ["run", scenario, "--backend", "binary", "--seeds", seeds];
     let failed = |why: String| {
         Error::BadInput(format!("`{} {}` failed: {why}", program.display(), arguments.join(" ")))
@@ -51,13 +52,15 @@ pub(super) fn seconds_of(program: &Path, scenario: &str, seeds: &str) -> Result<
 
 pub(crate) fn measure_drills<W: Write>(against: Option<&Path>, table: &mut Table<W>) -> Result<(), Error> {
     table.heading("the gallery's drills of real programs, with five seeds each")?;
-    let (mut all_own, mut all_other) = (0.0, 0.0);
+    let mut all_own = 0.0;
+    let mut all_other = 0.0;
     for name in GALLERY {
         let other = against.map(|program| seconds_of(program, name, "1..5")).transpose()?;
         let own = seconds_of(&std::env::current_exe()?, name, "1..5")?;
         table.figure(name, own, "CPU s", Bar::None)?;
         other.iter().try_for_each(|other| table.figure("  the other build", *other, "CPU s", Bar::None))?;
-        (all_own, all_other) = (all_own + own, all_other + other.unwrap_or(0.0));
+        all_own = all_own + own;
+        all_other = all_other + other.unwrap_or(0.0);
     }
     if against.is_some() {
         table.figure("speed, against the other build", all_other / all_own, "times", Bar::None)?;

@@ -31,12 +31,11 @@ struct Cost {
 }
 
 fn cost(scenario: &Scenario, run: impl FnOnce() -> (Outcome, binary::Cost)) -> Result<Cost, Error> {
-    let (began, user) = (cpu_time::ProcessTime::now(), builds::user_seconds()?);
+    let began = cpu_time::ProcessTime::now();
+    let user = builds::user_seconds()?;
     let (outcome, programs) = run();
-    let (cpu, found) = (
-        (began.elapsed() + programs.programs_cpu).as_secs_f64(),
-        outcome.records.programs.unwrap_or_default(),
-    );
+    let cpu = (began.elapsed() + programs.programs_cpu).as_secs_f64();
+    let found = outcome.records.programs.unwrap_or_default();
     if let Some(problem) = found.problems.first() {
         return Err(Error::BadInput(format!("{}: {problem}", scenario.name)));
     }
@@ -59,8 +58,8 @@ pub(super) fn measure<W: Write>(
     for name in systems::NAMES.into_iter().filter(|_| bench.scenarios.is_empty()) {
         match systems::scenario(bench, name) {
             redis if name == "redis" => {
-                let (redis, bars) =
-                    (redis?, (Bar::AtMost(FURTHER_RUN_MAX), Bar::AtMost(WORLD_MEGABYTES_MAX)));
+                let redis = redis?;
+                let bars = (Bar::AtMost(FURTHER_RUN_MAX), Bar::AtMost(WORLD_MEGABYTES_MAX));
                 measure_system(&redis, bars, against, table)?;
                 measure_mechanisms(&redis, Bar::AtLeast(TWO_THREADS_MIN), table)?;
             }
@@ -83,7 +82,8 @@ fn measure_system<W: Write>(
     binary::drop_snapshots();
     let until = |seed, end: Option<Span>| cost(scenario, || binary::branch_measured(scenario, seed, end));
     let first = until(1, Some(load_begins(scenario)))?;
-    let (mut beginnings, mut runs) = (Vec::new(), Vec::new());
+    let mut beginnings = Vec::new();
+    let mut runs = Vec::new();
     // These seeds branch from the same start as the first, if any do.
     let seed = |turn: u64| 1 + turn * u64::from(first.starts.max(1));
     for turn in 1..=RUNS {

@@ -68,7 +68,8 @@ impl Linux {
         if flags & MAP_GROWSDOWN != 0 {
             self.meet(cases::GROWING_MAPPING);
         }
-        let (length, space) = (pages(0, wanted.length).end, self.address_space(call));
+        let length = pages(0, wanted.length).end;
+        let space = self.address_space(call);
         let address = match flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) {
             _ if length == 0 || !offset.is_multiple_of(PAGE_SIZE) => return Err(Errno::INVAL),
             0 if flags & MAP_32BIT != 0 => space.place_low(address, length).ok_or(Errno::NOMEM)?,
@@ -86,7 +87,8 @@ impl Linux {
             (kind @ (MAP_PRIVATE | MAP_SHARED), _) => kind,
             _ => return Err(Errno::INVAL),
         };
-        let (protection, flags) = (wanted.protection & ACCESS, kind | MAP_FIXED | MAP_NORESERVE);
+        let protection = wanted.protection & ACCESS;
+        let flags = kind | MAP_FIXED | MAP_NORESERVE;
         Ok(Mapping { address, length, protection, flags, offset })
     }
 
@@ -128,7 +130,8 @@ impl Linux {
     }
 
     pub(super) fn protect(&mut self, call: &Call, address: u64, length: u64, protection: u32) -> Reply {
-        let (mut range, stack) = (aligned(address, length)?, STACK_TOP - STACK_SIZE..STACK_TOP);
+        let mut range = aligned(address, length)?;
+        let stack = STACK_TOP - STACK_SIZE..STACK_TOP;
         match protection & !(ACCESS | PROT_SEM) {
             _ if range.end == u64::MAX => return Err(Errno::NOMEM.into()),
             0 => {}
@@ -159,8 +162,10 @@ impl Linux {
         (flags, target): (u32, u64),
         backing: Backing,
     ) -> Reply {
-        let (size, length) = (old.end - old.start, pages(0, length).end);
-        let (must_move, keeps_old) = (flags & !MREMAP_MAYMOVE != 0, flags & MREMAP_DONTUNMAP != 0);
+        let size = old.end - old.start;
+        let length = pages(0, length).end;
+        let must_move = flags & !MREMAP_MAYMOVE != 0;
+        let keeps_old = flags & MREMAP_DONTUNMAP != 0;
         if flags & !(MREMAP_MAYMOVE | MREMAP_FIXED | MREMAP_DONTUNMAP) != 0
             || !(1..=USER_END).contains(&length)
             || keeps_old && length != size
@@ -169,7 +174,8 @@ impl Linux {
         {
             return Err(Errno::INVAL.into());
         }
-        let (space, kept) = (self.address_space(call), pages(old.start, size.min(length)));
+        let space = self.address_space(call);
+        let kept = pages(old.start, size.min(length));
         let first = space.areas_in(pages(old.start, size.max(1))).into_iter().next();
         let (first, area) = first.filter(|(it, _)| it.start == old.start).ok_or(Errno::FAULT)?;
         let start = match flags & MREMAP_FIXED {

@@ -68,7 +68,8 @@ impl Linux {
             return Err(Errno::AGAIN.into());
         }
         // Libraries look for a ring of events at a context's address. Without its magic number, they make the system call.
-        let (protection, flags) = (PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS);
+        let protection = PROT_READ | PROT_WRITE;
+        let flags = MAP_PRIVATE | MAP_ANONYMOUS;
         let address =
             self.map_private(call, Mapping { address: 0, length: PAGE_SIZE, protection, flags, offset: 0 })?;
         // Linux doubles the size, and fills at least a page with events.
@@ -111,7 +112,8 @@ impl Linux {
     fn submit(&mut self, call: &mut Call, context: u64, pointer: u64) -> Result<(), Halt> {
         let [address] = call.memory.read_words(pointer)?;
         let [data, key, command, buffer, length, offset, reserved, last] = call.memory.read_words(address)?;
-        let (descriptor, flags) = ((command >> 32) as i32, (key >> 32) as u32);
+        let descriptor = (command >> 32) as i32;
+        let flags = (key >> 32) as u32;
         if reserved != 0 || (length as i64) < 0 {
             return Err(Errno::INVAL.into());
         }
@@ -167,7 +169,8 @@ impl Linux {
 
     fn await_in_background(&mut self, call: &Call, request: Request, ticket: Ticket) {
         self.nodes[call.node].disk.syncing.remove(&call.thread);
-        let (aio, due) = (&mut self.processes[call.process].aio, ticket.ends_at);
+        let aio = &mut self.processes[call.process].aio;
+        let due = ticket.ends_at;
         aio.last_request += 1;
         aio.pending.insert(aio.last_request, (request, ticket));
         let alarm = Alarm::Aio(call.process, aio.last_request);
@@ -229,7 +232,8 @@ impl Linux {
                 waited => waited?,
             }
         }
-        let (context, count) = (self.context(call.process, context)?, ready.min(most) as usize);
+        let context = self.context(call.process, context)?;
+        let count = ready.min(most) as usize;
         let bytes: Vec<u8> =
             context.events.iter().take(count).flatten().flat_map(|word| word.to_le_bytes()).collect();
         call.memory.write(events, &bytes)?;

@@ -108,7 +108,9 @@ impl Linux {
         let may_inherit =
             own.inheritable | own.bounding & if own.has(CAP_SETPCAP) { u64::MAX } else { own.permitted };
         permit(inheritable & !may_inherit | permitted & !own.permitted | effective & !permitted == 0)?;
-        (own.effective, own.permitted, own.inheritable) = (effective, permitted, inheritable);
+        own.effective = effective;
+        own.permitted = permitted;
+        own.inheritable = inheritable;
         own.ambient &= permitted & inheritable;
         Ok(0)
     }

@@ -192,14 +192,16 @@ impl Linux {
     fn wrap(&mut self, id: FileId, number: u8, datagram: &mut Datagram) -> Result<(), Halt> {
         let mut packet = datagram.bytes.to_vec();
         if !self.includes_header(id, datagram.protocol) {
-            let (service, hops) = (datagram.traffic_class, datagram.hop_limit);
+            let service = datagram.traffic_class;
+            let hops = datagram.hop_limit;
             let start = [0x45, service, 0, 0, 0, 0, DONT_FRAGMENT, 0, hops, number, 0, 0, 0, 0, 0, 0];
             packet = [&start[..], &octets(datagram.to.ip()), &packet].concat();
         }
         complete_header(&mut packet, datagram.from.ip())?;
         datagram.from = (bytes_at::<4>(&packet, 12)?, 0).into();
         datagram.protocol = self.admit_raw(packet[9])?;
-        (datagram.traffic_class, datagram.hop_limit) = (packet[1], packet[8]);
+        datagram.traffic_class = packet[1];
+        datagram.hop_limit = packet[8];
         datagram.bytes = packet.into();
         Ok(())
     }
@@ -209,14 +211,15 @@ impl Linux {
         if datagram.protocol == Protocol::Frames {
             return Some(self.frame_message(id, &datagram.bytes));
         }
-        let (from, control) =
-            (self.seen_by(socket, Some(datagram.from)), self.packet_info((id, socket), &datagram));
+        let from = self.seen_by(socket, Some(datagram.from));
+        let control = self.packet_info((id, socket), &datagram);
         Some(Message { bytes: datagram.bytes.to_vec(), from: Address::Inet(from), control })
     }
 
     /// Tells a program at which address a datagram has arrived, so that it can answer from there.
     fn packet_info(&self, (id, socket): (FileId, SocketId), datagram: &Datagram) -> Vec<ControlMessage> {
-        let (host, to) = (self.host_of_file(id), datagram.to.ip());
+        let host = self.host_of_file(id);
+        let to = datagram.to.ip();
         let interface = if to.is_loopback() { LOOPBACK } else { ETHERNET }.to_le_bytes();
         let local =
             if self.net.holds(host, to) { to } else { self.net.source_towards(host, datagram.from.ip()) };

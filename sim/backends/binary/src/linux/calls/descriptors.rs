@@ -114,7 +114,8 @@ impl Linux {
         target: i32,
         flags: Option<u32>,
     ) -> Reply {
-        let (is_same, target) = (descriptor == target, u64::from(target as u32));
+        let is_same = descriptor == target;
+        let target = u64::from(target as u32);
         if flags.is_some_and(|flags| is_same || flags & !O_CLOEXEC != 0) {
             return Err(Errno::INVAL.into());
         }

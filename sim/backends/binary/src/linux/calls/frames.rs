@@ -60,7 +60,8 @@ impl Linux {
     }
 
     pub(super) fn link_address(&self, (id, socket): (FileId, SocketId)) -> LinkAddress {
-        let (file, frame_type) = (&self.files[id], self.net.ip_options(socket).frame_type);
+        let file = &self.files[id];
+        let frame_type = self.net.ip_options(socket).frame_type;
         let interface = file.socket.interface;
         let hardware = (interface != 0).then(|| self.net.hardware_address_of(self.nodes[file.node].host));
         LinkAddress { frame_type, interface, packet_type: PACKET_HOST, hardware }
@@ -103,7 +104,8 @@ impl Linux {
             _ if frame[0] & 1 == 1 => PACKET_MULTICAST,
             _ => PACKET_HOST,
         };
-        let (frame_type, hardware) = (u16::from_be_bytes([frame[12], frame[13]]), bytes_at(frame, 6).ok());
+        let frame_type = u16::from_be_bytes([frame[12], frame[13]]);
+        let hardware = bytes_at(frame, 6).ok();
         let from = Address::Link(LinkAddress { frame_type, interface: ETHERNET, packet_type, hardware });
         let start = if self.hides_header(id) { HEADER } else { 0 };
         Message { bytes: frame[start..].to_vec(), from, control: Vec::new() }

@@ -32,8 +32,9 @@ impl Linux {
         [value, other]: [u32; 2],
         time: u64,
     ) -> Reply {
-        let (address, command, count) =
-            (addresses[0], operation & FUTEX_CMD_MASK as u32, (value as i32).max(1) as usize);
+        let address = addresses[0];
+        let command = operation & FUTEX_CMD_MASK as u32;
+        let count = (value as i32).max(1) as usize;
         self.admit(&options::FUTEX, command)?;
         if address % 4 != 0 {
             return Err(Errno::INVAL.into());
@@ -94,7 +95,8 @@ impl Linux {
 
     /// Takes a futex with priority inheritance, whose value is the id of its owner, or else makes that owner call us to unlock it.
     fn futex_try_lock(&mut self, call: &Call, address: u64) -> Result<bool, Halt> {
-        let (word, own) = (call.memory.read_u32(address)?, self.threads[call.thread].tid as u32);
+        let word = call.memory.read_u32(address)?;
+        let own = self.threads[call.thread].tid as u32;
         let owner = word & FUTEX_TID_MASK;
         if owner == own {
             // A thread that has waited has been handed the lock.

@@ -127,7 +127,8 @@ impl Linux {
         id: FileId,
         buffers: &Buffers,
     ) -> Result<usize, Halt> {
-        let (events, mut bytes) = (&mut self.inotify(id).events, Vec::new());
+        let events = &mut self.inotify(id).events;
+        let mut bytes = Vec::new();
         if events.is_empty() {
             return Err(self.would_block(call, id, 0, false));
         }
@@ -157,13 +158,14 @@ impl Linux {
 
     /// Reports that a file was opened, read, changed or closed.
     pub(in crate::linux) fn report_use(&mut self, node: usize, inode: InodeId, mask: u32) {
-        let (tree, watched) = (&self.stores[node].tree, &self.stores[node].watches.by_inode);
+        let tree = &self.stores[node].tree;
+        let watched = &self.stores[node].watches.by_inode;
         if watched.is_empty() {
             return;
         }
         let names = |folder: &InodeId| tree.name_of(*folder, inode).map(|name| (*folder, name.to_owned()));
-        let (names, mask): (Vec<_>, _) =
-            (watched.keys().filter_map(names).collect(), mask | self.kind_of(node, inode));
+        let names: Vec<_> = watched.keys().filter_map(names).collect();
+        let mask = mask | self.kind_of(node, inode);
         names.into_iter().for_each(|(folder, name)| self.tell_watches(node, folder, mask, (0, &name)));
         self.tell_watches(node, inode, mask, (0, b""));
     }
@@ -209,7 +211,8 @@ impl Linux {
         replaced: Option<InodeId>,
     ) {
         self.stores[node].watches.last_cookie += 1;
-        let (cookie, kind) = (self.stores[node].watches.last_cookie, self.kind_of(node, inode));
+        let cookie = self.stores[node].watches.last_cookie;
+        let kind = self.kind_of(node, inode);
         for ((folder, name), mask) in places.into_iter().zip([IN_MOVED_FROM, IN_MOVED_TO]) {
             self.tell_watches(node, folder, mask | kind, (cookie, name));
         }

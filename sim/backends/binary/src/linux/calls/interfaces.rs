@@ -46,7 +46,8 @@ impl Linux {
         if request == SIOCGIFCONF {
             return self.list_addresses(call, address);
         }
-        let (host, asked) = (self.nodes[call.node].host, call.memory.read(address, size_of::<ifreq>())?);
+        let host = self.nodes[call.node].host;
+        let asked = call.memory.read(address, size_of::<ifreq>())?;
         // A label such as `eth0:1` names an interface and one of its addresses.
         let label = until_zero(&asked[..IFNAMSIZ as usize - 1]);
         let is_meant = |it: &Interface| match request {

@@ -130,7 +130,8 @@ impl Linux {
             }
             _ if buffers.len() == 0 => 0,
             Kind::Regular { inode, offset, .. } => {
-                let (inode, start) = (*inode, at.unwrap_or(*offset));
+                let inode = *inode;
+                let start = at.unwrap_or(*offset);
                 let length = self.read_regular(call.node, inode, start, &buffers)?;
                 if length > 0 {
                     self.report_use(call.node, inode, IN_ACCESS);
@@ -280,8 +281,9 @@ impl Linux {
         }
         let flags = if self.stores[call.node].tree.inode(inode).is_volatile { 0 } else { flags };
         let length = self.writable_length(call, inode, start, source.length as u64)? as usize;
-        let (range, is_direct, is_synced) =
-            (start..start + length as u64, flags & O_DIRECT != 0, flags & O_DSYNC != 0);
+        let range = start..start + length as u64;
+        let is_direct = flags & O_DIRECT != 0;
+        let is_synced = flags & O_DSYNC != 0;
         // A bad address must fail before the device is asked.
         let mut bytes = (source.read)(0, CHUNK.min(length))?;
         let request = if is_synced { Request::Sync } else { Request::Write };
@@ -326,11 +328,13 @@ impl Linux {
         start: u64,
         buffers: &Buffers,
     ) -> Result<usize, Halt> {
-        let (faults, file) = (&self.nodes[node].disk.faults, self.stores[node].tree.inode(inode));
+        let faults = &self.nodes[node].disk.faults;
+        let file = self.stores[node].tree.inode(inode);
         if (faults.is_stuck() || faults.is_failing()) && !file.is_volatile && !file.is_host {
             self.meet(cases::READ_FROM_HARMED_DISK);
         }
-        let (content, mut done) = (self.stores[node].tree.content(inode).expect("it is a regular file"), 0);
+        let content = self.stores[node].tree.content(inode).expect("it is a regular file");
+        let mut done = 0;
         loop {
             let piece = content.read(start + done as u64, CHUNK.min(buffers.len() - done))?;
             match buffers.skip(done).fill(&piece) {
@@ -436,7 +440,8 @@ impl Linux {
         flags: u32,
         files: &[FileId],
     ) -> Result<usize, Halt> {
-        let (target, total) = (&self.pipes[pipe], buffers.len());
+        let target = &self.pipes[pipe];
+        let total = buffers.len();
         let is_message = target.keeps_boundaries && self.files[id].is_socket();
         if total == 0 && !is_message {
             return Ok(0);
@@ -470,7 +475,8 @@ impl Linux {
         let (count, one_at_a_time) = match &mut self.files[id].kind {
             _ if buffers.len() < 8 => return Err(Errno::INVAL.into()),
             Kind::Timer(timer) if timer.is_cancelled => {
-                (timer.is_cancelled, timer.expirations) = (false, 0);
+                timer.is_cancelled = false;
+                timer.expirations = 0;
                 return Err(Errno::CANCELED.into());
             }
             Kind::Counter { value, is_semaphore } => (value, *is_semaphore),

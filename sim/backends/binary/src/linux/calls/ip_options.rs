@@ -68,7 +68,8 @@ impl Linux {
         option: OptionName,
         bytes: &[u8],
     ) -> Result<(), Errno> {
-        let (host, protocol) = (self.nodes[self.files[id].node].host, self.net.protocol(socket));
+        let host = self.nodes[self.files[id].node].host;
+        let protocol = self.net.protocol(socket);
         let mut value = number_in(bytes)?;
         match option.1 {
             IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP => {
@@ -115,7 +116,8 @@ impl Linux {
         option: OptionName,
         bytes: &[u8],
     ) -> Result<(), Errno> {
-        let (host, mut value) = (self.nodes[self.files[id].node].host, word_at(bytes, 0)?);
+        let host = self.nodes[self.files[id].node].host;
+        let mut value = word_at(bytes, 0)?;
         let interface = |index: u32| self.interface_at(host, if index == 0 { ETHERNET } else { index });
         match option.1 {
             IPV6_ADD_MEMBERSHIP | IPV6_DROP_MEMBERSHIP => {
@@ -192,8 +194,8 @@ impl Linux {
 
     /// `SO_ATTACH_FILTER` with a `struct sock_fprog`. keepalived attaches a filter that drops everything to its sending sockets.
     pub(super) fn attach_filter(&mut self, call: &Call, id: FileId, program: &[u8]) -> Result<(), Halt> {
-        let (length, address) =
-            (u16::from_le_bytes(bytes_at(program, 0)?), u64::from_le_bytes(bytes_at(program, 8)?));
+        let length = u16::from_le_bytes(bytes_at(program, 0)?);
+        let address = u64::from_le_bytes(bytes_at(program, 8)?);
         if length == 0 || address == 0 {
             return Err(Errno::INVAL.into());
         }

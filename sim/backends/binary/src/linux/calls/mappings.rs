@@ -26,7 +26,8 @@ pub struct SharedMapping {
 impl SharedMapping {
     /// The part of it that lies in a range of addresses.
     fn within(&self, range: &Range<u64>) -> Option<SharedMapping> {
-        let (start, end) = (self.start.max(range.start), self.end.min(range.end));
+        let start = self.start.max(range.start);
+        let end = self.end.min(range.end);
         (start < end).then(|| SharedMapping {
             start,
             end,
@@ -55,7 +56,8 @@ impl Linux {
     /// Cuts the shared mappings of a process down to their parts in some ranges.
     fn keep_mappings(&mut self, id: ProcessId, ranges: &[Range<u64>]) {
         let process = &mut self.processes[id];
-        let (tree, old) = (&mut self.stores[process.node].tree, std::mem::take(&mut process.shared_mappings));
+        let tree = &mut self.stores[process.node].tree;
+        let old = std::mem::take(&mut process.shared_mappings);
         for mapping in old {
             let parts: Vec<_> = ranges.iter().filter_map(|range| mapping.within(range)).collect();
             parts.iter().skip(1).for_each(|part| tree.hold(part.inode));

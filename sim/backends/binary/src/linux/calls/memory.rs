@@ -62,7 +62,9 @@ impl Linux {
                 Err(Errno::ACCESS.into())
             }
             Some((Kind::Regular { inode, path, .. }, _, can_write)) => {
-                let (inode, path, writes) = (*inode, path.clone(), is_shared && protection & PROT_WRITE != 0);
+                let inode = *inode;
+                let path = path.clone();
+                let writes = is_shared && protection & PROT_WRITE != 0;
                 let is_sealed = self.is_sealed(call, inode, WRITE_SEALS);
                 if writes && is_sealed {
                     return Err(Errno::PERM.into());
@@ -77,10 +79,8 @@ impl Linux {
                 }
                 if protection & PROT_EXEC != 0 {
                     let content = self.stores[call.node].tree.content(inode).expect("it is a regular file");
-                    let (end, real) = (
-                        start + length.min(content.len().saturating_sub(offset)),
-                        content.real_path(false)?.to_owned(),
-                    );
+                    let end = start + length.min(content.len().saturating_sub(offset));
+                    let real = content.real_path(false)?.to_owned();
                     self.code_mapped(call.thread, (start, end, offset), &path, &real)?;
                 }
                 Ok(start)
@@ -132,7 +132,8 @@ impl Linux {
         if wanted < start || wanted - start > 1 << 40 {
             return Ok(end);
         }
-        let (old, new) = (page_up(end), page_up(wanted));
+        let old = page_up(end);
+        let new = page_up(wanted);
         let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE;
         let changed = match new.cmp(&old) {
             std::cmp::Ordering::Greater => self.map_private(
@@ -159,7 +160,8 @@ impl Linux {
     /// Every mapped page appears to be in memory, whatever the host has done with it.
     pub(super) fn mincore(&mut self, call: &Call, address: u64, length: u64, vector: u64) -> Reply {
         self.must_be_mapped(call, aligned(address, length)?)?;
-        let (count, ones) = (length.div_ceil(PAGE_SIZE), [1; PAGE_SIZE as usize]);
+        let count = length.div_ceil(PAGE_SIZE);
+        let ones = [1; PAGE_SIZE as usize];
         for done in (0..count).step_by(ones.len()) {
             call.memory.write(vector.wrapping_add(done), &ones[..(count - done).min(PAGE_SIZE) as usize])?;
         }

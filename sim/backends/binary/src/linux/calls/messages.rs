@@ -63,7 +63,8 @@ impl Received {
 
 /// Appends as much of a control message as fits into `room` bytes, and returns whether all of it did.
 fn put_control(out: &mut Vec<u8>, room: usize, ((level, kind), data): &ControlMessage) -> bool {
-    let (left, whole) = (room - out.len(), CONTROL_HEADER + data.len());
+    let left = room - out.len();
+    let whole = CONTROL_HEADER + data.len();
     if left >= CONTROL_HEADER {
         out.extend(encode!(cmsghdr {
             cmsg_len: whole.min(left) as u64,
@@ -392,7 +393,9 @@ impl Linux {
 
     /// The control messages that fit into `room` bytes, and whether those are all. The received files get descriptors.
     fn control_for(&mut self, call: &Call, received: &Received, room: usize, flags: u32) -> (Vec<u8>, bool) {
-        let (mut bytes, mut numbers, mut is_whole) = (Vec::new(), Vec::new(), true);
+        let mut bytes = Vec::new();
+        let mut numbers = Vec::new();
+        let mut is_whole = true;
         received.control.iter().for_each(|message| is_whole &= put_control(&mut bytes, room, message));
         for file in received.files.iter().copied() {
             let descriptor = Descriptor { file, closes_on_exec: flags & MSG_CMSG_CLOEXEC != 0 };

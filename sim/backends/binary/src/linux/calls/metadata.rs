@@ -44,7 +44,8 @@ fn status_of(id: InodeId, inode: &Inode, mounted: Option<Mounted>) -> Status {
         Body::Directory(_) => (BLOCK, 0),
         Body::Socket | Body::Fifo | Body::Proc => (0, 0),
     };
-    let (mode, owner) = (inode.body.file_type() | inode.permissions, inode.owner);
+    let mode = inode.body.file_type() | inode.permissions;
+    let owner = inode.owner;
     let file_system = match inode {
         Inode { is_host: true, .. } => sys::ROOT_DEVICE,
         Inode { is_volatile: true, .. } => sys::MEMORY_DEVICE,
@@ -110,7 +111,8 @@ impl Linux {
         let target = self.existing(call, at)?;
         let Status { file_system, number, mode, links, owner, size, device, modified } =
             self.status(call, &target);
-        let (seconds, nanos) = (modified.div_euclid(SECOND as i64), modified.rem_euclid(SECOND as i64));
+        let seconds = modified.div_euclid(SECOND as i64);
+        let nanos = modified.rem_euclid(SECOND as i64);
         let bytes = encode!(stat {
             st_dev: file_system,
             st_ino: number,
@@ -199,11 +201,14 @@ impl Linux {
         match *target {
             Target::Inode(id) => {
                 let inode = self.stores[call.node].tree.inode_mut(id);
-                (inode.owner, inode.permissions, inode.modified) = (owner, mode & 0o7777, modified);
+                inode.owner = owner;
+                inode.permissions = mode & 0o7777;
+                inode.modified = modified;
                 self.report_use(call.node, id, IN_ATTRIB);
             }
             Target::Open(id, _) if self.is_container(call.node) && self.files.contains_key(id) => {
-                (self.files[id].owner, self.files[id].permissions) = (owner, mode & 0o7777);
+                self.files[id].owner = owner;
+                self.files[id].permissions = mode & 0o7777;
             }
             _ => {}
         }
@@ -312,7 +317,8 @@ impl Linux {
             unreachable!("it was checked")
         };
         let entries = entries.get_or_insert_with(|| fresh.unwrap_or_default());
-        let (mut bytes, mut next) = (Vec::new(), *position);
+        let mut bytes = Vec::new();
+        let mut next = *position;
         for (name, number, kind) in entries.iter().skip(next) {
             let name_at = std::mem::offset_of!(linux_dirent64, d_name);
             let length = (name_at + name.len() + 1).next_multiple_of(8);

@@ -142,7 +142,10 @@ impl From<std::io::Error> for Halt {
 
 impl Call {
     pub(super) fn new(thread: &Thread, id: ThreadId, number: u64, arguments: [u64; 6]) -> Call {
-        let (process, node, tid, memory) = (thread.process, thread.node, thread.tid, thread.tracee.memory());
+        let process = thread.process;
+        let node = thread.node;
+        let tid = thread.tid;
+        let memory = thread.tracee.memory();
         Call {
             thread: id,
             process,

@@ -205,7 +205,8 @@ impl Linux {
         group: u32,
         (kind, body): (u16, Vec<u8>),
     ) {
-        let (bit, message) = (1 << (group - 1), request.message(kind, 0, &body));
+        let bit = 1 << (group - 1);
+        let message = request.message(kind, 0, &body);
         let is_member = |it: &NetlinkSocket| it.protocol == NETLINK_ROUTE && it.groups & u64::from(bit) != 0;
         let members: Vec<FileId> =
             self.netlink_sockets(call).filter(|(_, socket)| is_member(socket)).map(|(id, _)| id).collect();

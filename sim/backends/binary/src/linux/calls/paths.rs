@@ -113,7 +113,8 @@ impl Linux {
     }
 
     fn last_name(&mut self, call: &Call, at: At) -> Result<Name, Errno> {
-        let (Resolved { place, target }, path) = (self.locate(call, at, Follow::Never)?, at.text(call)?);
+        let Resolved { place, target } = self.locate(call, at, Follow::Never)?;
+        let path = at.text(call)?;
         let text =
             path.rsplit(|byte| *byte == b'/').find(|name| !name.is_empty()).unwrap_or_default().to_vec();
         Ok(Name { place, target, text, ends_with_slash: path.ends_with(b"/") })
@@ -135,7 +136,8 @@ impl Linux {
         body: Body,
         mode: u32,
     ) -> Result<InodeId, Halt> {
-        let (now, umask) = (self.wall(call.node), self.processes[call.process].umask);
+        let now = self.wall(call.node);
+        let umask = self.processes[call.process].umask;
         self.check_entry(call.process, directory, None)?;
         let parent = self.stores[call.node].tree.inode(directory);
         let is_volatile = parent.is_volatile;
@@ -147,7 +149,8 @@ impl Linux {
             return Err(Errno::NOSPC.into());
         }
         let permissions = if matches!(body, Body::Symlink(_)) { 0o777 } else { mode & 0o7777 & !umask };
-        let (is_file, tree) = (matches!(body, Body::File(_)), self.storage(call.node));
+        let is_file = matches!(body, Body::File(_));
+        let tree = self.storage(call.node);
         let inode = tree.create(body, permissions, now);
         tree.adopt(directory, inode);
         tree.take_blocks(inode, blocks);
@@ -164,11 +167,14 @@ impl Linux {
 
     /// A file in memory that has no name.
     pub(super) fn anonymous_file(&mut self, call: &Call, length: u64) -> Result<InodeId, Halt> {
-        let (now, owner) = (self.wall(call.node), self.caller(call).owner());
+        let now = self.wall(call.node);
+        let owner = self.caller(call).owner();
         let tree = &mut self.stores[call.node].tree;
         let inode = tree.create(tree.file_with(&[]), 0o777, now);
         let file = tree.inode_mut(inode);
-        (file.is_volatile, file.owner, file.file_system) = (true, owner, inode);
+        file.is_volatile = true;
+        file.owner = owner;
+        file.file_system = inode;
         tree.resize(inode, length)?;
         Ok(inode)
     }
@@ -329,7 +335,8 @@ impl Linux {
     fn open_fifo(&mut self, call: &mut Call, inode: InodeId, flags: u32) -> Result<Kind, Halt> {
         let known =
             self.stores[call.node].fifos.get(&inode).copied().filter(|pipe| self.pipes.contains_key(*pipe));
-        let (reads, writes) = (flags & O_ACCMODE != O_WRONLY, flags & O_ACCMODE != O_RDONLY);
+        let reads = flags & O_ACCMODE != O_WRONLY;
+        let writes = flags & O_ACCMODE != O_RDONLY;
         if !reads && flags & O_NONBLOCK != 0 && known.is_none_or(|pipe| self.pipes[pipe].readers == 0) {
             return Err(Errno::NXIO.into());
         }
@@ -422,7 +429,8 @@ impl Linux {
     /// The folders in memory are another file system than the disk.
     fn is_on_one_device(&self, call: &Call, one: InodeId, other: InodeId) -> bool {
         let tree = &self.stores[call.node].tree;
-        let (one, other) = (tree.inode(one), tree.inode(other));
+        let one = tree.inode(one);
+        let other = tree.inode(other);
         (one.is_volatile, one.file_system) == (other.is_volatile, other.file_system)
     }
 
@@ -441,7 +449,8 @@ impl Linux {
         if flags & !AT_REMOVEDIR != 0 {
             return Err(Errno::INVAL.into());
         }
-        let (last, as_directory) = (self.last_name(call, at)?, flags != 0);
+        let last = self.last_name(call, at)?;
+        let as_directory = flags != 0;
         let (directory, name, inode) = last.entry().ok_or(match &last.text[..] {
             b"" | b"." | b".." if !as_directory => Errno::ISDIR,
             b"." => Errno::INVAL,
@@ -464,8 +473,10 @@ impl Linux {
             _ if flags & !RENAME_NOREPLACE == RENAME_WHITEOUT => return Err(self.refuse(cases::WHITEOUT)),
             _ => return Err(Errno::INVAL.into()),
         }
-        let (from, to) = (self.last_name(call, from)?, self.last_name(call, to)?);
-        let (keeps, swaps) = (flags == RENAME_NOREPLACE, flags == RENAME_EXCHANGE);
+        let from = self.last_name(call, from)?;
+        let to = self.last_name(call, to)?;
+        let keeps = flags == RENAME_NOREPLACE;
+        let swaps = flags == RENAME_EXCHANGE;
         let (source, source_name, moved) = from.entry().ok_or(Errno::BUSY)?;
         let (target, target_name, replaced) =
             to.entry().ok_or(if keeps { Errno::EXIST } else { Errno::BUSY })?;
@@ -473,7 +484,8 @@ impl Linux {
             return Err(Errno::XDEV.into());
         }
         self.check_mount(call.node, source)?;
-        let (moved, tree) = (moved.ok_or(Errno::NOENT)?, &self.stores[call.node].tree);
+        let moved = moved.ok_or(Errno::NOENT)?;
+        let tree = &self.stores[call.node].tree;
         let is_directory = tree.directory(moved).is_some();
         // A slash asks for a folder: under the new name, the one that a swap takes from there, or else the one that moves.
         let target_is_directory =
@@ -544,7 +556,8 @@ impl Linux {
     }
 
     pub(super) fn getcwd(&mut self, call: &Call, address: u64, size: u64) -> Reply {
-        let (tree, directory) = (&self.stores[call.node].tree, self.processes[call.process].directory);
+        let tree = &self.stores[call.node].tree;
+        let directory = self.processes[call.process].directory;
         let path = [&self.path_for(call.process, directory, None)[..], &[0]].concat();
         match path.len() as u64 {
             _ if tree.inode(directory).links == 0 => Err(Errno::NOENT.into()),

@@ -79,10 +79,11 @@ impl Linux {
             return Err(Errno::INVAL.into());
         }
         let mut entries = call.memory.read(address, count as usize * size_of::<pollfd>())?;
-        let (mut ready, mut channels) = (0, Vec::new());
+        let mut ready = 0;
+        let mut channels = Vec::new();
         for entry in entries.chunks_exact_mut(size_of::<pollfd>()) {
-            let (descriptor, wanted) =
-                (decode!(entry, pollfd, fd) as i32, decode!(entry, pollfd, events) as u32);
+            let descriptor = decode!(entry, pollfd, fd) as i32;
+            let wanted = decode!(entry, pollfd, events) as u32;
             let events = match self.file(call, descriptor) {
                 _ if descriptor < 0 => 0,
                 Ok(file) => {
@@ -116,7 +117,9 @@ impl Linux {
         const WANTED: [u32; 3] = [READABLE | POLLHUP | POLLERR, WRITABLE | POLLERR, POLLPRI];
         let timeout = limit.read(call)?;
         let count = usize::try_from(count).map_err(|_| Errno::INVAL)?.min(1 << 16);
-        let (mut ready, mut channels, mut sets) = (0, Vec::new(), Vec::new());
+        let mut ready = 0;
+        let mut channels = Vec::new();
+        let mut sets = Vec::new();
         for (address, wanted) in addresses.into_iter().zip(WANTED).filter(|(address, _)| *address != 0) {
             let asked = call.memory.read(address, count.div_ceil(64) * 8)?;
             let mut found = vec![0_u8; asked.len()];
@@ -162,7 +165,8 @@ impl Linux {
         } else {
             call.memory.read(event, size_of::<epoll_event>())?
         };
-        let (epoll, file) = (self.file(call, epoll)?, self.file(call, descriptor)?);
+        let epoll = self.file(call, epoll)?;
+        let file = self.file(call, descriptor)?;
         if matches!(
             self.files[file].kind,
             Kind::Regular { .. } | Kind::Directory { .. } | Kind::Text { .. } | Kind::Device(..)

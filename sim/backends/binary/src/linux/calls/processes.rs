@@ -99,7 +99,8 @@ impl Linux {
                 Errno::AGAIN,
             ));
         }
-        let (tid, parent) = (self.next_pid(call.node), &mut self.threads[call.thread]);
+        let tid = self.next_pid(call.node);
+        let parent = &mut self.threads[call.thread];
         let mask = parent.mask;
         if sharing == THREAD_FLAGS {
             let tracee = self.supervisor.thread(&mut parent.tracee)?;
@@ -107,8 +108,8 @@ impl Linux {
         }
         let tracee = self.supervisor.fork(&mut parent.tracee, flags & CLONE_VM != 0)?;
         let mut child = self.processes[call.process].child(tid, call.process);
-        (child.borrows_memory, child.exit_signal) =
-            (flags & CLONE_VFORK != 0, (flags & CSIGNAL).min(SIGNALS));
+        child.borrows_memory = flags & CLONE_VFORK != 0;
+        child.exit_signal = (flags & CSIGNAL).min(SIGNALS);
         child.memory = self.memory_for_child(call.process, flags & CLONE_VM != 0);
         let process = self.add_process(child);
         Ok(self.add_thread(process, tracee, tid, mask))
@@ -117,10 +118,11 @@ impl Linux {
     pub(super) fn execve(&mut self, call: &Call, path: u64, arguments: u64, environment: u64) -> Reply {
         let path = call.memory.read_string(path, PATH_MAX as usize)?;
         let mut size = 0;
-        let (arguments, environment) =
-            (read_strings(call, arguments, &mut size)?, read_strings(call, environment, &mut size)?);
+        let arguments = read_strings(call, arguments, &mut size)?;
+        let environment = read_strings(call, environment, &mut size)?;
         let shown = strace::is_enabled().then(|| format!("execve({}) = 0", strace::arguments_of(call, 0)));
-        let (mask, signals) = (self.threads[call.thread].mask, self.threads[call.thread].signals.clone());
+        let mask = self.threads[call.thread].mask;
+        let signals = self.threads[call.thread].signals.clone();
         let scheduling = self.threads[call.thread].scheduling;
         let thread = self.exec(call.process, Exec { path, arguments, environment }, mask)?;
         self.threads[thread].signals = signals;
@@ -181,7 +183,8 @@ impl Linux {
         if process.group == process.pid {
             return Err(Errno::PERM.into());
         }
-        (process.group, process.session) = (process.pid, process.pid);
+        process.group = process.pid;
+        process.session = process.pid;
         Ok(process.pid as u64)
     }
 

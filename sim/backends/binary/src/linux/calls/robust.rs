@@ -32,14 +32,15 @@ impl Linux {
 
     /// As on Linux, a list that cannot be read or that has no end is followed as far as possible.
     pub(super) fn abandon_mutexes(&mut self, id: ThreadId) {
-        let (head, memory) =
-            (std::mem::take(&mut self.threads[id].robust_list), self.threads[id].tracee.memory());
+        let head = std::mem::take(&mut self.threads[id].robust_list);
+        let memory = self.threads[id].tracee.memory();
         let Some([first, offset, pending]) = (head != 0).then(|| memory.read_words(head).ok()).flatten()
         else {
             return;
         };
         // The lowest bit of an entry marks a mutex with priority inheritance.
-        let (mut entry, pending) = (first & !1, pending & !1);
+        let mut entry = first & !1;
+        let pending = pending & !1;
         for _ in 0..ROBUST_LIST_LIMIT {
             let Some([next]) = (entry != head).then(|| memory.read_words(entry).ok()).flatten() else {
                 break;
@@ -69,10 +70,8 @@ impl Linux {
         };
         if wakes {
             // Another thread of the same process may be about to end too, and must not swallow the wake-up.
-            let (key, is_ending) = (
-                self.futex_key(thread.process, address, false),
-                self.processes[thread.process].status.is_some(),
-            );
+            let key = self.futex_key(thread.process, address, false);
+            let is_ending = self.processes[thread.process].status.is_some();
             self.futex_wake(key, if is_ending { usize::MAX } else { 1 }, u32::MAX);
         }
     }

@@ -119,13 +119,15 @@ fn ip_detail(request: &Request, kind: u16) -> Result<Option<Ipv4Addr>, Errno> {
 
 impl Linux {
     pub(super) fn answer_routing(&mut self, call: &Call, request: &Request) -> Result<Answer, Halt> {
-        let (host, family) = (self.nodes[call.node].host, u32::from(request.body[0]));
+        let host = self.nodes[call.node].host;
+        let family = u32::from(request.body[0]);
         let wants_ipv4 = family != AF_INET6;
         Ok(match (request.kind, request.wants_list()) {
             (RTM_GETLINK, true) => (RTM_NEWLINK, self.interfaces(host).iter().map(link_message).collect()),
             (RTM_GETLINK, false) => (RTM_NEWLINK, vec![link_message(&self.named_link(host, request)?)]),
             (RTM_GETADDR, true) => {
-                let (ipv4, ipv6) = (self.addresses(host), self.ipv6_addresses(host));
+                let ipv4 = self.addresses(host);
+                let ipv6 = self.ipv6_addresses(host);
                 let ipv6 = ipv6.iter().filter(|_| family != AF_INET).map(ipv6_address_message);
                 (RTM_NEWADDR, ipv4.iter().filter(|_| wants_ipv4).map(address_message).chain(ipv6).collect())
             }
@@ -176,7 +178,8 @@ impl Linux {
         if request.body.len() > size_of::<ifinfomsg>() {
             return Ok(false);
         }
-        let (flags, changed) = (word_at(request.body, 8)?, word_at(request.body, 12)?);
+        let flags = word_at(request.body, 8)?;
+        let changed = word_at(request.body, 12)?;
         let link = self.interface_at(host, word_at(request.body, 4)?)?;
         // A request with flags and without a mask sets all flags.
         let changed = if changed == 0 && flags != 0 { u32::MAX } else { changed };
@@ -272,7 +275,8 @@ impl Linux {
     fn delete_address(&mut self, call: &Call, request: &Request) -> Result<(), Halt> {
         let host = self.nodes[call.node].host;
         let interface = self.interface_at(host, word_at(request.body, 4)?)?.index;
-        let (local, network) = (ip_detail(request, IFA_LOCAL)?, ip_detail(request, IFA_ADDRESS)?);
+        let local = ip_detail(request, IFA_LOCAL)?;
+        let network = ip_detail(request, IFA_ADDRESS)?;
         let has_network = |it: &InterfaceAddress, ip: Ipv4Addr| {
             it.prefix == request.body[1] && ip.to_bits() ^ it.ip.to_bits() <= host_bits(it.prefix)
         };

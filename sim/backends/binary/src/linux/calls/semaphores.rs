@@ -118,7 +118,8 @@ impl Linux {
             None if count == 0 => Err(Errno::INVAL.into()),
             None if sets.len() == SETS_MAX => Err(Errno::NOSPC.into()),
             None => {
-                let (mode, values) = (flags as u16 & 0o777, vec![0; count]);
+                let mode = flags as u16 & 0o777;
+                let values = vec![0; count];
                 sets.insert(
                     *next_id,
                     Set {
@@ -192,7 +193,8 @@ impl Linux {
         argument: u64,
     ) -> Reply {
         self.admit(&options::IPC, command as u32)?;
-        let (sets, pid) = (&mut self.nodes[call.node].semaphores.sets, self.processes[call.process].pid);
+        let sets = &mut self.nodes[call.node].semaphores.sets;
+        let pid = self.processes[call.process].pid;
         let set = sets.get_mut(&id).ok_or(Errno::INVAL)?;
         let index = usize::try_from(index).ok().filter(|index| *index < set.values.len()).ok_or(Errno::INVAL);
         match command {
@@ -243,7 +245,8 @@ impl Linux {
 
     /// Takes back the operations with `SEM_UNDO` of a process that has ended.
     pub(in crate::linux) fn undo_semaphores(&mut self, process: ProcessId) {
-        let (node, mut changed) = (self.processes[process].node, Vec::new());
+        let node = self.processes[process].node;
+        let mut changed = Vec::new();
         for (id, set) in &mut self.nodes[node].semaphores.sets {
             for (index, change) in set.take_undo(process) {
                 set.store(index, set.values[index].saturating_add(change).clamp(0, VALUE_MAX));

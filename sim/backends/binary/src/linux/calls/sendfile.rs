@@ -23,7 +23,8 @@ impl Linux {
         pointer: u64,
         count: u64,
     ) -> Reply {
-        let (from, to) = (self.file(call, from)?, self.file(call, to)?);
+        let from = self.file(call, from)?;
+        let to = self.file(call, to)?;
         if !self.files[from].can_read() || !self.files[to].can_write() {
             return Err(Errno::BADF.into());
         }

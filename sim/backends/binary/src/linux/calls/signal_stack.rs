@@ -59,7 +59,8 @@ impl SignalStack {
 impl Linux {
     pub(super) fn sigaltstack(&mut self, call: &Call, new: u64, old: u64) -> Reply {
         let thread = &mut self.threads[call.thread];
-        let (pointer, mut before) = (thread.tracee.stack_pointer(), thread.signal_stack.to_words());
+        let pointer = thread.tracee.stack_pointer();
+        let mut before = thread.signal_stack.to_words();
         if thread.signal_stack.is_in_use(pointer) {
             before[1] |= u64::from(SS_ONSTACK);
         }

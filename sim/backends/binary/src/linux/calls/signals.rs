@@ -79,7 +79,8 @@ impl Linux {
     /// Replaces the thread's mask by the one at `address`, unless that is null, until the call returns.
     pub(super) fn use_mask_while_waiting(&mut self, call: &Call, address: u64) -> Result<(), Errno> {
         if address != 0 && self.threads[call.thread].saved_mask.is_none() {
-            let (mask, thread) = (read_mask(call, address)?, &mut self.threads[call.thread]);
+            let mask = read_mask(call, address)?;
+            let thread = &mut self.threads[call.thread];
             thread.saved_mask = Some(std::mem::replace(&mut thread.mask, mask));
         }
         Ok(())
@@ -114,12 +115,14 @@ impl Linux {
     }
 
     fn may_signal(&self, call: &Call, receiver: ProcessId, signal: u32) -> bool {
-        let (own, other) = (&self.processes[call.process], &self.processes[receiver]);
+        let own = &self.processes[call.process];
+        let other = &self.processes[receiver];
         own.credentials.may_signal(&other.credentials) || signal == SIGCONT && own.session == other.session
     }
 
     pub(super) fn kill_processes(&mut self, call: &Call, target: i32, signal: u32) -> Reply {
-        let (signal, own) = (valid(signal)?, self.processes[call.process].group);
+        let signal = valid(signal)?;
+        let own = self.processes[call.process].group;
         let is_meant = |id: &ProcessId| match target {
             1.. => self.processes[*id].pid == target,
             0 => self.processes[*id].group == own,
@@ -141,7 +144,8 @@ impl Linux {
     }
 
     pub(super) fn kill_thread(&mut self, call: &Call, pid: Option<i32>, tid: i32, signal: u32) -> Reply {
-        let (signal, thread) = (valid(signal)?, self.thread_numbered(call.node, tid).ok_or(Errno::SRCH)?);
+        let signal = valid(signal)?;
+        let thread = self.thread_numbered(call.node, tid).ok_or(Errno::SRCH)?;
         let process = self.threads[thread].process;
         if pid.is_some_and(|pid| pid != self.processes[process].pid) {
             return Err(Errno::SRCH.into());
@@ -154,7 +158,8 @@ impl Linux {
     }
 
     pub(super) fn sigqueue(&mut self, call: &Call, pid: i32, signal: u32, info: u64) -> Reply {
-        let (signal, [_, code, sender, value]) = (valid(signal)?, call.memory.read_words(info)?);
+        let signal = valid(signal)?;
+        let [_, code, sender, value] = call.memory.read_words(info)?;
         // A program must not pose as the kernel or as `kill` to another.
         if (code as i32 >= 0 || code as i32 == SI_TKILL) && pid != call.tid {
             return Err(Errno::PERM.into());

@@ -73,7 +73,8 @@ impl Address {
             (AF_NETLINK, _) => Ok(Address::Netlink { port: word_at(bytes, 4)?, groups: word_at(bytes, 8)? }),
             (AF_PACKET, _) => {
                 let [hardware @ .., _, _] = bytes_at::<8>(bytes, 12)?;
-                let (frame_type, interface) = (port()?, word_at(bytes, 4)?);
+                let frame_type = port()?;
+                let interface = word_at(bytes, 4)?;
                 Ok(Address::Link(LinkAddress {
                     frame_type,
                     interface,

@@ -33,7 +33,8 @@ const READ_ONLY: [OptionName; 7] = [
 
 /// Linux ends the wait of `TCP_DEFER_ACCEPT` only when it repeats its answer to the connection request.
 fn deferral(seconds: u32) -> Duration {
-    let (mut total, mut interval) = (1, 1);
+    let mut total = 1;
+    let mut interval = 1;
     for _ in 1..u8::MAX {
         if total >= seconds {
             break;
@@ -55,10 +56,12 @@ fn set_network_option(options: &mut Options, option: (u32, u32), value: u32) -> 
         (SOL_SOCKET, SO_REUSEPORT) => options.reuse_port = value != 0,
         (SOL_SOCKET, SO_KEEPALIVE) => options.keepalive.enabled = value != 0,
         (SOL_SOCKET, SO_SNDBUF | SO_SNDBUFFORCE) => {
-            (options.send_buffer, options.fixed_send_buffer) = (buffer, true)
+            options.send_buffer = buffer;
+            options.fixed_send_buffer = true;
         }
         (SOL_SOCKET, SO_RCVBUF | SO_RCVBUFFORCE) => {
-            (options.receive_buffer, options.fixed_receive_buffer) = (buffer, true)
+            options.receive_buffer = buffer;
+            options.fixed_receive_buffer = true;
         }
         (TCP, TCP_NODELAY) => options.no_delay = value != 0,
         (TCP, TCP_CORK) => options.cork = value != 0,
@@ -151,7 +154,8 @@ impl Linux {
         address: u64,
         length: u32,
     ) -> Reply {
-        let ((id, socket), length) = (self.socket_with(call, descriptor, option)?, length as usize);
+        let (id, socket) = self.socket_with(call, descriptor, option)?;
+        let length = length as usize;
         let bytes = call.memory.read(address, length.min(64))?;
         let word = |at: usize| word_at(&bytes, 4 * at);
         match (option, socket) {
@@ -184,7 +188,8 @@ impl Linux {
                 own.send_timeout = read_timeval(call.memory, address).map_err(|_| Errno::DOM)?
             }
             (SOL_SOCKET, SO_LINGER) => {
-                let (is_on, seconds) = (word(0)? != 0, word(1)?);
+                let is_on = word(0)? != 0;
+                let seconds = word(1)?;
                 options.abort_on_close = is_on && seconds == 0;
                 options.linger = (is_on && seconds > 0).then(|| Duration::from_secs(seconds.into()));
                 own.stored.insert(option, bytes);

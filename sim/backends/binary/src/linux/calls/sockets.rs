@@ -122,7 +122,8 @@ impl Linux {
     }
 
     pub(super) fn bind(&mut self, call: &Call, descriptor: i32, address: u64, length: u32) -> Reply {
-        let (id, address) = (self.socket_file(call, descriptor)?, Address::read(call, address, length)?);
+        let id = self.socket_file(call, descriptor)?;
+        let address = Address::read(call, address, length)?;
         if let Some(socket) = self.as_packet_socket(id) {
             return self.bind_link((id, socket), &address).map(|()| 0);
         }
@@ -192,7 +193,8 @@ impl Linux {
     }
 
     pub(super) fn connect(&mut self, call: &mut Call, descriptor: i32, address: u64, length: u32) -> Reply {
-        let (id, address) = (self.socket_file(call, descriptor)?, Address::read(call, address, length)?);
+        let id = self.socket_file(call, descriptor)?;
+        let address = Address::read(call, address, length)?;
         if address.inet().is_ok_and(|to| to.ip().to_canonical().is_loopback()) {
             self.meet(cases::LOOPBACK);
         }
@@ -241,7 +243,8 @@ impl Linux {
 
     pub(super) fn shutdown(&mut self, call: &Call, descriptor: i32, how: u32) -> Reply {
         let id = self.socket_file(call, descriptor)?;
-        let (reads, writes) = (how != SHUT_WR, how != SHUT_RD);
+        let reads = how != SHUT_WR;
+        let writes = how != SHUT_RD;
         match self.files[id].kind {
             _ if how > SHUT_RDWR => return Err(Errno::INVAL.into()),
             Kind::Tcp(socket) if self.net.has_finished(socket) => return Err(Errno::NOTCONN.into()),
@@ -256,7 +259,8 @@ impl Linux {
             _ => {}
         }
         let own = &mut self.files[id].socket;
-        (own.read_shut, own.write_shut) = (own.read_shut || reads, own.write_shut || writes);
+        own.read_shut = own.read_shut || reads;
+        own.write_shut = own.write_shut || writes;
         // Programs wake a reader of a UDP socket in this way, although the call fails if the socket has no peer.
         if let Kind::Datagram(socket) = self.files[id].kind {
             self.notify(Channel::Socket(socket));

@@ -122,7 +122,8 @@ impl Linux {
             Kind::Pipe(_) | Kind::Output { .. } => Err(Errno::SPIPE),
             _ => Err(Errno::NODEV),
         }?;
-        let (range, keeps_size) = (offset..offset + length, mode & FALLOC_FL_KEEP_SIZE != 0);
+        let range = offset..offset + length;
+        let keeps_size = mode & FALLOC_FL_KEEP_SIZE != 0;
         let (clears, allocates) = match mode & !FALLOC_FL_KEEP_SIZE {
             0 => (false, true),
             FALLOC_FL_PUNCH_HOLE if keeps_size => (true, false),

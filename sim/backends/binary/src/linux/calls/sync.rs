@@ -165,7 +165,8 @@ impl Linux {
             Some(inode) => vec![self.stores[call.node].tree.inode(InodeId(inode)).journal],
             None => self.nodes[call.node].disk.journals().collect(),
         };
-        let (tree, ticket) = (self.storage(call.node), call.sync.as_mut().expect("the request has begun"));
+        let tree = self.storage(call.node);
+        let ticket = call.sync.as_mut().expect("the request has begun");
         for journal in journals {
             ticket.syncs.push((journal, tree.begin_sync(journal, scope.clone(), ticket.is_refused)?));
             ticket.fails |= asker.is_some_and(|file| tree.journal(journal).take_error(subject, opener(file)));
@@ -206,7 +207,8 @@ impl Linux {
 
     /// Holds a write back while a sync of its file has taken too long.
     pub(super) fn wait_for_journal(&mut self, call: &mut Call, inode: InodeId) -> Result<(), Halt> {
-        let (disk, now) = (&self.nodes[call.node].disk, self.monotonic(call.node));
+        let disk = &self.nodes[call.node].disk;
+        let now = self.monotonic(call.node);
         let is_overdue = |(file, began): &(Option<InodeId>, u64)| {
             file.is_none_or(|file| file == inode)
                 && disk.blocks_writes_after.is_some_and(|limit| now >= began + limit)

@@ -171,7 +171,8 @@ impl Linux {
         if flags & !(TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let (setting, id) = (read_setting(call.memory, new, read_timespec)?, self.file(call, descriptor)?);
+        let setting = read_setting(call.memory, new, read_timespec)?;
+        let id = self.file(call, descriptor)?;
         let Kind::Timer(timer) = self.files[id].kind else { return Err(Errno::INVAL.into()) };
         let base = (flags & TFD_TIMER_ABSTIME != 0).then_some(if timer.is_wall {
             ClockKind::Wall

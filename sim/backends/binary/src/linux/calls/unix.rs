@@ -95,7 +95,8 @@ impl Linux {
         }
         self.stores[call.node].unix_listeners.insert(name.clone(), id);
         let socket = self.unix_socket(id);
-        (socket.name, socket.path) = (Some(name), path);
+        socket.name = Some(name);
+        socket.path = path;
         Ok(())
     }
 
@@ -109,7 +110,8 @@ impl Linux {
             return Err(Errno::INVAL);
         }
         socket.backlog.get_or_insert_default();
-        (socket.peer, socket.backlog_limit) = (peer, (backlog as usize).min(BACKLOG_MAX));
+        socket.peer = peer;
+        socket.backlog_limit = (backlog as usize).min(BACKLOG_MAX);
         Ok(())
     }
 
@@ -130,8 +132,10 @@ impl Linux {
     pub(super) fn connect_unix(&mut self, call: &mut Call, id: FileId, path: Vec<u8>) -> Result<(), Halt> {
         let listener = self.named_socket(call, &path)?;
         let is_shut = self.files[listener].socket.read_shut;
-        let (own, theirs) = (self.unix_socket(id).clone(), self.unix_socket(listener));
-        let (listening, listener_path) = (theirs.peer, theirs.path.clone());
+        let own = self.unix_socket(id).clone();
+        let theirs = self.unix_socket(listener);
+        let listening = theirs.peer;
+        let listener_path = theirs.path.clone();
         match &theirs.backlog {
             _ if theirs.socket_type != own.socket_type => return Err(Errno::PROTOTYPE.into()),
             None => return Err(Errno::CONNREFUSED.into()),
@@ -234,7 +238,8 @@ impl Linux {
         files: &[FileId],
     ) -> Result<usize, Halt> {
         let UnixSocket { socket_type, is_connected, ends, .. } = *self.unix_socket(id);
-        let (is_stream, (_, has_ended)) = (socket_type == SOCK_STREAM, self.ended_directions(id));
+        let is_stream = socket_type == SOCK_STREAM;
+        let (_, has_ended) = self.ended_directions(id);
         match to {
             Some(_) if is_stream => {
                 return Err(if is_connected { Errno::ISCONN } else { Errno::OPNOTSUPP }.into());
@@ -256,7 +261,8 @@ impl Linux {
         if socket_type == SOCK_DGRAM && self.pipes[pipe].readers == 0 {
             // Linux forgets a peer that was closed, and what that has sent.
             let socket = self.unix_socket(id);
-            (socket.is_connected, socket.ends) = (false, Ends::default());
+            socket.is_connected = false;
+            socket.ends = Ends::default();
             self.close_ends(ends);
             return Err(Errno::CONNREFUSED.into());
         }

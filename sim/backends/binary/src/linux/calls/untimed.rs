@@ -24,7 +24,8 @@ fn is_untimed(number: u64, [_, _, protection, flags, ..]: [u64; 6]) -> bool {
 impl Linux {
     /// Runs a thread to the next stop that the scheduler must know. The offers of the fast path stay valid meanwhile.
     pub(in crate::linux) fn run_past_untimed_calls(&mut self, id: ThreadId) -> io::Result<Stop> {
-        let (mut moment, mut count) = (0, 0);
+        let mut moment = 0;
+        let mut count = 0;
         loop {
             let stop = self.run_real_thread(id)?;
             let now = self.supervisor.page.get(field::NOW);

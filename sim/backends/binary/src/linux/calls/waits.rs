@@ -88,7 +88,9 @@ impl Linux {
         if kind > P_PIDFD || options & NEWS == 0 || options & !(NEWS | WNOHANG | WNOWAIT | ANY_CHILD) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let (own, mut target, mut fails_at_once) = (self.processes[call.process].group, target, false);
+        let own = self.processes[call.process].group;
+        let mut target = target;
+        let mut fails_at_once = false;
         if kind == P_PIDFD {
             let process = if target < 0 { Err(Errno::INVAL) } else { self.process_of(call, target) }?;
             fails_at_once = self.files[self.file(call, target)?].is_nonblocking() && options & WNOHANG == 0;

@@ -89,7 +89,8 @@ impl Linux {
     }
 
     pub(super) fn control_watchdog(&mut self, call: &Call, request: u32, address: u64) -> Reply {
-        let (node, memory) = (call.node, &call.memory);
+        let node = call.node;
+        let memory = &call.memory;
         match request {
             WDIOC_GETSUPPORT => memory.write(
                 address,

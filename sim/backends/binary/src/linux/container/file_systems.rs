@@ -76,7 +76,8 @@ impl Linux {
 
     /// Gives a stopped container a new writable layer. The volumes and bind mounts that only it uses begin again too.
     pub fn renew_container(&mut self, node: usize) {
-        let (tree, journal) = (&self.stores[node].tree, self.nodes[node].disk.journal);
+        let tree = &self.stores[node].tree;
+        let journal = self.nodes[node].disk.journal;
         self.volumes.retain(|_, root| tree.inode(*root).journal != journal);
         self.renew_layer(node);
     }
@@ -108,7 +109,8 @@ impl Linux {
         let journal = self.nodes[node].disk.journal;
         self.stores[node].tree.write_back(journal);
         let lasting = std::mem::take(&mut self.container(node).lasting);
-        let (tree, mut private) = (&mut self.stores[node].tree, vec![self.nodes[node].mounts.top.root]);
+        let tree = &mut self.stores[node].tree;
+        let mut private = vec![self.nodes[node].mounts.top.root];
         let is_gone = |root: &InodeId| {
             tree.inode(*root).journal == journal && self.volumes.values().all(|it| it != root)
         };
@@ -141,7 +143,8 @@ impl Linux {
     /// The file system of a mount, unless each start makes a new one.
     fn lasting_root(&mut self, node: usize, mount: &Mount) -> Option<InodeId> {
         if let Source::File { ref content, mode, user, group } = mount.source {
-            let (tree, journal) = (&mut self.stores[node].tree, Some(self.nodes[node].disk.journal));
+            let tree = &mut self.stores[node].tree;
+            let journal = Some(self.nodes[node].disk.journal);
             return Some(tree.new_root(
                 tree.file_with(content),
                 mode & 0o7777,
@@ -151,7 +154,8 @@ impl Linux {
         }
         let name = volume_name(mount)?;
         let root = self.volumes.get(&name).copied().unwrap_or_else(|| self.create_volume(node, name));
-        let (tree, node) = (&mut self.stores[node].tree, &mut self.nodes[node]);
+        let tree = &mut self.stores[node].tree;
+        let node = &mut self.nodes[node];
         if !tree.inode(root).is_volatile
             && node.disk.journals().all(|journal| journal != tree.inode(root).journal)
         {
@@ -192,7 +196,8 @@ impl Linux {
         if (0..lasting.len()).any(|next| lasting[..next].contains(&lasting[next])) {
             self.meet(cases::MOUNTED_TWICE);
         }
-        let (tree, node) = (&mut self.stores[at].tree, &mut self.nodes[at]);
+        let tree = &mut self.stores[at].tree;
+        let node = &mut self.nodes[at];
         let container = node.container.as_mut().expect("the node is a container");
         node.mounts.others.clear();
         container.in_memory.drain(..).for_each(|root| tree.discard(root));
@@ -224,7 +229,8 @@ impl Linux {
 
     /// Adds or replaces a file, durably. In a container it is a mount, as Docker's `/etc/hosts` is, and outlasts the writable layer.
     pub fn put_file(&mut self, node: usize, path: &str, bytes: &[u8]) {
-        let (tree, node) = (&mut self.stores[node].tree, &mut self.nodes[node]);
+        let tree = &mut self.stores[node].tree;
+        let node = &mut self.nodes[node];
         let Some(container) = &mut node.container else { return tree.put_file(path, bytes) };
         if container.sandbox.mounts.iter().any(|mount| Path::new(&mount.target) == Path::new(path)) {
             return;

@@ -142,7 +142,8 @@ impl Linux {
         let init = &mut self.processes[id];
         let words = [INIT, "--"].into_iter().chain(command.words.iter().map(String::as_str));
         init.started_with = Rc::new(Exec { arguments: words.map(Vec::from).collect(), ..Exec::default() });
-        (init.executable, init.name) = (INIT.into(), b"docker-init".into());
+        init.executable = INIT.into();
+        init.name = b"docker-init".into();
         init.credentials = init.credentials.after_exec(init.credentials.owner(), 0);
         let child = Process { group: pid, ..init.child(pid, id) };
         self.add_process(child)
@@ -164,7 +165,8 @@ impl Linux {
             self.signal_pause(id, info.signal);
             return true;
         }
-        let (is_futile, is_built_in) = (UNBLOCKABLE & bit(info.signal) != 0, self.is_built_in_init(id));
+        let is_futile = UNBLOCKABLE & bit(info.signal) != 0;
+        let is_built_in = self.is_built_in_init(id);
         if is_built_in
             && !is_futile
             && info.signal != SIGCHLD

@@ -11,7 +11,9 @@ const DATA_LINK: &[u8] = b"..data";
 
 /// Returns a path below the root of a volume. Missing folders get the owner and the permissions of that root.
 pub(super) fn sub_path(tree: &mut Tree, root: InodeId, path: &str) -> InodeId {
-    let (owner, permissions, mut found) = (tree.inode(root).owner, tree.inode(root).permissions, root);
+    let owner = tree.inode(root).owner;
+    let permissions = tree.inode(root).permissions;
+    let mut found = root;
     for end in path.match_indices('/').map(|(at, _)| at).chain([path.len()]) {
         let Ok(((folder, name), inode)) = Mounts::alone(root).walk(tree, &path[..end], false) else { break };
         found = inode.unwrap_or_else(|| {
@@ -43,15 +45,19 @@ impl Linux {
     /// Writes the files into a new folder, points `..data` to it, and links their names through `..data`.
     pub fn fill_pod_volume(&mut self, node: usize, name: &str, files: &[VolumeFile]) {
         self.learn_passwords_in(files);
-        let (root, now) = (self.volumes[&VolumeName::Named(name.to_owned())], self.wall(node));
-        let (tree, folder_name) = (&mut self.stores[node].tree, format!("..{}", self.now).into_bytes());
-        let (earlier, owner) = (tree.list(root), tree.inode(root).owner);
+        let root = self.volumes[&VolumeName::Named(name.to_owned())];
+        let now = self.wall(node);
+        let tree = &mut self.stores[node].tree;
+        let folder_name = format!("..{}", self.now).into_bytes();
+        let earlier = tree.list(root);
+        let owner = tree.inode(root).owner;
         let folder = tree.add(root, &folder_name, Body::empty_directory(), 0o755);
         for (path, bytes, mode) in files {
             if let Ok(((parent, name), _)) = Mounts::alone(folder).walk(tree, path, true) {
                 let file = tree.add(parent, &name, tree.file_with(bytes), *mode);
                 let inode = tree.inode_mut(file);
-                (inode.owner, inode.modified) = (owner, now);
+                inode.owner = owner;
+                inode.modified = now;
             }
         }
         let names: BTreeSet<&[u8]> =

@@ -76,7 +76,8 @@ impl Linux {
             let tree = &mut self.stores[node].tree;
             let (_, inode) = self.nodes[node].mounts.walk(tree, path, false).ok()?;
             let is_in_image = tree.inode(inode?).file_system == self.nodes[node].mounts.top.root;
-            let (content, name) = (tree.content(inode?)?, path.rsplit('/').next()?);
+            let content = tree.content(inode?)?;
+            let name = path.rsplit('/').next()?;
             let is_interpreter = INTERPRETERS.iter().any(|it| {
                 name.split(|letter: char| letter == '.' || letter.is_ascii_digit()).next() == Some(it)
             });

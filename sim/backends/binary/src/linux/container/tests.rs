@@ -39,8 +39,8 @@ fn started<const N: usize>(sandboxes: [Sandbox; N], seed: u64) -> (Linux, [JobId
 
 /// The words that a script prints within ten seconds.
 fn shell(linux: &mut Linux, node: usize, script: &str) -> String {
-    let (job, mut output) =
-        (linux.start_job(node, &Command::new(["sh", "-c", script]), false).unwrap(), Vec::new());
+    let job = linux.start_job(node, &Command::new(["sh", "-c", script]), false).unwrap();
+    let mut output = Vec::new();
     linux.run_job(job, 10 * SECOND, &mut |_, bytes| output.extend_from_slice(bytes));
     assert_eq!(linux.problems(), [""; 0]);
     String::from_utf8_lossy(&output).split_whitespace().collect::<Vec<_>>().join(" ")
@@ -204,7 +204,8 @@ fn the_place_of_an_images_files_changes_no_digest_and_needs_no_fingerprint() {
     let digest = |name: &str, seed| {
         let content = cache.path().join(name);
         let size = std::fs::copy("/bin/sh", &content).unwrap();
-        let (file, mut sandbox) = (Entry::new(Kind::File { content, size }, 0o755), sandbox(&[]));
+        let file = Entry::new(Kind::File { content, size }, 0o755);
+        let mut sandbox = sandbox(&[]);
         Arc::make_mut(&mut sandbox.image).root.kind =
             Kind::Directory(Arc::new([("sh".into(), file.clone()), ("link".into(), file)].into()));
         let (mut linux, _) = started([sandbox], seed);

@@ -87,9 +87,11 @@ impl Linux {
     /// Lets a thread that is due wait until it has paid, and returns whether it must.
     pub(super) fn postpones(&mut self, id: ThreadId) -> bool {
         let thread = &mut self.threads[id];
-        let (node, debt) = (thread.node, thread.debt.paid_at.saturating_sub(self.now));
+        let node = thread.node;
+        let debt = thread.debt.paid_at.saturating_sub(self.now);
         if debt > GRACE {
-            (thread.busy_since, thread.cpu_time_at_rest) = (None, thread.cpu_time);
+            thread.busy_since = None;
+            thread.cpu_time_at_rest = thread.cpu_time;
             self.set_timer(node, self.monotonic(node) + debt, Alarm::Scheduled(id));
         }
         debt > GRACE
@@ -115,8 +117,10 @@ impl Linux {
     /// The files of an image are taken to be cached.
     pub(super) fn charge_read(&mut self, id: ThreadId, inode: InodeId, bytes: usize) {
         let Some(costs) = self.meter.costs.clone() else { return };
-        let (node, process) = (self.threads[id].node, self.threads[id].process);
-        let (file, length) = (self.length_of(node, inode), bytes as u64);
+        let node = self.threads[id].node;
+        let process = self.threads[id].process;
+        let file = self.length_of(node, inode);
+        let length = bytes as u64;
         let entry = self.stores[node].tree.inode(inode);
         if entry.is_volatile || entry.is_host && entry.file_system == self.nodes[node].mounts.top.root {
             return;
@@ -161,21 +165,22 @@ impl Linux {
         let earlier = all.iter().rposition(|it| (it.0, it.1, it.2.kind) == (process, is_output, kind));
         let at = earlier.filter(|at| all[*at].2.until.0 + PAUSE_MAX / 1_000 >= from.0).unwrap_or_else(|| {
             let mut work = Work::default();
-            (work.node, work.kind, work.from) = (self.processes[process].node as u16, kind, from);
+            work.node = self.processes[process].node as u16;
+            work.kind = kind;
+            work.from = from;
             all.push((process, is_output, work));
             all.len() - 1
         });
         let work = &mut all[at].2;
-        (work.until, work.bytes) = (work.until.max(until), work.bytes + bytes);
+        work.until = work.until.max(until);
+        work.bytes = work.bytes + bytes;
         work
     }
 
     /// Notes the work that a process leaves undone as it ends.
     pub(super) fn end_work(&mut self, process: ProcessId) {
-        let (now, size) = (
-            self.time_of_run(self.now),
-            self.meter.costs.as_ref().and_then(|it| it.known.data_size).unwrap_or(0),
-        );
+        let now = self.time_of_run(self.now);
+        let size = self.meter.costs.as_ref().and_then(|it| it.known.data_size).unwrap_or(0);
         for (.., work) in self.meter.work.iter_mut().filter(|it| it.0 == process) {
             // A server that loads may handle a signal between two marks.
             work.is_interrupted = match work.is_calculated {

@@ -77,7 +77,8 @@ impl Linux {
         descriptor: i32,
         socket: SocketId,
     ) -> usize {
-        let (room, process) = (self.net.room(socket), &self.processes[process]);
+        let room = self.net.room(socket);
+        let process = &self.processes[process];
         if !self.holds_sample(process.node) {
             return room;
         }
@@ -107,14 +108,13 @@ impl Linux {
         length: usize,
     ) {
         let Some(costs) = self.sample().filter(|_| length >= MARK.len()) else { return };
-        let (is_server, is_socket) = (self.is_server(&costs, call.process), self.files[id].is_socket());
+        let is_server = self.is_server(&costs, call.process);
+        let is_socket = self.files[id].is_socket();
         if is_socket && !is_server {
             return;
         }
-        let (count, is_log) = (
-            self.new_marks(id, &buffers.read(length).unwrap_or_default()),
-            costs.is_log(&self.files[id].kind),
-        );
+        let count = self.new_marks(id, &buffers.read(length).unwrap_or_default());
+        let is_log = costs.is_log(&self.files[id].kind);
         let debt = &mut self.threads[call.thread].debt;
         debt.has_read_log = if count > 0 { is_log } else { debt.has_read_log };
         let (kind, count, rate) = match (is_server, costs.load, costs.import) {
@@ -145,7 +145,8 @@ impl Linux {
     pub(in crate::linux) fn weigh_output(&mut self, call: &Call, id: FileId, bytes: &[u8]) {
         self.begin_logged_steps(call, bytes);
         let Some(costs) = self.sample() else { return };
-        let (is_server, kind) = (self.is_server(&costs, call.process), &self.files[id].kind);
+        let is_server = self.is_server(&costs, call.process);
+        let kind = &self.files[id].kind;
         let is_file = matches!(kind, Kind::Regular { .. });
         // With TLS, a server's own pipe is the last place that shows the marks of a copy.
         if is_server && costs.load.is_none()
@@ -169,7 +170,9 @@ impl Linux {
             _ if costs.is_encrypted || is_fetched => costs.rate_of_sends(),
             own => costs.disk.min(own.unwrap_or(u64::MAX)),
         };
-        let (cost, debt, busy) = (nanos(bytes, rate), &mut self.threads[call.thread].debt, &self.meter.busy);
+        let cost = nanos(bytes, rate);
+        let debt = &mut self.threads[call.thread].debt;
+        let busy = &self.meter.busy;
         // Real bytes would have been written while the thread was waiting for them.
         let awaited_since = if busy.end + PAUSE_MAX >= self.now { busy.start } else { self.now };
         let from = debt.written_at.max(awaited_since).max(self.now.saturating_sub(cost));
@@ -214,7 +217,8 @@ impl Linux {
         let bytes = self.new_marks(id, bytes) * costs.weight;
         if bytes > 0 {
             let cost = nanos(bytes, costs.rate_of_sends());
-            (self.threads[call.thread].debt.undecided, self.files[id].passage.is_held) = (0, true);
+            self.threads[call.thread].debt.undecided = 0;
+            self.files[id].passage.is_held = true;
             self.set_timer(call.node, self.monotonic(call.node) + cost, Alarm::Sent(id));
             let peer =
                 if let Kind::Tcp(socket) = self.files[id].kind { self.net.connection(socket) } else { None };

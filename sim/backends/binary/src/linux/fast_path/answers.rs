@@ -36,8 +36,8 @@ impl Linux {
     pub(super) fn learn_habits(&mut self, call: &Call) {
         let [first, second, third, fourth, ..] = call.arguments.map(|argument| argument as i32);
         let kind = self.open_at(call.thread, Some(first)).map(|(.., kind)| kind);
-        let (is_counter, is_pipe) =
-            (matches!(kind, Some(Kind::Counter { .. })), matches!(kind, Some(Kind::Pipe(_))));
+        let is_counter = matches!(kind, Some(Kind::Counter { .. }));
+        let is_pipe = matches!(kind, Some(Kind::Pipe(_)));
         let habits = &mut self.threads[call.thread].fast_path.habits;
         habits.last_used = Some(first);
         match Sysno::new(call.number as usize) {
@@ -69,7 +69,8 @@ impl Linux {
     }
 
     pub(super) fn offer_answers(&mut self, id: ThreadId) {
-        let (process, habits) = (self.threads[id].process, self.threads[id].fast_path.habits);
+        let process = self.threads[id].process;
+        let habits = self.threads[id].fast_path.habits;
         let quiet = self.quiet_epoll(id, None);
         let closable = self
             .open_at(id, habits.last_used)
@@ -111,7 +112,8 @@ impl Linux {
 
     /// Brings about the effects of a call that the thread has answered itself. `detail` is the second number of its record.
     pub(super) fn replay_answer(&mut self, id: ThreadId, call: Sysno, detail: usize, result: usize) {
-        let (process, habits) = (self.threads[id].process, self.threads[id].fast_path.habits);
+        let process = self.threads[id].process;
+        let habits = self.threads[id].fast_path.habits;
         match call {
             Sysno::futex if result > 0 && detail < field::NATIVE_DATA => {
                 let key = Channel::Futex(FutexKey::Private(process, self.supervisor.page.get(detail)));

@@ -96,12 +96,14 @@ impl Linux {
         if !self.fast_path.is_enabled {
             return;
         }
-        let (id, owner) = (call.thread, call.process);
+        let id = call.thread;
+        let owner = call.process;
         if SERVED.iter().any(|served| served.id() as u64 == call.number) {
             self.expect_use(id, call.arguments[0] as i32);
         }
         self.learn_habits(call);
-        let (thread, process) = (&mut self.threads[id], &mut self.processes[owner]);
+        let thread = &mut self.threads[id];
+        let process = &mut self.processes[owner];
         // A site that is not patched would not take the offer.
         thread.fast_path.reading = read_ahead::Reading::after(call, thread.fast_path.reading)
             .filter(|_| thread.tracee.next_instruction().is_none());
@@ -138,16 +140,18 @@ impl Linux {
 
     /// Fills the slots for a thread that is about to continue.
     pub(super) fn offer(&mut self, id: ThreadId) {
-        let (process, node) = (self.threads[id].process, self.threads[id].node);
+        let process = self.threads[id].process;
+        let node = self.threads[id].node;
         self.fast_path.offered.clear();
         let is_open =
             self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none() && !self.watches_sends();
         let descriptors = if is_open { &self.threads[id].fast_path.descriptors[..] } else { &[] };
-        let (mut at, mut input) = (field::SLOTS, field::INPUT);
+        let mut at = field::SLOTS;
+        let mut input = field::INPUT;
         for descriptor in descriptors {
             let Some((socket, is_nonblocking)) = self.tcp_socket_at(process, *descriptor) else { continue };
-            let (unread, room) =
-                (self.net.unread(socket), self.room_without_marks(process, *descriptor, socket));
+            let unread = self.net.unread(socket);
+            let room = self.room_without_marks(process, *descriptor, socket);
             // Without room the socket is full, or it is not open and has errors to report.
             if room == 0 || self.fast_path.offered.contains(&socket) {
                 continue;
@@ -166,7 +170,8 @@ impl Linux {
             page.set_u32(at + slot::THEN, then);
             page.set_u32(at + slot::ROOM, room.min(SHARED_SIZE as usize) as u32);
             self.fast_path.offered.push(socket);
-            (at, input) = (at + slot::SIZE, input + length);
+            at = at + slot::SIZE;
+            input = input + length;
         }
         self.supervisor.page.set(field::SLOTS_END, at as u64);
         self.supervisor.page.set(field::LOG_END, field::LOG as u64);
@@ -199,16 +204,15 @@ impl Linux {
         let mut at = field::LOG;
         while at + record::SIZE <= end {
             let page = &self.supervisor.page;
-            let (number, result) = (
-                common_number(page.get_u32(at + record::NUMBER).into()),
-                page.get(at + record::RESULT) as i64,
-            );
-            let (detail, length) = (page.get_u32(at + record::SLOT) as usize, result.max(0) as usize);
+            let number = common_number(page.get_u32(at + record::NUMBER).into());
+            let result = page.get(at + record::RESULT) as i64;
+            let detail = page.get_u32(at + record::SLOT) as usize;
+            let length = result.max(0) as usize;
             let Some(call) = Sysno::new(number as usize) else { return };
             self.set_now(page.get(at + record::TIME).min(self.now + super::SECOND));
             at += record::SIZE;
-            let (socket, mut written) =
-                (self.fast_path.offered.get(detail.wrapping_sub(field::SLOTS) / slot::SIZE), 0);
+            let socket = self.fast_path.offered.get(detail.wrapping_sub(field::SLOTS) / slot::SIZE);
+            let mut written = 0;
             match (call, socket.copied()) {
                 (Sysno::read, _) if detail == field::FILE_SLOT => self.replay_file_read(id, length),
                 (Sysno::read, _) if detail == field::PIPE_INPUT => self.replay_pipe_read(id),

@@ -21,7 +21,8 @@ pub(super) struct Reading {
 
 impl Reading {
     pub(super) fn after(call: &Call, last: Option<Reading>) -> Option<Reading> {
-        let (descriptor, piece) = (call.arguments[0] as i32, call.arguments[2]);
+        let descriptor = call.arguments[0] as i32;
+        let piece = call.arguments[2];
         let goes_on = last.is_some_and(|last| last.descriptor == descriptor) && piece <= PIECE_MAX;
         let ahead = if goes_on { (piece * PIECES_AHEAD) as usize } else { 0 };
         (call.number == Sysno::read.id() as u64).then_some(Reading { descriptor, ahead })
@@ -55,7 +56,8 @@ impl Linux {
     fn read_ahead(&mut self, id: ThreadId, reading: Reading, room: usize) -> Option<(FileId, Vec<u8>, u32)> {
         let process = &self.processes[self.threads[id].process];
         let file = process.descriptors.get(reading.descriptor)?.file;
-        let (open, faults) = (&self.files[file], &self.nodes[process.node].disk.faults);
+        let open = &self.files[file];
+        let faults = &self.nodes[process.node].disk.faults;
         let Kind::Regular { inode, offset, .. } = open.kind else { return None };
         // The thread could change a mapped file without a stop.
         let is_mapped = process.shared_mappings.iter().any(|mapping| mapping.inode == inode);
@@ -77,8 +79,8 @@ impl Linux {
 
     pub(super) fn replay_file_read(&mut self, id: ThreadId, length: usize) {
         let file = self.fast_path.offered_file.and_then(|file| self.files.get_mut(file));
-        if let Some(Kind::Regular { inode, offset, .. }) =
-            file.map(|file| &mut file.kind).filter(|_| length > 0)
+        if let Some(Kind::Regular { inode, offset, .. }) = file.map(|file| &mut file.kind)
+            && length > 0
         {
             *offset = offset.saturating_add(length as u64);
             let inode = *inode;

@@ -69,7 +69,8 @@ impl Content {
     pub(super) fn load(&mut self) -> io::Result<u64> {
         let mut size = self.seen.as_ref().map_or(0, |seen| seen.len() as u64 * PAGE);
         if self.is_own() {
-            let (mut extents, seen) = (Extents::default(), self.seen.take());
+            let mut extents = Extents::default();
+            let seen = self.seen.take();
             self.visit_pages(0..self.length, |page, bytes| {
                 // The search for stores skips holes, and must still find a page that a mapping has cleared.
                 if *bytes != ZEROS[..bytes.len()]
@@ -79,7 +80,8 @@ impl Content {
                 }
             })?;
             size += extents.size();
-            (self.source, self.seen) = (Source::Bytes(extents.into()), seen);
+            self.source = Source::Bytes(extents.into());
+            self.seen = seen;
         }
         self.close();
         Ok(size)
@@ -121,7 +123,8 @@ impl Content {
             Source::Host(path) => _ = io::copy(&mut File::open(path)?, &mut own)?,
             Source::Own | Source::Memory(_) => {}
         }
-        (self.source, self.handle) = (source, Some(own));
+        self.source = source;
+        self.handle = Some(own);
         Ok(())
     }
 
@@ -190,7 +193,8 @@ impl Content {
 
     /// A mapping can store behind the end of its file. Only some of the host's file systems clear that when the file grows.
     fn clear_tail(&mut self, new_length: u64) -> io::Result<()> {
-        let (from, to) = (self.length, self.length.next_multiple_of(PAGE).min(new_length));
+        let from = self.length;
+        let to = self.length.next_multiple_of(PAGE).min(new_length);
         if self.seen.is_none() || from >= to {
             return Ok(());
         }
@@ -226,7 +230,8 @@ impl Content {
 
     /// Shows the pages of a range with their numbers, but skips most of those in holes.
     fn visit_pages(&mut self, range: Range<u64>, mut visit: impl FnMut(u64, &[u8])) -> io::Result<()> {
-        let (mut offset, end) = (range.start / PAGE * PAGE, range.end.min(self.length));
+        let mut offset = range.start / PAGE * PAGE;
+        let end = range.end.min(self.length);
         while offset < end {
             // Databases map files that are huge and almost empty.
             offset = match rustix::fs::seek(self.handle()?, SeekFrom::Data(offset)) {
@@ -275,7 +280,8 @@ impl Cache for Content {
         self.length = self.length.max(end);
         let Some(seen) = &mut self.seen else { return Ok(()) };
         for page in offset / PAGE..end.div_ceil(PAGE) {
-            let (from, to) = (offset.max(page * PAGE), end.min((page + 1) * PAGE));
+            let from = offset.max(page * PAGE);
+            let to = end.min((page + 1) * PAGE);
             let part = &bytes[(from - offset) as usize..(to - offset) as usize];
             let copy = seen.entry(page).or_insert_with(|| ZEROS.to_vec());
             copy[(from % PAGE) as usize..][..part.len()].copy_from_slice(part);

@@ -20,7 +20,8 @@ impl Tree {
             let path = places
                 .fold(String::new(), |below, (_, name)| format!("/{}{below}", String::from_utf8_lossy(name)));
             for (name, id) in entries.iter().filter_map(|(name, id)| Some((name, (*id)?))) {
-                let (inode, path) = (self.inode(id), format!("{path}/{}", String::from_utf8_lossy(name)));
+                let inode = self.inode(id);
+                let path = format!("{path}/{}", String::from_utf8_lossy(name));
                 let is_written = matches!(&inode.body, Body::File(content) if content.host_path().is_none() && content.len() > 0);
                 if is_written
                     && !inode.is_volatile
@@ -60,7 +61,8 @@ impl Tree {
                 continue;
             };
             let content = self.file(id).0;
-            let (byte, sector) = (content.read(at, 1)?[0], at / SECTOR * SECTOR);
+            let byte = content.read(at, 1)?[0];
+            let sector = at / SECTOR * SECTOR;
             let zeros = vec![0; SECTOR.min(content.len() - sector) as usize];
             match harm {
                 FileHarm::FlippedBit => self.write(id, at, &[byte ^ 1 << ((choice >> 8) % 8)])?,

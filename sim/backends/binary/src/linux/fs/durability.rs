@@ -73,7 +73,9 @@ impl Tree {
     pub fn resize(&mut self, id: InodeId, length: u64) -> io::Result<()> {
         self.note_stores(id, length..u64::MAX)?;
         let grows = length > self.file(id).0.len();
-        if let Some(pages) = self.pages_in_memory(id).filter(|_| !grows) {
+        if let Some(pages) = self.pages_in_memory(id)
+            && !grows
+        {
             pages.remove(length.div_ceil(PAGE)..u64::MAX);
         }
         match self.file(id) {
@@ -172,7 +174,9 @@ impl Tree {
 
     /// Changes entries in one step, which a power loss takes back as a whole or not at all.
     pub fn change(&mut self, entries: Vec<Entry>, now: i64) {
-        let (is_rename, mut undo, mut places) = (entries.len() > 1, Vec::new(), Vec::new());
+        let is_rename = entries.len() > 1;
+        let mut undo = Vec::new();
+        let mut places = Vec::new();
         // An exchange of two names leaves no name empty, and ext4 does not protect it.
         let is_move = is_rename && entries[0].2.is_none();
         for (directory, name, inode) in entries {

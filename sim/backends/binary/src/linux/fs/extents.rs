@@ -30,12 +30,11 @@ impl Extents {
 
     /// Fills a buffer that holds zeros.
     pub(super) fn read(&self, offset: u64, into: &mut [u8]) {
-        let (first, end) = (
-            self.0.partition_point(|(at, bytes)| at + bytes.len() as u64 <= offset),
-            offset + into.len() as u64,
-        );
+        let first = self.0.partition_point(|(at, bytes)| at + bytes.len() as u64 <= offset);
+        let end = offset + into.len() as u64;
         for (at, bytes) in self.0[first..].iter().take_while(|(at, _)| *at < end) {
-            let (from, to) = (offset.max(*at), end.min(at + bytes.len() as u64));
+            let from = offset.max(*at);
+            let to = end.min(at + bytes.len() as u64);
             into[(from - offset) as usize..(to - offset) as usize]
                 .copy_from_slice(&bytes[(from - at) as usize..(to - at) as usize]);
         }
@@ -56,7 +55,8 @@ mod tests {
 
     #[test]
     fn every_range_reads_as_in_the_whole_file() {
-        let (whole, mut extents) = (b"\0\0abcd\0e\0\0", Extents::default());
+        let whole = b"\0\0abcd\0e\0\0";
+        let mut extents = Extents::default();
         [(2, "ab"), (4, "cd"), (7, "e")].into_iter().for_each(|(at, text)| extents.push(at, text.as_bytes()));
         for (from, to) in (0..whole.len()).flat_map(|from| (from..=whole.len()).map(move |to| (from, to))) {
             let mut read = vec![0; to - from];

@@ -225,15 +225,13 @@ impl Tree {
     /// Copies the image's files and folders in `/run` and `/dev/shm`, which each boot restores.
     pub(super) fn files_at_boot(&self) -> Vec<(PathBuf, Body, u32)> {
         let copy = |(folder, name, id): (InodeId, Vec<u8>, InodeId)| {
-            let (path, inode) = (
-                PathBuf::from(OsString::from_vec(Mounts::alone(Tree::ROOT).path(
-                    self,
-                    Tree::ROOT,
-                    folder,
-                    Some(&name),
-                ))),
-                self.inode(id),
-            );
+            let path = PathBuf::from(OsString::from_vec(Mounts::alone(Tree::ROOT).path(
+                self,
+                Tree::ROOT,
+                folder,
+                Some(&name),
+            )));
+            let inode = self.inode(id);
             let body = if self.directory(id).is_some() {
                 Body::empty_directory()
             } else {

@@ -12,8 +12,10 @@ impl Tree {
     /// Makes an inode without a name the root of a new file system, which is in memory unless it has a journal.
     pub fn make_root(&mut self, id: InodeId, journal: Option<usize>) -> InodeId {
         let inode = self.inode_mut(id);
-        (inode.file_system, inode.links) = (id, 1);
-        (inode.journal, inode.is_volatile) = (journal.unwrap_or(0), journal.is_none());
+        inode.file_system = id;
+        inode.links = 1;
+        inode.journal = journal.unwrap_or(0);
+        inode.is_volatile = journal.is_none();
         self.directory_mut(id).into_iter().for_each(|directory| directory.parent = id);
         self.spaces.insert((id, journal.is_none()), Space::default());
         id
@@ -43,12 +45,15 @@ impl Tree {
 
     /// A run must not depend on who has checked out the user's files, or when. But some images ask for a `chown` of their folders.
     pub(super) fn import_bound(&mut self, path: &Path, project_owner: Option<u32>) -> Option<InodeId> {
-        let (real, id) = (path.symlink_metadata().ok()?, self.import(path)?);
+        let real = path.symlink_metadata().ok()?;
+        let id = self.import(path)?;
         self.bound.insert(path.to_owned());
         let is_chosen = project_owner.is_some_and(|usual| ![0, usual].contains(&real.uid()));
         let owner = if is_chosen { Owner { user: real.uid(), group: real.gid() } } else { Owner::USER };
         let inode = self.inode_mut(id);
-        (inode.owner, inode.modified, inode.is_host) = (owner, CREATED, false);
+        inode.owner = owner;
+        inode.modified = CREATED;
+        inode.is_host = false;
         self.directory_mut(id)
             .into_iter()
             .for_each(|it| it.lower = Some(Lower::Bound(path.to_owned(), project_owner)));
@@ -67,7 +72,8 @@ impl Tree {
         };
         let id = self.create(body, entry.mode & 0o7777, entry.modified.saturating_mul(1_000_000_000));
         let inode = self.inode_mut(id);
-        (inode.owner, inode.is_host) = (Owner { user: entry.user, group: entry.group }, true);
+        inode.owner = Owner { user: entry.user, group: entry.group };
+        inode.is_host = true;
         id
     }
 
@@ -94,9 +100,12 @@ impl Tree {
     pub fn fill_volume(&mut self, volume: InodeId, folder: InodeId) {
         let Some(lower) = self.directory(folder).map(|it| it.lower.clone()) else { return };
         if self.list(volume).is_empty() {
-            let (owner, permissions) = (self.inode(folder).owner, self.inode(folder).permissions);
+            let owner = self.inode(folder).owner;
+            let permissions = self.inode(folder).permissions;
             let root = self.inode_mut(volume);
-            (root.body, root.owner, root.permissions) = (Body::directory_over(lower), owner, permissions);
+            root.body = Body::directory_over(lower);
+            root.owner = owner;
+            root.permissions = permissions;
             self.directory_mut(volume).into_iter().for_each(|directory| directory.parent = volume);
         }
     }

@@ -95,7 +95,9 @@ impl Mounts {
     /// The path of a folder, or of a name in it, for a process with this root.
     pub fn path(&self, tree: &Tree, root: InodeId, mut id: InodeId, name: Option<&[u8]>) -> Vec<u8> {
         let mut names = Vec::from_iter(name);
-        while let Some((parent, name)) = self.place_of(tree, id).filter(|_| id != root) {
+        while let Some((parent, name)) = self.place_of(tree, id)
+            && id != root
+        {
             names.push(name);
             id = parent;
         }
@@ -107,7 +109,8 @@ impl Mounts {
     /// `creates`, except the last one.
     pub fn walk(&self, tree: &mut Tree, path: &str, creates: bool) -> Result<(Place, Option<InodeId>)> {
         let mut rest: Vec<Vec<u8>> = components(path.as_bytes()).collect();
-        let (mut directory, mut links) = (self.top.root, 0);
+        let mut directory = self.top.root;
+        let mut links = 0;
         while let Some(name) = rest.pop() {
             tree.directory(directory).ok_or(Errno::NOTDIR)?;
             let found = match &name[..] {
@@ -156,8 +159,8 @@ impl Mounts {
         let line = |(at, (folder, name, it)): (usize, &(InodeId, Option<&[u8]>, Mounted))| {
             let path = self.path(tree, self.top.root, *folder, *name);
             let path = String::from_utf8_lossy(&path).replace('\\', "\\134").replace(' ', "\\040");
-            let (Format { name, source, .. }, access) =
-                (it.format, if it.is_read_only { "ro" } else { "rw" });
+            let Format { name, source, .. } = it.format;
+            let access = if it.is_read_only { "ro" } else { "rw" };
             if !is_detailed {
                 return format!("{source} {path} {name} {access},relatime 0 0\n");
             }

@@ -238,7 +238,8 @@ impl Linux {
             return format!("{value}\n").into_bytes();
         }
         let uptime = self.monotonic(node) / SECOND;
-        let (total, free) = (MEMORY_BYTES >> 10, (MEMORY_BYTES >> 10) * 3 / 4);
+        let total = MEMORY_BYTES >> 10;
+        let free = (MEMORY_BYTES >> 10) * 3 / 4;
         let text = match path {
             "/cgroups" if self.is_container(node) => {
                 let lines = ["cpuset", "cpu", "cpuacct", "blkio", "memory", "pids"]
@@ -277,7 +278,9 @@ impl Linux {
 
     fn process_text(&self, id: ProcessId, file: &str) -> Vec<u8> {
         let process = &self.processes[id];
-        let (pid, parent, threads) = (process.pid, self.parent_pid(id), process.threads.len());
+        let pid = process.pid;
+        let parent = self.parent_pid(id);
+        let threads = process.threads.len();
         let name = String::from_utf8_lossy(&process.name);
         let state = match process {
             Process { status: Some(_), .. } => 'Z',

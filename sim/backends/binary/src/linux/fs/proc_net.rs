@@ -53,8 +53,8 @@ fn hex(ip: impl Into<IpAddr>) -> String {
 
 fn socket_line(at: usize, socket: &Listed, ends: [SocketAddr; 2], (inode, user): (u32, u32)) -> String {
     let [local, remote] = ends.map(|end| format!("{}:{:04X}", hex(end.ip()), end.port()));
-    let (state, queues) =
-        (socket.state as u8, format!("{:08X}:{:08X}", socket.unacknowledged, socket.unread));
+    let state = socket.state as u8;
+    let queues = format!("{:08X}:{:08X}", socket.unacknowledged, socket.unread);
     format!(
         "{at:4}: {local} {remote} {state:02X} {queues} 00:00000000 00000000 {user:5}        0 {inode} 1 {:016} 0\n",
         0
@@ -62,9 +62,12 @@ fn socket_line(at: usize, socket: &Listed, ends: [SocketAddr; 2], (inode, user):
 }
 
 fn unix_line(id: FileId, socket: &UnixSocket) -> String {
-    let (flags, state) = (u32::from(socket.backlog.is_some()) << 16, if socket.is_connected { 3 } else { 1 });
+    let flags = u32::from(socket.backlog.is_some()) << 16;
+    let state = if socket.is_connected { 3 } else { 1 };
     let path = String::from_utf8_lossy(&socket.path).replace('\0', "@");
-    let (kind, inode, gap) = (socket.socket_type, socket_inode(id), if path.is_empty() { "" } else { " " });
+    let kind = socket.socket_type;
+    let inode = socket_inode(id);
+    let gap = if path.is_empty() { "" } else { " " };
     format!("{:016}: 00000002 00000000 {flags:08X} {kind:04X} {state:02X} {inode:5}{gap}{path}\n", 0)
 }
 
@@ -75,7 +78,8 @@ fn route_line(network: Ipv4Addr, prefix: u8) -> String {
 
 impl Linux {
     pub(super) fn network_text(&self, node: usize, path: &str) -> String {
-        let (host, is_ipv6) = (self.nodes[node].host, path.ends_with('6'));
+        let host = self.nodes[node].host;
+        let is_ipv6 = path.ends_with('6');
         match path {
             "/net/arp" => self.arp_table(host),
             "/net/dev" => {

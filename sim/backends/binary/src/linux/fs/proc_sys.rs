@@ -24,7 +24,8 @@ fn changed(old: &str, written: &str) -> Result<String, Errno> {
 
 impl Linux {
     fn holder_of(&self, node: usize, path: &str) -> HostIndex {
-        let (host, is_own) = (self.nodes[node].host, OF_NAMESPACES.iter().any(|it| path.starts_with(it)));
+        let host = self.nodes[node].host;
+        let is_own = OF_NAMESPACES.iter().any(|it| path.starts_with(it));
         self.pod_machines.get(&host).copied().filter(|_| !is_own).unwrap_or(host)
     }
 
@@ -35,7 +36,8 @@ impl Linux {
 
     /// Fails unless a process may write to a file below `/proc/sys`. Only a privileged container has that folder writable.
     pub fn check_setting(&self, process: ProcessId, path: &str) -> Result<(), Errno> {
-        let (node, user) = (self.processes[process].node, self.processes[process].credentials.user.effective);
+        let node = self.processes[process].node;
+        let user = self.processes[process].credentials.user.effective;
         if self.may_change_network(node, path) {
             Ok(())
         } else if self.is_container(node) && !self.is_privileged(node) {
@@ -92,7 +94,8 @@ impl Linux {
         }
         let number =
             |path| self.setting(node, path).and_then(|it| it.parse().ok()).unwrap_or(u32::MAX).max(1);
-        let ([idle, interval, probes], mut options) = (KEEPALIVE.map(number), self.net.options(socket));
+        let [idle, interval, probes] = KEEPALIVE.map(number);
+        let mut options = self.net.options(socket);
         options.keepalive.idle = Duration::from_secs(idle.into());
         options.keepalive.interval = Duration::from_secs(interval.into());
         options.keepalive.probes = probes.min(u8::MAX.into());

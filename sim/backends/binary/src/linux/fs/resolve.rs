@@ -145,11 +145,13 @@ impl Linux {
             return Err(Errno::NOTDIR);
         }
         let unnamed = |target| Ok(Resolved { place: None, target: Some(target) });
-        let (node, root) = (self.processes[process].node, self.processes[process].root);
+        let node = self.processes[process].node;
+        let root = self.processes[process].root;
         if let Target::Inode(id) = directory {
             self.check_access(process, *id, X_OK)?;
         }
-        let (mounts, tree) = (&self.nodes[node].mounts, &mut self.stores[node].tree);
+        let mounts = &self.nodes[node].mounts;
+        let tree = &mut self.stores[node].tree;
         match (directory, &name[..]) {
             (_, b".") => unnamed(directory.clone()),
             (Target::Inode(id), b"..") if *id == root => unnamed(directory.clone()),
@@ -209,7 +211,8 @@ impl Linux {
 
     /// The inode of a named pipe that a container has opened. `cp` checks that `stat` and `fstat` agree on it.
     fn named_pipe(&self, id: FileId) -> Option<InodeId> {
-        let (file, store) = (&self.files[id], &self.stores[self.files[id].node]);
+        let file = &self.files[id];
+        let store = &self.stores[self.files[id].node];
         let pipe = self.sandbox(file.node).and(file.ends()).and_then(|ends| ends.input.or(ends.output))?;
         let (inode, _) = store.fifos.iter().find(|(_, it)| **it == pipe)?;
         store.tree.inodes.contains_key(inode).then_some(*inode)

@@ -107,7 +107,8 @@ impl Tree {
 
     /// The end of the first part of a range for which a regular file has blocks or can get them.
     pub fn fitting_end(&mut self, id: InodeId, range: Range<u64>) -> u64 {
-        let (pages, free) = (range.start / PAGE..range.end.div_ceil(PAGE), self.free_blocks(id));
+        let pages = range.start / PAGE..range.end.div_ceil(PAGE);
+        let free = self.free_blocks(id);
         let end = match self.file(id) {
             _ if pages.end - pages.start <= free => return range.end,
             (content, Some(volume)) => volume.allocated(id.0, content).reach(pages, free),
@@ -136,7 +137,8 @@ impl Tree {
         let taken = |inode: &Inode| if inode.takes_space { inode.blocks as i64 } else { 0 };
         let inode = self.inode_mut(id);
         let before = taken(inode);
-        (inode.blocks, inode.takes_space) = (blocks, takes_space);
+        inode.blocks = blocks;
+        inode.takes_space = takes_space;
         let more = taken(inode) - before;
         if more != 0
             && let Some(space) = self.space(id)

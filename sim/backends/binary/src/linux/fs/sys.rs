@@ -15,15 +15,17 @@ pub(super) const LINKS: [(&str, &str); 3] =
 
 /// The path and the text of each file, without its last line break.
 pub(super) fn files() -> Vec<(String, String)> {
-    let (mut files, all_cpus, mask) =
-        (Vec::new(), format!("0-{}", CPUS - 1), format!("{:x}", (1 << CPUS) - 1));
+    let mut files = Vec::new();
+    let all_cpus = format!("0-{}", CPUS - 1);
+    let mask = format!("{:x}", (1 << CPUS) - 1);
     let mut add = |folder: &str, entries: &[(&str, &str)]| {
         files.extend(entries.iter().map(|(name, text)| (format!("{folder}/{name}"), (*text).to_owned())));
     };
     add("/sys/devices/system/cpu", &[("online", &all_cpus), ("possible", &all_cpus), ("present", &all_cpus)]);
     for cpu in 0..CPUS {
-        let (folder, number, bit) =
-            (format!("/sys/devices/system/cpu/cpu{cpu}"), cpu.to_string(), format!("{:x}", 1 << cpu));
+        let folder = format!("/sys/devices/system/cpu/cpu{cpu}");
+        let number = cpu.to_string();
+        let bit = format!("{:x}", 1 << cpu);
         add(
             &format!("{folder}/topology"),
             &[

@@ -202,7 +202,8 @@ impl Tree {
             (*id, Inode { blocks: body.blocks(inode.is_volatile), body, users: 0, in_journal: 0, ..*inode })
         };
         let inodes = self.inodes.iter().map(copy).collect();
-        let (last_inode, last_of_image) = (self.last_inode, InodeId(self.last_inode));
+        let last_inode = self.last_inode;
+        let last_of_image = InodeId(self.last_inode);
         let mut tree =
             Tree { inodes, last_inode, last_of_image, at_boot: self.files_at_boot(), ..Tree::empty(folder) };
         tree.set_mode(0, mode);
@@ -290,7 +291,8 @@ impl Tree {
         let modified = if metadata.is_file() { metadata.mtime().saturating_mul(1_000_000_000) } else { 0 };
         let id = self.create(body, metadata.mode() & 0o777, modified);
         let inode = self.inode_mut(id);
-        (inode.is_host, inode.owner) = (true, Owner::ROOT);
+        inode.is_host = true;
+        inode.owner = Owner::ROOT;
         Some(id)
     }
 
@@ -298,7 +300,9 @@ impl Tree {
     pub fn adopt(&mut self, directory: InodeId, id: InodeId) {
         let Inode { file_system, journal, is_volatile, .. } = *self.inode(directory);
         let inode = self.inode_mut(id);
-        (inode.file_system, inode.journal, inode.is_volatile) = (file_system, journal, is_volatile);
+        inode.file_system = file_system;
+        inode.journal = journal;
+        inode.is_volatile = is_volatile;
     }
 
     pub fn look_up(&mut self, directory: InodeId, name: &[u8]) -> Option<InodeId> {
@@ -377,7 +381,8 @@ impl Tree {
         if let Some(inode) = inode {
             self.inode_mut(inode).links += 1;
             if let Some(child) = self.directory_mut(inode) {
-                (child.parent, child.name) = (directory, name.to_owned());
+                child.parent = directory;
+                child.name = name.to_owned();
             }
         }
         before.flatten().inspect(|before| self.inode_mut(*before).links -= 1)

@@ -21,7 +21,8 @@ fn counted(count: usize, noun: &str) -> String {
 
 /// Says what keeps the program from noticing that these connections are dead.
 fn lack_of_timeouts(dead: &[&Held]) -> String {
-    let (waiting, first) = (dead.iter().filter(|it| it.waits_without_timeout).count(), dead[0].connection);
+    let waiting = dead.iter().filter(|it| it.waits_without_timeout).count();
+    let first = dead[0].connection;
     let wait = match waiting {
         0 => String::new(),
         _ => format!(" It waited in {} without a timeout.", counted(waiting, "read")),
@@ -43,7 +44,8 @@ impl BinaryWorld {
         if now < self.application.examined.0 + SECOND {
             return;
         }
-        let (plan, database) = (self.application.plan.clone(), self.database_nodes());
+        let plan = self.application.plan.clone();
+        let database = self.database_nodes();
         let proxies = plan.servers.iter().map(|(node, _)| *node);
         let proxies =
             Vec::from_iter(proxies.filter(|it| self.shared.members[*it].class == NodeClass::Service));
@@ -66,7 +68,8 @@ impl BinaryWorld {
 
     /// Adds a finding, or lengthens the last one of that member.
     pub(super) fn note_finding(&mut self, member: String, kind: &str, text: String) {
-        let (now, before) = (self.shared.now(), self.time_of_run(self.application.examined.0));
+        let now = self.shared.now();
+        let before = self.time_of_run(self.application.examined.0);
         let findings = &mut self.application.record.findings;
         let is_full = findings.len() >= FINDINGS_MAX;
         match findings.iter_mut().rfind(|it| it.member == member) {
@@ -75,8 +78,11 @@ impl BinaryWorld {
             }
             _ => {
                 let mut new = Finding::default();
-                (new.kind, new.member, new.text, new.from, new.until) =
-                    (kind.to_owned(), member, text, now, now);
+                new.kind = kind.to_owned();
+                new.member = member;
+                new.text = text;
+                new.from = now;
+                new.until = now;
                 findings.push(new);
             }
         }
@@ -122,7 +128,8 @@ impl BinaryWorld {
 
     /// Says how a node has missed the move of the name, in words that continue a sentence.
     fn missed_move(&self, node: usize) -> &'static str {
-        let (endpoint, managed) = (&self.application.endpoint, self.application.plan.managed.as_ref());
+        let endpoint = &self.application.endpoint;
+        let managed = self.application.plan.managed.as_ref();
         let Some((moved_at, managed)) = endpoint.moved_at.zip(managed) else { return "" };
         match endpoint.look_ups.get(&self.shared.members[node].host).filter(|(at, _)| *at >= moved_at) {
             None => ", and had not looked the name up since it moved",
@@ -134,7 +141,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn connections_to_database(&self, node: usize) -> Vec<Held> {
-        let (plan, mut all) = (&self.application.plan, self.shared.linux.connections_of(node));
+        let plan = &self.application.plan;
+        let mut all = self.shared.linux.connections_of(node);
         let ports = Vec::from_iter(plan.servers.iter().map(|(_, port)| port).chain(&plan.other_ports));
         all.retain(|it| {
             ports.contains(&&it.connection.remote.port()) && !it.connection.remote.ip().is_loopback()
@@ -152,8 +160,8 @@ impl BinaryWorld {
         };
         let [working, dead, dropped, connecting, closed] =
             [Health::Working, Health::Dead, Health::Dropped, Health::Connecting, Health::Closed].map(with);
-        let (demoted, missed) =
-            (Vec::from_iter(working.iter().copied().filter(is_misled)), self.missed_move(node));
+        let demoted = Vec::from_iter(working.iter().copied().filter(is_misled));
+        let missed = self.missed_move(node);
         let is_used =
             |some: &[&Held]| some.iter().any(|it| it.connection.retransmits || it.waits_without_timeout);
         // A pool may keep a dead connection that it never hands out.

@@ -68,8 +68,8 @@ impl BinaryWorld {
         let output = self.application.endpoint.outputs.remove(&job).unwrap_or_default();
         let primary = self.application.plan.managed.as_ref().map_or(node, |it| it.primary);
         if exit != Exit::Code(0) {
-            let (what, line) =
-                (if promotes { "promoted" } else { "made read-only" }, output.trim().lines().last());
+            let what = if promotes { "promoted" } else { "made read-only" };
+            let line = output.trim().lines().last();
             return self.fail(
                 node,
                 &format!(
@@ -82,13 +82,15 @@ impl BinaryWorld {
         if !promotes {
             self.application.endpoint.demoted = Some(node);
             // MariaDB lets the open sessions of `root` write on, and our own clients may have no other login.
-            let (all, server) = (&self.shared.members, self.shared.members[node].host);
+            let all = &self.shared.members;
+            let server = self.shared.members[node].host;
             let clients = all.iter().filter(|it| it.class.is_client());
             let pairs = Vec::from_iter(clients.flat_map(|it| [(it.host, server), (server, it.host)]));
             self.shared.linux.net.reset(fault, &pairs);
             return self.announce(node, Shard(0), Observation::Note("refuses writes from now on".to_owned()));
         }
-        let (name, address) = (self.shared.members[primary].name.clone(), self.shared.ip_of(node));
+        let name = self.shared.members[primary].name.clone();
+        let address = self.shared.ip_of(node);
         for zone in BTreeSet::from_iter(self.shared.hosts.iter().map(|host| host.zone.clone())) {
             self.shared.names.change(fault, &zone, &name, Resolution::Ip(address));
         }

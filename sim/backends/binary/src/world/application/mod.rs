@@ -114,10 +114,12 @@ fn kind_of(name: &str) -> String {
 impl BinaryWorld {
     pub(super) fn take_application(&mut self, plan: Application) {
         let mut record = record::Application::default();
-        (record.is_managed, record.hides_database) = (plan.managed.is_some(), plan.hides_database);
+        record.is_managed = plan.managed.is_some();
+        record.hides_database = plan.hides_database;
         for check in &plan.checks {
             let mut own = record::Check::default();
-            (own.service, own.usual) = (check.service.clone(), SimTime(check.usual.as_micros() as u64));
+            own.service = check.service.clone();
+            own.usual = SimTime(check.usual.as_micros() as u64);
             own.is_invariant = check.is_invariant;
             record.checks.push(own);
         }
@@ -137,7 +139,8 @@ impl BinaryWorld {
 
     /// Returns the records. An attempt that is late counts as failed.
     pub(super) fn recorded_checks(&self) -> Option<record::Application> {
-        let (tested, now) = (&self.application, self.shared.linux.now());
+        let tested = &self.application;
+        let now = self.shared.linux.now();
         let mut record = tested.record.clone();
         for open in tested.open.values().filter(|it| now - it.began > tested.plan.checks[it.check].limits().0)
         {
@@ -165,7 +168,8 @@ impl BinaryWorld {
 
     /// The nodes that run this container, or can run it in another pod.
     fn successors_of(&self, node: usize) -> Vec<usize> {
-        let (members, kind) = (&self.shared.members, kind_of(&self.shared.members[node].name));
+        let members = &self.shared.members;
+        let kind = kind_of(&self.shared.members[node].name);
         let is_alike =
             |other: &usize| self.shared.is_in_pod(*other) && kind_of(&members[*other].name) == kind;
         [node].into_iter().chain((0..members.len()).filter(|other| *other != node).filter(is_alike)).collect()
@@ -206,9 +210,11 @@ impl BinaryWorld {
     }
 
     fn begin_round(&mut self, check: usize) {
-        let (now, traffic, tested) =
-            (self.shared.linux.now(), self.traffic_of_members(), &mut self.application);
-        let (plan, own) = (&tested.plan.checks[check], &mut tested.repeaters[check]);
+        let now = self.shared.linux.now();
+        let traffic = self.traffic_of_members();
+        let tested = &mut self.application;
+        let plan = &tested.plan.checks[check];
+        let own = &mut tested.repeaters[check];
         let allowed_at = plan.pace.next_after(Duration::from_nanos(own.last_round)).as_nanos() as u64;
         if now < allowed_at {
             return self.plan(allowed_at, Task::Check(Step::Round(check)));
@@ -226,8 +232,8 @@ impl BinaryWorld {
             && (own.rounds < FIRST_BURSTS || now >= own.next_burst);
         let is_examined = is_due && is_burst && self.has_had_fault;
         if is_due {
-            (own.rounds, own.next_burst) =
-                (own.rounds + 1, if is_burst { now + BURST_EVERY } else { own.next_burst });
+            own.rounds = own.rounds + 1;
+            own.next_burst = if is_burst { now + BURST_EVERY } else { own.next_burst };
             own.last_round = now;
             // An application may reach its database only after it has answered.
             let before = std::mem::replace(&mut own.traffic, traffic);
@@ -251,7 +257,8 @@ impl BinaryWorld {
 
     fn begin_attempt(&mut self, open: Open) {
         self.application.attempts += 1;
-        let (number, check) = (self.application.attempts, &self.application.plan.checks[open.check]);
+        let number = self.application.attempts;
+        let check = &self.application.plan.checks[open.check];
         let work = check.work(number);
         let [late, deadline] = <[u64; 2]>::from(check.limits()).map(|limit| open.began + limit);
         self.application.open.insert(number, open);
@@ -294,7 +301,8 @@ impl BinaryWorld {
     pub(super) fn check_ended(&mut self, number: u64, job: JobId, exit: Exit) {
         self.jobs.remove(&job);
         let Some(open) = self.application.open.get_mut(&number) else { return };
-        let (mut lines, _) = (LastLines::default(), open.command.take());
+        let mut lines = LastLines::default();
+        let _ = open.command.take();
         String::from_utf8_lossy(&open.output).lines().for_each(|line| lines.push(line.trim(), 0));
         let lines = lines.lines();
         let line = lines.iter().rfind(|it| it.to_ascii_lowercase().contains("error")).or(lines.last());
@@ -320,8 +328,10 @@ impl BinaryWorld {
     }
 
     fn attempt_of(&self, open: &Open, error: Option<String>) -> record::Attempt {
-        let (mut attempt, traffic) = (record::Attempt::default(), self.traffic_of_members());
-        (attempt.began, attempt.ended) = (self.time_of_run(open.began), self.shared.now());
+        let mut attempt = record::Attempt::default();
+        let traffic = self.traffic_of_members();
+        attempt.began = self.time_of_run(open.began);
+        attempt.ended = self.shared.now();
         attempt.error = error.map(|text| text.chars().take(ERROR_MAX).collect());
         attempt.is_late =
             self.shared.linux.now() - open.began > self.application.plan.checks[open.check].limits().0;
@@ -348,11 +358,12 @@ impl BinaryWorld {
             Outcome::Limited(_) => return self.see_limit(&open),
         };
         self.shared.trace("check", open.check, &error);
-        let (mut attempt, now) = (self.attempt_of(&open, error), self.shared.linux.now());
+        let mut attempt = self.attempt_of(&open, error);
+        let now = self.shared.linux.now();
         attempt.is_wrong = is_wrong;
         let is_violation = is_wrong && self.application.plan.checks[open.check].is_invariant;
-        let (own, service) =
-            (&mut self.application.repeaters[open.check], &self.application.plan.checks[open.check].service);
+        let own = &mut self.application.repeaters[open.check];
+        let service = &self.application.plan.checks[open.check].service;
         let note = match (&attempt.error, own.failing_since) {
             (error, _) if (error.is_some() || attempt.is_late) && open.is_in_burst && !self.has_had_fault => {
                 return self.avoid_bursts(open.check);
@@ -400,7 +411,10 @@ impl BinaryWorld {
         match has_passed {
             true if began > own.last_bad => own.passed_at = own.passed_at.max(Some(began)),
             true => {}
-            false => (own.last_bad, own.passed_at) = (own.last_bad.max(began), None),
+            false => {
+                own.last_bad = own.last_bad.max(began);
+                own.passed_at = None;
+            }
         }
         self.announce_checks();
         if !has_passed {

@@ -35,7 +35,8 @@ fn is_dead(it: &Held) -> bool {
 
 impl BinaryWorld {
     pub(super) fn watch_containers(&mut self) {
-        let (awaited, database) = (self.awaits_container(), self.database_nodes());
+        let awaited = self.awaits_container();
+        let database = self.database_nodes();
         for member in self.application.plan.watched.clone() {
             let heard = self.bytes_between(&database, &self.successors_of(member));
             // A real engine does not show the traffic, but only the members are watched there.
@@ -98,8 +99,11 @@ impl BinaryWorld {
 
     fn finding(&self, node: usize, (kind, text): Found) -> Finding {
         let mut new = Finding::default();
-        (new.kind, new.member, new.text) = (kind.to_owned(), self.shared.members[node].name.clone(), text);
-        (new.from, new.until) = (self.shared.now(), self.shared.now());
+        new.kind = kind.to_owned();
+        new.member = self.shared.members[node].name.clone();
+        new.text = text;
+        new.from = self.shared.now();
+        new.until = self.shared.now();
         new
     }
 

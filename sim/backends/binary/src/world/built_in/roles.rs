@@ -19,7 +19,8 @@ impl BinaryWorld {
         (port, settings): (u16, Settings),
         patience: Duration,
     ) {
-        let (user, now) = (User::Monitor(key.of_all_rounds()), self.shared.linux.now());
+        let user = User::Monitor(key.of_all_rounds());
+        let now = self.shared.linux.now();
         if !self.built_in.drivers.contains_key(&user) {
             self.start_built_in(user, settings, (key.node, owner::MONITOR));
         }

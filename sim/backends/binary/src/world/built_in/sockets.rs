@@ -87,7 +87,8 @@ impl Driver {
     }
 
     pub(super) fn advance(&mut self, world: &mut Shared) -> Progress {
-        let (now, mut progress) = (world.linux.now(), Progress::default());
+        let now = world.linux.now();
+        let mut progress = Progress::default();
         loop {
             for (id, link) in &mut self.links {
                 if let Err(why) = link.serve(world, now, &mut |event| self.client.deliver(*id, event)) {
@@ -135,7 +136,8 @@ impl Driver {
             let client = Some(self.node).filter(|node| !world.containers.contains_key(node));
             return (Socket::Real(real.connect(client, to.clone())), Stage::Connecting);
         }
-        let (stage, net) = (resolve(world, self.node, to), &mut world.linux.net);
+        let stage = resolve(world, self.node, to);
+        let net = &mut world.linux.net;
         let socket = net.tcp_socket(world.members[self.node].host, self.owner);
         net.set_options(
             socket,

@@ -63,7 +63,8 @@ impl Shared {
     fn free_for(&self, node: usize) -> Vec<HostIndex> {
         let Some(own) = self.containers.get(&node) else { return Vec::new() };
         let is_free = |other: &usize| {
-            let (host, managed) = (self.members[*other].host, &self.containers[other]);
+            let host = self.members[*other].host;
+            let managed = &self.containers[other];
             let is_down = self.containers_on(host).all(|(_, it)| !it.is_attached && it.first_start.is_none());
             is_down && !managed.is_job && managed.spec.gateway == own.spec.gateway
         };
@@ -74,8 +75,8 @@ impl Shared {
     /// The container that had the address gets this one's, and chooses again when it starts.
     pub(in crate::world) fn take_lowest_address(&mut self, node: usize) {
         let address = |host: HostIndex| self.hosts[usize::from(host.0)].ip;
-        let (own, lowest) =
-            (self.members[node].host, self.free_for(node).into_iter().min_by_key(|host| address(*host)));
+        let own = self.members[node].host;
+        let lowest = self.free_for(node).into_iter().min_by_key(|host| address(*host));
         let Some(other) = lowest.filter(|other| *other != own) else { return };
         for (host, ip) in [(own, address(other)), (other, address(own))] {
             self.linux.net.readdress(host, ip);

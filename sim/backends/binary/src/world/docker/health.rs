@@ -38,8 +38,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn plan_health_check(&mut self, node: usize) {
-        if let Some((check, is_starting)) =
-            self.health_check_of(node).filter(|_| self.shared.real_time.is_none())
+        if let Some((check, is_starting)) = self.health_check_of(node)
+            && self.shared.real_time.is_none()
         {
             self.plan_chore(
                 node,
@@ -96,10 +96,14 @@ impl BinaryWorld {
         let health = &mut self.managed(node).health;
         let before = health.verdict;
         match failure {
-            None => (health.verdict, health.failures) = (Some(true), 0),
+            None => {
+                health.verdict = Some(true);
+                health.failures = 0;
+            }
             Some(_) if health.is_excused => {}
             Some(failure) => {
-                (health.failures, health.last_failure) = (health.failures + 1, failure);
+                health.failures = health.failures + 1;
+                health.last_failure = failure;
                 if health.failures >= check.retries {
                     health.verdict = Some(false);
                 }

@@ -130,7 +130,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn container_state(&self, node: usize) -> ContainerState {
-        let (managed, real) = (&self.shared.containers[&node], &self.programs[&node]);
+        let managed = &self.shared.containers[&node];
+        let real = &self.programs[&node];
         ContainerState {
             starts: real.starts,
             is_running: real.job.is_some(),
@@ -201,8 +202,11 @@ impl BinaryWorld {
     }
 
     pub(super) fn container_started(&mut self, node: usize) {
-        let (now, managed) = (self.shared.linux.now(), self.managed(node));
-        (managed.started_at, managed.is_finished, managed.health) = (now, false, Health::default());
+        let now = self.shared.linux.now();
+        let managed = self.managed(node);
+        managed.started_at = now;
+        managed.is_finished = false;
+        managed.health = Health::default();
         self.check_shared_network(node);
         self.plan_health_check(node);
         self.start_due_containers();
@@ -210,11 +214,15 @@ impl BinaryWorld {
 
     /// Applies the restart policy to a container whose process 1 has ended.
     pub(super) fn container_ended(&mut self, node: usize, exit: Exit) {
-        let (was_stopped, starts) = (self.real(node).is_ending, self.real(node).starts);
-        let (now, has_begun, managed) = (self.shared.linux.now(), self.has_begun, self.managed(node));
+        let was_stopped = self.real(node).is_ending;
+        let starts = self.real(node).starts;
+        let now = self.shared.linux.now();
+        let has_begun = self.has_begun;
+        let managed = self.managed(node);
         let policy = if was_stopped { Restart::No } else { managed.spec.restart };
         let pause = managed.back_off.next(policy, exit, Duration::from_nanos(now - managed.started_at));
-        (managed.exit, managed.is_finished) = (Some(exit), pause.is_none());
+        managed.exit = Some(exit);
+        managed.is_finished = pause.is_none();
         managed.health.verdict = None;
         // `docker start` begins with a new count of restarts.
         if was_stopped {
@@ -229,8 +237,11 @@ impl BinaryWorld {
 
     /// A container of a real engine has ended, and that engine applies its policy.
     pub(super) fn see_real_end(&mut self, node: usize, exit: Exit, restarts: bool) {
-        let (has_begun, managed) = (self.has_begun, self.managed(node));
-        (managed.exit, managed.is_finished, managed.health.verdict) = (Some(exit), !restarts, None);
+        let has_begun = self.has_begun;
+        let managed = self.managed(node);
+        managed.exit = Some(exit);
+        managed.is_finished = !restarts;
+        managed.health.verdict = None;
         managed.is_job = !restarts && !has_begun;
     }
 
@@ -240,7 +251,9 @@ impl BinaryWorld {
         else {
             return;
         };
-        (managed.is_job, managed.is_finished, managed.exit) = (false, false, None);
+        managed.is_job = false;
+        managed.is_finished = false;
+        managed.exit = None;
         let delay = managed.spec.start_time;
         self.end(node, Life::Killed);
         match &mut self.shared.real_time {

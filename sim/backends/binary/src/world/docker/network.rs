@@ -60,7 +60,8 @@ impl Shared {
         asker: HostIndex,
         name: &str,
     ) -> (Vec<Ipv4Addr>, Duration) {
-        let (name, zone) = (name.to_ascii_lowercase(), &self.hosts[usize::from(asker.0)].zone);
+        let name = name.to_ascii_lowercase();
+        let zone = &self.hosts[usize::from(asker.0)].zone;
         // Faults know a container by the name of its node.
         let address = |node: usize| address_in(self.names.look_up(asker, zone, &self.members[node].name).0);
         let named = self.attached().filter(|node| self.is_called(*node, &name, asker));

@@ -26,7 +26,8 @@ impl BinaryWorld {
         self.real(node).starts += 1;
         let managed = self.managed(node);
         managed.was_job |= std::mem::take(&mut managed.is_job);
-        (managed.first_start, managed.is_finished) = (Some(managed.spec.start_time), false);
+        managed.first_start = Some(managed.spec.start_time);
+        managed.is_finished = false;
         (managed.exit, managed.back_off, managed.health) = Default::default();
         // The containers on which it depends may be recreated in the same moment.
         self.plan_after(Duration::from_millis(1), Task::StartDueContainers);

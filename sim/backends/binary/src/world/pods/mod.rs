@@ -77,7 +77,8 @@ impl Clone for Box<dyn Orchestrator> {
 
 impl Pods {
     pub(super) fn reseed(&mut self, seed: u64) {
-        (self.random, self.seed) = (stream(seed, PURPOSE_JITTER, 0, 0), seed);
+        self.random = stream(seed, PURPOSE_JITTER, 0, 0);
+        self.seed = seed;
     }
 }
 
@@ -201,7 +202,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn step_orchestrator(&mut self) {
-        let (now, pods) = (self.shared.linux.now(), self.shared.pods());
+        let now = self.shared.linux.now();
+        let pods = self.shared.pods();
         if pods.wakes_at.take_if(|at| *at <= now).is_none() {
             return;
         }

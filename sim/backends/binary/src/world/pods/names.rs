@@ -36,15 +36,22 @@ impl Shared {
         let member = self.members.iter().position(|member| member.name == name).map(|node| self.ip_of(node));
         let mut is_silent = self.meets_lost_name_server(asker);
         let pods = self.pods.as_mut()?;
-        let (machine, server) = (pods.machine_of(asker), &self.members[pods.name_server]);
+        let machine = pods.machine_of(asker);
+        let server = &self.members[pods.name_server];
         // The final reads must find each container, whatever the state of its Services.
-        if let Some(ip) = member.filter(|_| machine == asker) {
+        if let Some(ip) = member
+            && machine == asker
+        {
             return Some((NO_ERROR, vec![Record::Address(ip)], Duration::ZERO));
         }
-        let (mut took, mut fails) = (Duration::ZERO, false);
+        let mut took = Duration::ZERO;
+        let mut fails = false;
         for host in [machine].into_iter().chain(pods.has_own_dns_fault(asker).then_some(asker)) {
-            let (time, outage) = (self.names.look_up(host, "", &server.name).1, self.names.outage_of(host));
-            (took, is_silent, fails) = (took.max(time), is_silent || outage.0, fails || outage.1);
+            let time = self.names.look_up(host, "", &server.name).1;
+            let outage = self.names.outage_of(host);
+            took = took.max(time);
+            is_silent = is_silent || outage.0;
+            fails = fails || outage.1;
         }
         let is_let_out = self.linux.net.lets_out(asker, Protocol::Udp, (NAME_SERVER_POD, 53).into());
         if is_silent || !is_let_out || self.linux.net.is_cut((asker, server.host)) {

@@ -109,7 +109,8 @@ impl Shared {
         let Some(watcher) = self.pods.as_ref().and_then(|pods| pods.outside) else { return };
         for (node, member) in self.members.iter().enumerate() {
             if matches!(member.class, NodeClass::Client | NodeClass::Probe) {
-                let (address, net) = (self.linux.net.address_of(member.host), &mut self.linux.net);
+                let address = self.linux.net.address_of(member.host);
+                let net = &mut self.linux.net;
                 net.keep_outside(member.host, node as u16, address);
                 net.keep_outside(member.host, owner::MODEL | node as u16, address);
                 net.keep_outside(self.members[watcher].host, owner::MONITOR, address);
@@ -148,8 +149,8 @@ impl BinaryWorld {
         pods.slots.insert(host, Some(machine));
         pods.holders.insert(ip, host);
         pods.struck_alone.retain(|(pod, _)| *pod != host);
-        let (translations, is_known) =
-            (pods.translations.get(&machine).cloned(), pods.identities.contains_key(&host));
+        let translations = pods.translations.get(&machine).cloned();
+        let is_known = pods.identities.contains_key(&host);
         self.shared.linux.boot(host);
         self.shared.linux.begin_pod(host, machine);
         let net = &mut self.shared.linux.net;

@@ -19,9 +19,11 @@ impl BinaryWorld {
     /// Adds nodes that the layout lacks, and returns the first.
     fn add_containers(&mut self, host: HostIndex, names: &[String], is_new_host: bool) -> usize {
         let shared = &mut self.shared;
-        let (first, settings) = (shared.members.len(), shared.pods().settings.clone());
+        let first = shared.members.len();
+        let settings = shared.pods().settings.clone();
         for name in names.iter().cloned() {
-            let (node, program) = (shared.members.len(), Program::new(Command::default()));
+            let node = shared.members.len();
+            let program = Program::new(Command::default());
             shared.members.push(Member {
                 name,
                 class: NodeClass::Service,
@@ -78,7 +80,8 @@ impl Runtime for BinaryWorld {
     }
 
     fn state(&self, node: usize) -> NodeState {
-        let (shared, member) = (&self.shared, &self.shared.members[node]);
+        let shared = &self.shared;
+        let member = &self.shared.members[node];
         NodeState {
             is_running: member.is_up,
             is_paused: shared.linux.is_paused(node),
@@ -158,7 +161,8 @@ impl Runtime for BinaryWorld {
     }
 
     fn add_slot(&mut self, names: &[String]) -> usize {
-        let (shared, ip) = (&mut self.shared, Ipv4Addr::UNSPECIFIED);
+        let shared = &mut self.shared;
+        let ip = Ipv4Addr::UNSPECIFIED;
         let host = HostIndex(shared.hosts.len() as u16);
         shared.hosts.push(Host { name: names[0].clone(), zone: String::new(), region: String::new(), ip });
         shared.pods().slots.insert(host, None);

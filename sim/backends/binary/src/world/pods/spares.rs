@@ -92,7 +92,8 @@ impl Shared {
 
     /// Returns the node of the main slot, if this one is in a spare slot now.
     pub(in crate::world) fn main_of(&self, node: usize) -> Option<usize> {
-        let (spares, known_as) = (&self.pods.as_ref()?.spares, self.counterpart(node));
+        let spares = &self.pods.as_ref()?.spares;
+        let known_as = self.counterpart(node);
         spares.iter().find(|(_, spare)| **spare == known_as).map(|(main, _)| self.counterpart(*main))
     }
 
@@ -162,8 +163,10 @@ impl BinaryWorld {
     }
 
     pub(super) fn exchange_with_main(&mut self, spare: usize) {
-        let (pairs, shared) = (self.shared.pairs_of(spare), &mut self.shared);
-        let (host, main_host) = (shared.members[spare].host, shared.members[pairs[0].1].host);
+        let pairs = self.shared.pairs_of(spare);
+        let shared = &mut self.shared;
+        let host = shared.members[spare].host;
+        let main_host = shared.members[pairs[0].1].host;
         let names = [spare, pairs[0].1].map(|node| shared.members[node].name.clone());
         let mut change = Exchanges::default();
         change.toggle(&pairs, (host, main_host));
@@ -211,7 +214,8 @@ mod tests {
 
     #[test]
     fn a_second_exchange_gives_the_slots_their_own_indices_back() {
-        let (mut exchanges, hosts) = (Exchanges::default(), [0, 1, 7].map(HostIndex));
+        let mut exchanges = Exchanges::default();
+        let hosts = [0, 1, 7].map(HostIndex);
         let faults = |node, host| [Action::Kill(NodeIndex(node)), Action::Block(vec![(hosts[1], host)])];
         for expected in [faults(9, hosts[2]), faults(0, hosts[0])] {
             exchanges.toggle(&[(9, 0)], (hosts[2], hosts[0]));

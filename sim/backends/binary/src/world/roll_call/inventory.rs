@@ -94,8 +94,8 @@ impl BinaryWorld {
     pub(in crate::world) fn add_inventories_to_roll_calls(&mut self) {
         let mut questions = std::mem::take(&mut self.roll.inventories.questions);
         // Outside containers, only the clients have a login.
-        if let Some(client) =
-            self.programs.values().find_map(|it| it.built_in.as_ref()).filter(|_| questions.is_empty())
+        if let Some(client) = self.programs.values().find_map(|it| it.built_in.as_ref())
+            && questions.is_empty()
         {
             let data = self
                 .shared

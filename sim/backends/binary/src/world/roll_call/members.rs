@@ -54,7 +54,8 @@ impl Members {
 
     pub(super) fn see_start(&mut self, node: usize, now: u64) {
         let restarts = self.restarts.entry(node).or_default();
-        (restarts.started_at, restarts.is_cut_short) = (now, false);
+        restarts.started_at = now;
+        restarts.is_cut_short = false;
     }
 
     /// Returns the troubles of each group that has fewer fit members than before the first fault. A fit member has no trouble.
@@ -66,10 +67,8 @@ impl Members {
         self.most_fit.keys().for_each(|name| _ = groups.entry(name.clone()).or_default());
         let mut flaws = Vec::new();
         for (name, members) in groups {
-            let (fit, most) = (
-                members.iter().filter(|it| it.is_none()).count(),
-                self.most_fit.entry(name.clone()).or_default(),
-            );
+            let fit = members.iter().filter(|it| it.is_none()).count();
+            let most = self.most_fit.entry(name.clone()).or_default();
             *most = if is_before_faults { fit.max(*most) } else { *most };
             match fit < *most {
                 true if fit == members.len() => {
@@ -85,7 +84,8 @@ impl Members {
 
 impl BinaryWorld {
     pub(in crate::world) fn see_end(&mut self, node: usize) {
-        let (now, real) = (self.shared.linux.now(), self.programs.get(&node));
+        let now = self.shared.linux.now();
+        let real = self.programs.get(&node);
         if let Some((restarts, real)) = self
             .roll
             .members
@@ -94,9 +94,10 @@ impl BinaryWorld {
             .zip(real)
             .filter(|(it, _)| self.has_begun && !it.is_cut_short)
         {
-            (restarts.ends, restarts.longest) =
-                (restarts.ends + 1, restarts.longest.max(now - restarts.started_at));
-            (restarts.exit, restarts.lines) = (real.exit, real.last_lines.lines());
+            restarts.ends = restarts.ends + 1;
+            restarts.longest = restarts.longest.max(now - restarts.started_at);
+            restarts.exit = real.exit;
+            restarts.lines = real.last_lines.lines();
         }
     }
 
@@ -159,8 +160,10 @@ impl BinaryWorld {
 
     /// Says why a member does not count as running, in words that follow its name.
     fn absence(&self, node: usize) -> Option<String> {
-        let (member, now) = (&self.shared.members[node], self.shared.linux.now());
-        let (restarts, real) = (self.roll.members.restarts.get(&node), self.programs.get(&node));
+        let member = &self.shared.members[node];
+        let now = self.shared.linux.now();
+        let restarts = self.roll.members.restarts.get(&node);
+        let real = self.programs.get(&node);
         let is_service = member.class == NodeClass::Service;
         if let Some(restarts) = restarts.filter(|restarts| restarts.is_looping(now)) {
             // A service that succeeds again and again is a periodic job.
@@ -189,7 +192,8 @@ mod tests {
 
     #[test]
     fn a_group_needs_as_many_fit_members_as_at_the_start() {
-        let (mut members, mut is_first) = (Members::default(), true);
+        let mut members = Members::default();
+        let mut is_first = true;
         let unfit = |node: usize| Some((Some(node), "is unhealthy".to_owned()));
         let mut shortfalls = |states: Vec<Option<Flaw>>| {
             members.shortfalls([("db".to_owned(), states)].into(), std::mem::take(&mut is_first))

@@ -73,7 +73,8 @@ impl RollCall {
         } else {
             answer
         };
-        let (flaw, first) = (&self.questions[at].flaw, self.first_counts.get(&at).copied());
+        let flaw = &self.questions[at].flaw;
+        let first = self.first_counts.get(&at).copied();
         match answer {
             Answer::Bad(quote) => Some(format!("{flaw} ({quote})")),
             Answer::Counted(count) if is_before_faults => {
@@ -156,8 +157,8 @@ impl BinaryWorld {
         }
         let known = |node: &usize| self.shared.is_in_layout(*node);
         let for_harness = |(node, what): Flaw| (node.filter(known).map(|node| NodeIndex(node as u16)), what);
-        let (flaws, reads_copies) =
-            (flaws.into_iter().map(for_harness).collect(), self.built_in.reads_copies);
+        let flaws = flaws.into_iter().map(for_harness).collect();
+        let reads_copies = self.built_in.reads_copies;
         self.shared.happenings.push(Happening::RollCalled { number, flaws, reads_copies });
     }
 

@@ -49,9 +49,11 @@ impl Url {
         if location.split(['/', '?']).next()?.contains(':') {
             return Url::parse(location);
         }
-        let (mut folder, mut rest) = (self.path().rsplit_once('/')?.0, location.trim_start_matches("./"));
+        let mut folder = self.path().rsplit_once('/')?.0;
+        let mut rest = location.trim_start_matches("./");
         while let Some(after) = rest.strip_prefix("../") {
-            (folder, rest) = (folder.rsplit_once('/').map_or("", |it| it.0), after);
+            folder = folder.rsplit_once('/').map_or("", |it| it.0);
+            rest = after;
         }
         Url::parse(&match location.as_bytes() {
             [b'/', b'/', ..] => format!("{}:{location}", self.scheme()),

@@ -31,7 +31,8 @@ struct Attempt<'a> {
 
 impl Visitor {
     pub(crate) async fn visit(&self, io: &Io, value: &str) -> Reply {
-        let (script, mut given) = (&self.script, self.script.variables.clone());
+        let script = &self.script;
+        let mut given = self.script.variables.clone();
         given.insert("value".to_owned(), value.to_owned());
         let mut attempt = Attempt {
             io,
@@ -56,7 +57,8 @@ impl Visitor {
             // An application without its database may refuse everyone, so the old session stays until there is a new one.
             match fresh.take_all(&script.login).await {
                 Ok(()) => {
-                    (fresh.session.is_logged_in, fresh.is_logging_in) = (!script.login.is_empty(), false);
+                    fresh.session.is_logged_in = !script.login.is_empty();
+                    fresh.is_logging_in = false;
                     // A second try must not hide a wrong answer.
                     if result.is_none() || attempt.is_refused {
                         result = Some(fresh.take_all(&script.repeated).await);
@@ -89,7 +91,8 @@ fn message_of(step: &Step, variables: &Variables) -> Result<Message, Outcome> {
 fn redirect(message: &mut Message, status: u16, is_same_server: bool) {
     let mut dropped = if is_same_server { Vec::new() } else { vec!["authorization", "cookie", "host"] };
     if status == 303 && message.method != "HEAD" || status < 303 && message.method == "POST" {
-        (message.method, message.body) = ("GET".to_owned(), String::new());
+        message.method = "GET".to_owned();
+        message.body = String::new();
         dropped.push("content-type");
     }
     message.headers.retain(|(name, _)| !dropped.contains(&&*name.to_ascii_lowercase()));
@@ -166,7 +169,8 @@ impl Attempt<'_> {
         };
         let response = exchange.await.map_err(|failure| Outcome::Failed(failure.at(&url.server).reason))?;
         for (name, value, attributes) in response.all("set-cookie").filter_map(cookie_in) {
-            let (key, attributes) = ((host.clone(), name.to_owned()), attributes.to_ascii_lowercase());
+            let key = (host.clone(), name.to_owned());
+            let attributes = attributes.to_ascii_lowercase();
             match value.is_empty()
                 || ["max-age=0", "max-age=-", "1970 "].iter().any(|it| attributes.contains(it))
             {
@@ -190,7 +194,8 @@ impl Attempt<'_> {
     }
 
     fn judge_status(&mut self, step: &Step, response: &Response, place: &str) -> Result<(), Outcome> {
-        let (status, expected) = (response.status, step.status.clone().unwrap_or(200..=399));
+        let status = response.status;
+        let expected = step.status.clone().unwrap_or(200..=399);
         let target =
             response.header("location").map(|it| format!(" to {}", it.split('?').next().unwrap_or(it)));
         let why = format!("{place}: {}{}", self.summary(response), target.unwrap_or_default());

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 #[test]
 #[ignore = "needs the packages etcd-server and curl"]
 fn etcd_agrees_with_the_client_in_python() {
-    let (mut server, peer) = (Server::new(), format!("http://127.0.0.1:{}", free_port()));
+    let mut server = Server::new();
+    let peer = format!("http://127.0.0.1:{}", free_port());
     let settings = Settings {
         servers: vec![server.address.clone()],
         login: login("root", "secret"),

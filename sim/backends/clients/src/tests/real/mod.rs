@@ -77,7 +77,8 @@ impl Server {
     /// Starts the server, and waits until a client with these settings learns its role.
     fn start(&mut self, program: impl AsRef<Path>, arguments: &str, settings: &Settings) {
         let log = self.folder.path().join("log");
-        let (file, mut command) = (File::create(&log).unwrap(), self.command(program, arguments));
+        let file = File::create(&log).unwrap();
+        let mut command = self.command(program, arguments);
         command.stdout(file.try_clone().unwrap()).stderr(file);
         let process =
             self.process.insert(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")));
@@ -157,7 +158,8 @@ fn answers_of(program: &Path, variables: &[(&str, String)], operations: &[(&str,
         match action {
             Action::Append(value) | Action::Write(value) => line["value"] = json!(value),
             Action::Cas { expected, value } => {
-                (line["expected"], line["value"]) = (json!(expected), json!(value))
+                line["expected"] = json!(expected);
+                line["value"] = json!(value);
             }
             _ => {}
         }
@@ -174,7 +176,8 @@ fn shipped(name: &str) -> PathBuf {
 fn assert_agrees(settings: &Settings, program: &Path, variables: &[(&str, String)]) {
     let actions: Vec<(&str, Action)> =
         operations().into_iter().map(|(key, action, _)| (key, action)).collect();
-    let (answers, mut client) = (answers_of(program, variables, &actions), Loopback::new(settings.clone()));
+    let answers = answers_of(program, variables, &actions);
+    let mut client = Loopback::new(settings.clone());
     assert_eq!(answers.len(), actions.len());
     for ((key, action, reply), answer) in operations().into_iter().zip(answers) {
         let of_library =

@@ -48,8 +48,8 @@ fn check(mut server: Server, program: &str, options: &str, (other_user, plugin):
     server.write("library.py", LIBRARY);
     // With `caching_sha2_password`, this first login needs the server's key, and the later ones use the cache.
     server.start(program, &format!("{OPTIONS} {options}"), &settings);
-    let (library, servers) =
-        (server.folder.path().join("library.py"), ("SERVERS", server.address.to_string()));
+    let library = server.folder.path().join("library.py");
+    let servers = ("SERVERS", server.address.to_string());
     assert_agrees(&settings, &library, std::slice::from_ref(&servers));
     assert_eq!(server.role(&Settings { login: login("python", ""), ..settings.clone() }), Role::Primary);
     assert_denied(&settings, login("app", "hunter2"), "Access denied");
@@ -70,7 +70,8 @@ fn check(mut server: Server, program: &str, options: &str, (other_user, plugin):
 #[test]
 #[ignore = "needs the packages mariadb-server and python3-pymysql"]
 fn mariadb_agrees_with_pymysql() {
-    let (server, small) = (Server::new(), "--innodb-log-file-size=8M");
+    let server = Server::new();
+    let small = "--innodb-log-file-size=8M";
     output_of(&mut server.command(
         "mariadb-install-db",
         &format!("--no-defaults --datadir=FOLDER/data --skip-test-db {small}"),

@@ -22,8 +22,9 @@ fn program(name: &str) -> PathBuf {
 #[test]
 #[ignore = "needs the packages postgresql and python3-psycopg2"]
 fn postgresql_agrees_with_libpq() {
-    let (mut primary, mut replica, admin) =
-        (Server::new(), Server::new(), Settings::new(Protocol::Postgresql));
+    let mut primary = Server::new();
+    let mut replica = Server::new();
+    let admin = Settings::new(Protocol::Postgresql);
     let options = "-D data -h 127.0.0.1 -p PORT -k FOLDER -F -c hba_file=FOLDER/access";
     output_of(&mut primary.command(program("initdb"), "-D data -U postgres --no-sync --wal-segsize=1"));
     [&primary, &replica].iter().for_each(|server| server.write("access", ACCESS));

@@ -103,7 +103,8 @@ fn cluster_agrees_with_redis_py() {
     // Only the owner of the slot has a copy, and a final read follows no redirect.
     assert_eq!([a.own_list(&cluster), b.own_list(&cluster)], [None, final_list()]);
 
-    let (slot, id) = (call(&b, "cluster keyslot k1"), |node| call(node, "cluster myid"));
+    let slot = call(&b, "cluster keyslot k1");
+    let id = |node| call(node, "cluster myid");
     assert_eq!(call(&a, &format!("cluster setslot {slot} importing {}", id(&b))), "OK");
     assert_eq!(call(&b, &format!("cluster setslot {slot} migrating {}", id(&a))), "OK");
     assert_eq!(Loopback::new(cluster).ask(write()), Ok(Reply::Done));

@@ -154,7 +154,8 @@ impl TcpSocket {
 
     /// Connect to a server.
     pub async fn connect(self, addr: SocketAddr) -> io::Result<TcpStream> {
-        let (site, options) = (self.site.clone(), *self.options());
+        let site = self.site.clone();
+        let options = *self.options();
         let end = site.network.lock().dial(site.ip, options.bound, addr, options.tuning)?;
         let dialled = TcpStream::dialled(site, end, options.abrupt).await;
         dialled.map_err(|error| io::Error::new(error.kind(), addr.to_string()))

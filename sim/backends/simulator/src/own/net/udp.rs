@@ -32,7 +32,8 @@ impl UdpSocket {
         let site = here()?;
         let wanted = resolve(&site, addr)?;
         let address = site.network.lock().bind_datagrams(site.ip, wanted)?;
-        let (broadcast, hears_itself) = (AtomicBool::new(false), AtomicBool::new(true));
+        let broadcast = AtomicBool::new(false);
+        let hears_itself = AtomicBool::new(true);
         Ok(UdpSocket { site, address, peer: Mutex::default(), broadcast, hears_itself })
     }
 

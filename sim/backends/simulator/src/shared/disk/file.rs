@@ -164,8 +164,8 @@ impl History {
         for page in pages_of(&range) {
             let part = clip(&range, page);
             let index = |offset: u64| before.len().min((offset - range.start) as usize);
-            let (before, is_new) =
-                (&before[index(part.start)..index(part.end)], !self.written.contains(page));
+            let before = &before[index(part.start)..index(part.end)];
+            let is_new = !self.written.contains(page);
             let change = Change::new(stamp, &part, before, is_new, State::Dirty);
             self.pages.entry(page).or_default().push(Change { is_append: part.end > self.length, ..change });
         }
@@ -189,7 +189,8 @@ impl History {
 
     fn journal_length(&mut self, stamp: Stamp, length: u64, cause: Cause) {
         self.resizes.push(Resize { stamp, length, cause });
-        (self.journaled_length, self.layout_changed) = (length, stamp);
+        self.journaled_length = length;
+        self.layout_changed = stamp;
     }
 
     pub(super) fn resize(&mut self, stamp: Stamp, cache: &mut dyn Cache, length: u64) -> io::Result<()> {
@@ -217,8 +218,10 @@ impl History {
         cache: &mut dyn Cache,
         range: Range<u64>,
     ) -> io::Result<Vec<Range<u64>>> {
-        let (existing, mut parts) = (range.start..range.end.min(self.length), Vec::new());
-        let (whole, mut hole_ends) = (range.start.div_ceil(PAGE)..range.end / PAGE, 0);
+        let existing = range.start..range.end.min(self.length);
+        let mut parts = Vec::new();
+        let whole = range.start.div_ceil(PAGE)..range.end / PAGE;
+        let mut hole_ends = 0;
         for page in self.allocated.within(pages_of(&existing)).filter(|_| !existing.is_empty()) {
             let part = clip(&existing, page);
             // At each start, etcd cuts off 64 MB that it has allocated and never written.
@@ -248,7 +251,8 @@ impl History {
 
     /// Sends the dirty pages of a range to the device. Returns whether any was refused.
     pub(super) fn write_back(&mut self, stamp: Stamp, range: Range<u64>, fails: bool) -> bool {
-        let (pages, mut was_dirty) = (pages_of(&range), false);
+        let pages = pages_of(&range);
+        let mut was_dirty = false;
         for (page, changes) in self.pages.range_mut(pages.clone()) {
             if changes.last().is_none_or(|last| last.state != State::Dirty) {
                 continue;
@@ -275,11 +279,13 @@ impl History {
 
     /// Writes back the changes up to a stamp because of their age. Returns whether any was refused.
     pub(super) fn expire(&mut self, until: Stamp, fails: bool) -> bool {
-        let (is_due, mut was_refused) = (|it: &Change| it.stamp <= until && it.state == State::Dirty, false);
+        let is_due = |it: &Change| it.stamp <= until && it.state == State::Dirty;
+        let mut was_refused = false;
         for (page, changes) in self.pages.iter_mut().filter(|(_, changes)| changes[0].stamp <= until) {
             if fails {
                 for change in changes.iter_mut().filter(|change| is_due(change)) {
-                    (change.state, was_refused) = (State::Refused, true);
+                    change.state = State::Refused;
+                    was_refused = true;
                 }
             } else if let count @ 1.. = count_through(changes, is_due) {
                 changes.drain(..count);
@@ -347,7 +353,8 @@ impl History {
         if !self.pages.is_empty() || !self.resizes.is_empty() {
             self.take_back(cache, journal, given, random)?;
         }
-        let (allocated, written) = (std::mem::take(&mut self.allocated), std::mem::take(&mut self.written));
+        let allocated = std::mem::take(&mut self.allocated);
+        let written = std::mem::take(&mut self.written);
         *self = History::stored(cache.length(), allocated, written);
         Ok(())
     }
@@ -367,7 +374,8 @@ impl History {
         }
         cache.resize(length)?;
         for (&page, changes) in self.pages.range(..length.div_ceil(PAGE)) {
-            let (mut fewest, mut most) = (0, changes.len());
+            let mut fewest = 0;
+            let mut most = changes.len();
             if let Some(cut) = journal {
                 // In ordered mode, a length that was written back early brings its data along.
                 let is_early =

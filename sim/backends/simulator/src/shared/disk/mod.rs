@@ -160,7 +160,8 @@ impl Volume {
 
     /// Lets time pass until `now`, in nanoseconds, during which the device has had these faults.
     pub fn advance(&mut self, now: u64, faults: &DiskFaults) {
-        (self.now, self.is_failing) = (self.now.max(now), faults.is_failing());
+        self.now = self.now.max(now);
+        self.is_failing = faults.is_failing();
         if self.mode != DiskMode::Ext4 || faults.is_stuck() {
             return;
         }
@@ -222,7 +223,8 @@ impl Volume {
 
     /// Notes a change of a range that held the bytes `before`, followed by zeros. The caller changes the cache itself.
     pub fn note_store(&mut self, file: u64, cache: &dyn Cache, range: Range<u64>, before: &[u8]) {
-        let (stamp, mode) = (self.stamp(), self.mode);
+        let stamp = self.stamp();
+        let mode = self.mode;
         self.history(file, cache).write(stamp, range, before, mode);
     }
 
@@ -427,7 +429,8 @@ impl Volume {
                 history.lose_power(cache, journal, of_data, random)?;
             }
         }
-        let (files, names) = (std::mem::take(&mut self.files), std::mem::take(&mut self.names));
+        let files = std::mem::take(&mut self.files);
+        let names = std::mem::take(&mut self.names);
         *self = Volume { files, names, ..Volume::new(self.mode) };
         Ok(lost)
     }

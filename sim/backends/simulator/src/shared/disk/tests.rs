@@ -252,7 +252,8 @@ fn ext4_stores_names_after_six_seconds_and_data_after_41_unless_the_disk_is_stuc
         };
         outcomes(mode, &act, &|it| it.data(&[0]) + &it.letters())
     };
-    let (harmless, anything) = (DiskFault::Full, ["N", "Nn", "o", "on"]);
+    let harmless = DiskFault::Full;
+    let anything = ["N", "Nn", "o", "on"];
     assert_eq!(after(DiskMode::Ext4, harmless, 5), anything);
     assert_eq!(after(DiskMode::Ext4, harmless, 7), ["Nn", "on"]);
     assert_eq!(after(DiskMode::Ext4, harmless, 29), ["Nn", "on"]);
@@ -365,7 +366,8 @@ const PAGES: usize = 6;
 impl Promises {
     fn dirty(&mut self, range: Range<u64>) {
         for page in (range.start / PAGE..range.end.div_ceil(PAGE)).map(|page| page as usize) {
-            (self.is_dirty[page], self.is_dropped[page]) = (true, false);
+            self.is_dirty[page] = true;
+            self.is_dropped[page] = false;
         }
     }
 
@@ -416,7 +418,8 @@ fn change_something(it: &mut Machine, promises: &mut Promises, random: &mut ChaC
     let longest = if random.chance(1, 2) { 20 } else { 2 * PAGE };
     let range = start..start + random.between(1, longest);
     let [from, to] = [(); 2].map(|()| (random.between(0, 1), b'a' + random.between(0, 2) as u8));
-    let (kind, step) = (random.between(0, 12), promises.contents.len());
+    let kind = random.between(0, 12);
+    let step = promises.contents.len();
     match kind {
         0..=3 => {
             it.write(DATA, start, &vec![step as u8; (range.end - start) as usize]);
@@ -442,7 +445,8 @@ fn change_something(it: &mut Machine, promises: &mut Promises, random: &mut ChaC
 #[test]
 fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
     for (seed, mode) in (0..1_500).flat_map(|seed| MODES.map(|mode| (seed, mode))) {
-        let (mut it, mut random) = (Machine::new(mode), stream(seed, 1, 0, 0));
+        let mut it = Machine::new(mode);
+        let mut random = stream(seed, 1, 0, 0);
         let mut promises = Promises { lengths: vec![(PAGE, 0)], ..Promises::default() };
         promises.contents.push(it.files[DATA as usize].clone());
         promises.names.push(BTreeMap::new());
@@ -453,7 +457,8 @@ fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
                 story += &change_something(&mut it, &mut promises, &mut random);
                 continue;
             }
-            let (start, folder) = (random.between(0, 4 * PAGE), random.between(0, 1));
+            let start = random.between(0, 4 * PAGE);
+            let folder = random.between(0, 1);
             let (scope, range, folders) = match random.between(0, 5) {
                 0 => (Scope::File(DATA, WHOLE), WHOLE, 0..0),
                 1 => (Scope::Data(DATA, WHOLE), WHOLE, 0..0),
@@ -461,7 +466,8 @@ fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
                 3 => (Scope::Folder(folder), 0..0, folder..folder + 1),
                 _ => (Scope::Everything, WHOLE, 0..2),
             };
-            let (fails, only_waits) = (random.chance(1, 5), mode == DiskMode::Ext4 && random.chance(1, 5));
+            let fails = random.chance(1, 5);
+            let only_waits = mode == DiskMode::Ext4 && random.chance(1, 5);
             story += &format!("\n{scope:?}, fails: {fails}, only waits: {only_waits}");
             let pages = promises.begin_sync(&range, fails && !only_waits);
             if only_waits {
@@ -525,7 +531,8 @@ fn a_truncation_skips_holes_and_can_still_be_taken_back() {
     }
     let mut has_returned = false;
     for (mode, seed) in MODES.into_iter().flat_map(|mode| (0..20).map(move |seed| (mode, seed))) {
-        let (mut plain, mut sparse) = (bytes.clone(), Sparse(bytes.clone(), 0));
+        let mut plain = bytes.clone();
+        let mut sparse = Sparse(bytes.clone(), 0);
         truncated(mode, &mut plain, seed);
         truncated(mode, &mut sparse, seed);
         assert!(plain == sparse.0 && sparse.1 < 16, "{mode:?}, seed {seed}: {} reads", sparse.1);

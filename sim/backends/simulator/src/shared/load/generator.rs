@@ -150,7 +150,9 @@ impl Generator {
         if std::mem::take(&mut self.retires) {
             self.fill_slots(recorder, shard_of);
         }
-        let (reads, cas, bytes) = (self.load().reads.ppm, self.load().cas.ppm, self.load().value.0 as u32);
+        let reads = self.load().reads.ppm;
+        let cas = self.load().cas.ppm;
+        let bytes = self.load().value.0 as u32;
         let (is_read, is_cas, slot) = {
             let slots = self.slots.len() as u64;
             let random = &mut self.workers[worker].random;
@@ -191,7 +193,8 @@ impl Generator {
 
     /// The request to append a new message to a queue.
     fn message(&mut self, key: KeyIndex, process: u32, client: NodeIndex, purpose: Purpose) -> Request {
-        let (action, bytes) = (Action::Append(self.fresh_value()), self.load().value.0 as u32);
+        let action = Action::Append(self.fresh_value());
+        let bytes = self.load().value.0 as u32;
         Request { process, client, purpose, key, action, bytes }
     }
 

@@ -179,14 +179,16 @@ impl<'a> Clients<'a> {
         let now = world.now();
         let process = 1_000_000 + 1_000 * at as u32;
         let Clients { probers, probed, recorder, generator, shard_of, probe, .. } = self;
-        let (prober, deadline) = (&mut probers[at], probe.deadline.0);
+        let prober = &mut probers[at];
+        let deadline = probe.deadline.0;
         let step = prober.pace.as_ref().map_or(probe.every.micros(), |pace| pace.step);
         let due = prober.pace.as_mut().map(|pace| pace.tick(now, probed, recorder.last_disturbance()));
         let writes = due.as_ref().map_or((&probed[..], true), |due| (&due.shards[..], due.is_regular));
         let is_urgent = due.as_ref().is_some_and(|due| due.is_urgent);
         if due.as_ref().is_none_or(|due| !due.shards.is_empty()) {
             for asked in prober.tick(process, writes, recorder, generator, &**shard_of) {
-                let (client, (operation, op)) = (asked.client, self.record(now, asked));
+                let client = asked.client;
+                let (operation, op) = self.record(now, asked);
                 match is_urgent {
                     true => world.request_at_once(client, RequestId(operation as u64), op, deadline),
                     false => world.request(client, RequestId(operation as u64), op, deadline),
@@ -198,7 +200,8 @@ impl<'a> Clients<'a> {
 
     /// Records an operation and hands it to its client.
     fn ask(&mut self, now: SimTime, asked: Request, deadline: Duration, world: &mut dyn World) -> usize {
-        let (client, (operation, op)) = (asked.client, self.record(now, asked));
+        let client = asked.client;
+        let (operation, op) = self.record(now, asked);
         world.request(client, RequestId(operation as u64), op, deadline);
         operation
     }
@@ -260,8 +263,8 @@ impl<'a> Clients<'a> {
             }
             Purpose::Probe => {
                 let prober = self.probers.iter_mut().find(|prober| prober.node == recorded.client);
-                if let Some(pace) =
-                    prober.and_then(|prober| prober.pace.as_mut()).filter(|_| recorded.is_write())
+                if let Some(pace) = prober.and_then(|prober| prober.pace.as_mut())
+                    && recorded.is_write()
                 {
                     pace.completed(self.recorder.shard(recorded.key).0, recorded, now);
                 }
@@ -313,7 +316,8 @@ impl<'a> Clients<'a> {
             action: Action::Read,
             bytes: 0,
         };
-        (self.open_reads, self.drains_left) = (1, running_nodes);
+        self.open_reads = 1;
+        self.drains_left = running_nodes;
         self.ask(world.now(), asked, FINAL_READS, world);
     }
 

@@ -90,10 +90,12 @@ mod tests {
 
     /// Returns the times in ms at which writes are sent in 4 s. `server` gives the latency of a write and whether it succeeds.
     fn sent(disturbed: Option<u64>, server: impl Fn(u64) -> (u64, bool)) -> Vec<u64> {
-        let (every, resolution) = (Span::millis(250), Some(Span::millis(100)));
+        let every = Span::millis(250);
+        let resolution = Some(Span::millis(100));
         let mut pace = Pace::of(&Probe { every, resolution, deadline: Span::secs(2), ..Probe::default() })
             .expect("a pace");
-        let (mut sent, at) = (Vec::new(), |ms: u64| SimTime(ms * 1_000));
+        let mut sent = Vec::new();
+        let at = |ms: u64| SimTime(ms * 1_000);
         for now in 0..4_000 {
             for &asked in sent.iter().filter(|asked| **asked + server(**asked).0 == now) {
                 let write = Operation {

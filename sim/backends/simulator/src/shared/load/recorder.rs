@@ -105,7 +105,8 @@ impl Recorder {
     }
 
     fn log_fact(&self, at: SimTime, node: NodeIndex, fact: &Fact) {
-        let (micros, node) = (at.0, self.name(node));
+        let micros = at.0;
+        let node = self.name(node);
         match fact {
             Fact::Note(text) => tracing::debug!(micros, node, "{}", mask(text)),
             Fact::Mark { mark, about: Some(about) } => {

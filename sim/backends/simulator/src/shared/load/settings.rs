@@ -165,7 +165,8 @@ const DAY_MICROS: u64 = 86_400_000_000;
 impl Load {
     /// About how many operations there are in a run of this length.
     pub fn operations(&self, duration: Span) -> u64 {
-        let (mut now, mut operations) = (0, 0_u64);
+        let mut now = 0;
+        let mut operations = 0_u64;
         while now < duration.micros() {
             let (rate, next) = self.rate_at(now);
             let until = next.unwrap_or(u64::MAX).min(duration.micros());
@@ -181,7 +182,8 @@ impl Load {
         if self.phases.is_empty() {
             return (self.rate, None);
         }
-        let (day, time) = (micros / DAY_MICROS, micros % DAY_MICROS);
+        let day = micros / DAY_MICROS;
+        let time = micros % DAY_MICROS;
         let rate = self
             .phases
             .iter()

@@ -155,7 +155,8 @@ impl Net {
 
     fn unused_on_bridge(&self, from: HostIndex, to: SocketAddr) -> Option<Ipv4Addr> {
         let (IpAddr::V4(ip), (prefix, gateway)) = (to.ip(), self.host(from).bridge?) else { return None };
-        let (own, mask) = (self.host(from).ip.to_bits(), host_bits(prefix));
+        let own = self.host(from).ip.to_bits();
+        let mask = host_bits(prefix);
         let is_of_bridge = ip.to_bits() ^ own <= mask && ip != gateway && ip.to_bits() != own | mask;
         (is_of_bridge && self.route(from, to).is_none()).then_some(ip)
     }

@@ -38,7 +38,8 @@ impl Net {
 
     fn end_stream(&mut self, id: SocketId) {
         if let Some(stream) = self.stream_mut(id).filter(|stream| !stream.sender.has_ended) {
-            (stream.sender.has_ended, stream.ended_first) = (true, !stream.receiver.has_ended);
+            stream.sender.has_ended = true;
+            stream.ended_first = !stream.receiver.has_ended;
             self.transmit(id);
         }
     }
@@ -81,7 +82,9 @@ impl Net {
             return self.abort(id);
         }
         stream.closed = true;
-        if let Some(local) = socket.local.filter(|_| stream.was_accepted) {
+        if let Some(local) = socket.local
+            && stream.was_accepted
+        {
             let host = socket.host;
             self.host_mut(host).closed_ports.entry(local.port()).or_default().insert(id);
         }
@@ -91,7 +94,8 @@ impl Net {
 
     /// Decides how long a closed socket remains, once the peer has acknowledged the end of its stream.
     pub(super) fn wind_down(&mut self, id: SocketId) {
-        let (now, options) = (self.now, self.options(id));
+        let now = self.now;
+        let options = self.options(id);
         let Some(stream) = self.stream(id).filter(|stream| stream.sender.is_done()) else { return };
         match (stream.receiver.has_ended, options.fin_timeout) {
             _ if !stream.closed && options.linger.is_some() => self.changed(id),
@@ -159,7 +163,9 @@ impl Net {
             Hop::Nowhere => return,
         };
         let is_there = hosts == path.hosts && !self.lacks(hosts.1, path.ips.1.into());
-        if let Some(at) = self.arrival(hosts, HEADER_BYTES).filter(|_| is_there) {
+        if let Some(at) = self.arrival(hosts, HEADER_BYTES)
+            && is_there
+        {
             self.schedule(at.max(behind), Event::Reset { from: Some(from), to });
         }
     }

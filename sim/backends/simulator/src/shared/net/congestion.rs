@@ -66,7 +66,8 @@ impl Congestion {
             }
         } else if used >= self.window {
             let (since, start) = *self.curve.get_or_insert((now, self.window));
-            let (peak, window) = (self.peak.max(start) as f64, self.window as f64);
+            let peak = self.peak.max(start) as f64;
+            let window = self.window as f64;
             let past_peak = (now - since) as f64 / 1e6 - libm::cbrt((peak - start as f64) / CURVE);
             let target = peak + CURVE * past_peak * past_peak * past_peak;
             self.fraction += packets as f64 * ((target - window).max(RENO_GROWTH) / window).min(0.5);
@@ -78,7 +79,9 @@ impl Congestion {
     /// Reacts to a loss.
     pub(super) fn reduce(&mut self) {
         self.threshold = (self.window * 7 / 10).max(2);
-        (self.peak, self.window, self.curve) = (self.window, self.threshold, None);
+        self.peak = self.window;
+        self.window = self.threshold;
+        self.curve = None;
     }
 
     /// Halves the window for each retransmission timeout in which nothing was sent (`tcp_slow_start_after_idle`).

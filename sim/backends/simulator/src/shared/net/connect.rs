@@ -60,7 +60,8 @@ impl Net {
         }
         let from = self.source_address(id, to)?;
         let socket = &mut self.sockets[id];
-        (socket.local, socket.remote) = (Some(from), Some(to));
+        socket.local = Some(from);
+        socket.remote = Some(to);
         if matches!(socket.state, State::Unconnected) {
             socket.error = None;
             socket.state = State::Stream(Box::new(Stream::connecting(self.now)));
@@ -76,10 +77,12 @@ impl Net {
     /// # Errors
     /// No port is free, or the socket's address cannot reach `to`.
     pub fn source_address(&mut self, id: SocketId, to: SocketAddr) -> Result<SocketAddr> {
-        let (local, to) = (self.bind_any(id)?, destination(to).ip());
-        let (socket, ip) = (&self.sockets[id], local.ip());
-        let (host, binds_freely) =
-            (socket.host, socket.ip.binds_freely || self.allows_nonlocal_binds(socket.host));
+        let local = self.bind_any(id)?;
+        let to = destination(to).ip();
+        let socket = &self.sockets[id];
+        let ip = local.ip();
+        let host = socket.host;
+        let binds_freely = socket.ip.binds_freely || self.allows_nonlocal_binds(socket.host);
         let is_open = ip.is_unspecified() || self.is_for_many(host, ip);
         if socket.ip.is_ipv6 && ip.is_ipv4() != to.is_ipv4() && !socket.covers(to) {
             Err(ErrorKind::NetworkUnreachable)
@@ -217,11 +220,12 @@ impl Net {
             accepted = self.enqueue(listener, from, answered, round_trip);
         }
         if let Some(accepted) = accepted {
-            let (path, window) =
-                (self.path((origin, host), [source.ip(), to.ip()]), self.options(accepted).receive_buffer);
+            let path = self.path((origin, host), [source.ip(), to.ip()]);
+            let window = self.options(accepted).receive_buffer;
             let path = Path { relay: self.relay_of(from), ..path };
             let stream = self.stream_mut(from).expect("the socket is dialling");
-            (stream.peer, stream.path) = (Some(accepted), Some(path));
+            stream.peer = Some(accepted);
+            stream.path = Some(path);
             self.schedule(answered, Event::SynAck { from: accepted, to: from, window, round_trip });
         }
     }
@@ -242,14 +246,16 @@ impl Net {
         if waiting.len() >= backlog {
             return None;
         }
-        let ((origin, to), (source, _)) = (self.dialling(from)?, self.endpoints(from)?);
+        let (origin, to) = self.dialling(from)?;
+        let (source, _) = self.endpoints(from)?;
         // A service's address stands for the machine's own.
         let own = if self.holds(host, to.ip()) { to.ip() } else { self.address_of(host) };
-        let (local, remote) =
-            (Some(SocketAddr::new(own, to.port())), Some(self.apparent_source(host, from, source)));
+        let local = Some(SocketAddr::new(own, to.port()));
+        let remote = Some(self.apparent_source(host, from, source));
         let path = Path { relay: self.relay_of(from), ..self.path((host, origin), [own, source.ip()]) };
         let mut stream = Stream::between(from, path);
-        (stream.last_arrival, stream.was_accepted) = (answered, true);
+        stream.last_arrival = answered;
+        stream.was_accepted = true;
         let state = State::Stream(Box::new(stream));
         let accepted = self.sockets.insert(Socket {
             host,

@@ -157,7 +157,8 @@ impl Net {
         if protocol == Protocol::Udp && !self.is_for_many(host, to.ip()) {
             return self.receiver((host, protocol), (from, to), hears_sender).into_iter().collect();
         }
-        let (machine, group) = (self.host(host), to.ip());
+        let machine = self.host(host);
+        let group = to.ip();
         let has_joined = || {
             ALL_HOSTS.contains(&group)
                 || machine.ports.values().flatten().any(|id| self.is_member(*id, group))

@@ -30,7 +30,8 @@ impl Net {
 
     /// Returns the source that the filter of `host` sees in a socket's request for a connection, or `None` if no way leads there.
     pub(super) fn way_in(&self, id: SocketId, host: HostIndex) -> Option<IpAddr> {
-        let (own, entrance) = (self.sockets[id].host, self.entrance_of(id));
+        let own = self.sockets[id].host;
+        let entrance = self.entrance_of(id);
         let source = match self.outsiders.get(&(own, self.sockets[id].owner)) {
             Some(_) if entrance.is_none() && own != host => return None,
             Some(seen_as) => *seen_as,

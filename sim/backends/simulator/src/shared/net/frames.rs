@@ -49,7 +49,8 @@ impl Net {
     /// Sends a frame, which begins with its Ethernet header, to the other machines that the header names.
     pub fn send_frame(&mut self, from: HostIndex, frame: &[u8]) {
         let Some(to) = frame.first_chunk::<14>().and_then(|header| header.first_chunk::<6>()) else { return };
-        let (is_for_many, only) = (to[0] & 1 == 1, self.host_with(*to));
+        let is_for_many = to[0] & 1 == 1;
+        let only = self.host_with(*to);
         let frame = Bytes::copy_from_slice(frame);
         for host in (0..self.hosts.len() as u16).map(HostIndex) {
             if host != from && (is_for_many || only == Some(host)) {
@@ -86,7 +87,9 @@ impl Net {
                 self.enqueue_datagram(id, copy.clone());
             }
         }
-        if let Some(arp) = Arp::parse(&frame[14..]).filter(|_| kind == TYPE_ARP) {
+        if let Some(arp) = Arp::parse(&frame[14..])
+            && kind == TYPE_ARP
+        {
             self.arp_arrives(host, &arp, frame[0] & 1 == 0);
         }
     }

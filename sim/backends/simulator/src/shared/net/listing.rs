@@ -63,7 +63,8 @@ impl Net {
                 State::Datagram(inbox) if socket.remote.is_some() => (TcpState::Established, inbox.bytes()),
                 State::Datagram(inbox) => (TcpState::Closed, inbox.bytes()),
             };
-            let (local, remote) = (socket.local?, socket.remote);
+            let local = socket.local?;
+            let remote = socket.remote;
             Some(Listed { id, local, remote, state, unread, unacknowledged: self.undelivered(id) })
         });
         listed.collect()

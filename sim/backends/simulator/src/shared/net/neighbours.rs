@@ -90,7 +90,10 @@ impl Neighbour {
     }
 
     fn enter(&mut self, state: NeighbourState, now: u64) {
-        (self.state, self.updated, self.probes, self.timer) = (state, now, 0, None);
+        self.state = state;
+        self.updated = now;
+        self.probes = 0;
+        self.timer = None;
     }
 }
 
@@ -105,7 +108,8 @@ impl Net {
     /// The `peers` have just spoken with it, and so send their packets in vain for some time first.
     #[doc(hidden)]
     pub fn leave_link(&mut self, host: HostIndex, peers: &BTreeSet<HostIndex>) {
-        let (ip, hardware) = (self.host(host).ip, self.hardware_address_of(host));
+        let ip = self.host(host).ip;
+        let hardware = self.hardware_address_of(host);
         if self.floating.insert(ip) {
             for peer in peers.iter().filter(|peer| **peer != host) {
                 self.note_neighbour(*peer, ip);
@@ -117,7 +121,8 @@ impl Net {
     /// Ends [`Net::leave_link`], and sends the packets that wait for the machine.
     #[doc(hidden)]
     pub fn return_to_link(&mut self, host: HostIndex) {
-        let (ip, hardware) = (self.host(host).ip, self.hardware_address_of(host));
+        let ip = self.host(host).ip;
+        let hardware = self.hardware_address_of(host);
         if self.floating.remove(&ip) {
             for peer in (0..self.hosts.len() as u16).map(HostIndex) {
                 self.learn(peer, ip, News { hardware, confirms: true, overrides: true });

@@ -98,7 +98,8 @@ impl Receiver {
 
     /// Takes a packet and plans its acknowledgement. A connection counts as idle after `idle` without bytes.
     pub(super) fn take(&mut self, payload: Payload, now: u64, idle: u64) {
-        (self.newest, self.round_trip) = (self.newest.max(payload.stamp), payload.round_trip);
+        self.newest = self.newest.max(payload.stamp);
+        self.round_trip = payload.round_trip;
         let length = payload.bytes.len();
         if length < self.packet_size {
             self.small_packets = self.small_packets.saturating_add(1);
@@ -128,7 +129,8 @@ impl Receiver {
     fn append(&mut self, payload: &Payload) {
         if payload.end() > self.next {
             self.unread.extend_from_slice(&payload.bytes[(self.next - payload.offset) as usize..]);
-            (self.next, self.has_ended) = (payload.end(), payload.ends);
+            self.next = payload.end();
+            self.has_ended = payload.ends;
         }
     }
 
@@ -148,7 +150,8 @@ impl Receiver {
         if self.acknowledge_at.take().is_some() {
             self.quick_packets = self.quick_packets.saturating_sub(1);
         }
-        (self.acknowledged, self.small_packets) = (self.next, 0);
+        self.acknowledged = self.next;
+        self.small_packets = 0;
         self.window_end = self.window_end.max(self.next + self.room(buffer));
         let mut held: Vec<Range<u64>> = Vec::new();
         for payload in self.held.values() {
@@ -163,7 +166,8 @@ impl Receiver {
     /// Removes bytes that were read, and returns the size of a buffer that keeps up with the reader (`tcp_rcv_space_adjust`).
     pub(super) fn consume(&mut self, bytes: usize, now: u64) -> usize {
         self.unread.advance(bytes);
-        let (since, read) = (self.reading.0, self.reading.1 + bytes);
+        let since = self.reading.0;
+        let read = self.reading.1 + bytes;
         if now - since < self.round_trip {
             self.reading.1 = read;
             return 0;

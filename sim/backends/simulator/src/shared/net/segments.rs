@@ -51,7 +51,8 @@ impl Net {
         if !self.floating.contains(&path.ips.1) {
             return self.hosts_of(path).map(|_| path).into();
         }
-        let (from, addressing) = (path.hosts.0, path.addressing.0);
+        let from = path.hosts.0;
+        let addressing = path.addressing.0;
         if self.hosts_of(Path { hosts: (from, from), addressing: (addressing, addressing), ..path }).is_none()
         {
             return Hop::Nowhere;
@@ -76,7 +77,9 @@ impl Net {
     pub(super) fn transmit_with(&mut self, id: SocketId, tail: Option<Tail>) {
         let now = self.now;
         let Some(Socket { options, state: State::Stream(stream), .. }) = self.sockets.get(id) else { return };
-        if let Some(path) = stream.path.filter(|_| stream.is_open()) {
+        if let Some(path) = stream.path
+            && stream.is_open()
+        {
             let tail = tail.unwrap_or(match options {
                 _ if options.cork => Tail::Cork,
                 _ if options.no_delay || stream.is_unix => Tail::Send,
@@ -127,8 +130,8 @@ impl Net {
         let Socket { owner, options, state: State::Stream(stream), .. } = &mut self.sockets[from] else {
             return;
         };
-        let (owner, acknowledgement) =
-            (*owner, stream.receiver.acknowledgement(options.receive_buffer.max(1)));
+        let owner = *owner;
+        let acknowledgement = stream.receiver.acknowledgement(options.receive_buffer.max(1));
         let Some((to, path)) = stream.peer.zip(stream.path) else { return };
         self.post_segment(Box::new(Segment { from, to, path, owner, acknowledgement, content }));
     }
@@ -158,7 +161,8 @@ impl Net {
     }
 
     pub(super) fn segment_arrives(&mut self, segment: Segment) {
-        let (Segment { from, to, path, owner, acknowledgement, content }, now) = (segment, self.now);
+        let Segment { from, to, path, owner, acknowledgement, content } = segment;
+        let now = self.now;
         if self.hosts_of(path.reversed()).is_none() {
             return;
         }
@@ -206,8 +210,10 @@ impl Net {
 
     fn deliver(&mut self, from: u16, id: SocketId, payload: Payload) {
         let Socket { owner: to, state: State::Stream(stream), .. } = &mut self.sockets[id] else { return };
-        let (receiver, sent) = (&mut stream.receiver, payload.stamp.at);
-        let (unread, had_ended) = (receiver.unread.len(), receiver.has_ended);
+        let receiver = &mut stream.receiver;
+        let sent = payload.stamp.at;
+        let unread = receiver.unread.len();
+        let had_ended = receiver.has_ended;
         receiver.take(payload, self.now, stream.sender.round_trip.timeout(0));
         // Nothing is left that could carry the acknowledgement of the second end.
         if stream.is_unix || receiver.has_ended && stream.sender.has_ended {
@@ -221,7 +227,9 @@ impl Net {
         if (self.is_marked)(new) {
             *self.marked.entry((from, *to)).or_default() += 1;
         }
-        if let Some(deliveries) = self.deliveries.as_mut().filter(|_| !new.is_empty()) {
+        if let Some(deliveries) = self.deliveries.as_mut()
+            && !new.is_empty()
+        {
             deliveries.push(Delivery { sent, from, to: *to, bytes: Bytes::copy_from_slice(new) });
         }
         self.changed(id);

@@ -201,13 +201,15 @@ impl Sender {
             return None;
         }
         if self.pieces.is_empty() {
-            (self.doublings, self.stalled_since) = (0, None);
+            self.doublings = 0;
+            self.stalled_since = None;
         }
         let stamp = self.stamp(now);
         let piece =
             Piece { offset: self.sent, length, ends, stamp, is_repeated: false, fate: Fate::InFlight };
         self.pieces.push_back(piece);
-        (self.sent, self.end_was_sent) = (piece.end(), ends);
+        self.sent = piece.end();
+        self.end_was_sent = ends;
         self.in_flight += piece.packets(self.packet_size);
         if self.acknowledged >= self.used.1 || self.in_flight > self.used.0 {
             self.used = (self.in_flight, self.sent);
@@ -229,7 +231,8 @@ impl Sender {
             && next.fate != Fate::Held
             && piece.length + next.length <= self.packet_size
         {
-            (piece.length, piece.ends) = (piece.length + next.length, next.ends);
+            piece.length = piece.length + next.length;
+            piece.ends = next.ends;
             self.pieces.remove(at + 1);
         }
         self.pieces[at] = piece;
@@ -274,7 +277,9 @@ impl Sender {
     }
 
     fn advance(&mut self, &Acknowledgement { next, newest, .. }: &Acknowledgement, now: u64) {
-        let (mut packets, mut first_sent, mut is_ambiguous) = (0, None, false);
+        let mut packets = 0;
+        let mut first_sent = None;
+        let mut is_ambiguous = false;
         while let Some(first) = self.pieces.front().filter(|first| first.offset < next) {
             let covered = (next - first.offset) as usize;
             let first = *first;
@@ -293,12 +298,15 @@ impl Sender {
         // Only the timestamp that the peer returns says which copy of a repeated packet has arrived.
         self.round_trip.measure(now - first_sent.filter(|_| !is_ambiguous).unwrap_or(newest.at));
         self.buffer.advance(((next - self.acknowledged) as usize).min(self.buffer.len()));
-        (self.acknowledged, self.doublings, self.stalled_since) = (next, 0, None);
+        self.acknowledged = next;
+        self.doublings = 0;
+        self.stalled_since = None;
 
         let undo = self.recovery.as_mut().and_then(|recovery| recovery.undo.take());
         if let Some((_, congestion)) = undo.filter(|(last, _)| newest.number <= *last) {
             // A packet from before the timeout was acknowledged, so the link was only slow.
-            (self.congestion, self.recovery) = (congestion, None);
+            self.congestion = congestion;
+            self.recovery = None;
             self.change_fates(Fate::Lost, Fate::InFlight);
         }
         let has_lost = |pieces: &VecDeque<Piece>| pieces.iter().any(|piece| piece.fate == Fate::Lost);
@@ -321,14 +329,16 @@ impl Sender {
             if candidate.is_some_and(|range| range.start <= piece.offset) {
                 piece.fate = Fate::Held;
             } else if piece.fate == Fate::InFlight && piece.stamp.number < newest.number {
-                (piece.fate, has_found) = (Fate::Lost, true);
+                piece.fate = Fate::Lost;
+                has_found = true;
             }
         }
         self.recount();
         if has_found && self.recovery.is_none() {
             self.congestion.reduce();
             self.recovery = Some(Recovery { until: self.sent, after_timeout: false, undo: None });
-            (self.must_repeat, self.probed_until) = (true, 0);
+            self.must_repeat = true;
+            self.probed_until = 0;
             self.await_acknowledgement(now, now);
         }
     }
@@ -416,7 +426,9 @@ impl Sender {
             }
         };
         self.recovery = Some(Recovery { until: self.sent, after_timeout: true, undo });
-        (self.congestion.window, self.probed_until, self.must_repeat) = (1, 0, false);
+        self.congestion.window = 1;
+        self.probed_until = 0;
+        self.must_repeat = false;
         self.change_fates(Fate::InFlight, Fate::Lost);
         self.repeat(0, now)
     }

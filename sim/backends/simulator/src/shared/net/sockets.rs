@@ -217,7 +217,8 @@ impl Net {
     fn socket_in(&mut self, state: State, host: HostIndex, owner: u16) -> SocketId {
         let mut options = Options::default();
         if matches!(state, State::Datagram(_)) {
-            (options.send_buffer, options.receive_buffer) = (DATAGRAM_BUFFER, DATAGRAM_BUFFER);
+            options.send_buffer = DATAGRAM_BUFFER;
+            options.receive_buffer = DATAGRAM_BUFFER;
         }
         self.sockets.insert(Socket {
             host,
@@ -303,9 +304,11 @@ impl Net {
     /// The socket has an address already, the machine does not have this one, or the port is in use.
     pub fn bind(&mut self, id: SocketId, wanted: SocketAddr) -> Result<SocketAddr> {
         let socket = self.socket(id)?;
-        let (host, protocol, ip) = (socket.host, socket.protocol(), wanted.ip());
-        let (has_port, binds_freely) =
-            (matches!(protocol, Protocol::Tcp | Protocol::Udp), socket.ip.binds_freely);
+        let host = socket.host;
+        let protocol = socket.protocol();
+        let ip = wanted.ip();
+        let has_port = matches!(protocol, Protocol::Tcp | Protocol::Udp);
+        let binds_freely = socket.ip.binds_freely;
         if socket.local.is_some() && has_port || socket.remote.is_some() {
             return Err(ErrorKind::InvalidInput);
         }
@@ -314,8 +317,10 @@ impl Net {
             return Err(ErrorKind::AddrNotAvailable);
         }
         if !has_port {
-            let (socket, address) = (&mut self.sockets[id], SocketAddr::new(ip, 0));
-            (socket.local, socket.bound) = (Some(address), Some(ip));
+            let socket = &mut self.sockets[id];
+            let address = SocketAddr::new(ip, 0);
+            socket.local = Some(address);
+            socket.bound = Some(ip);
             return Ok(address);
         }
         let port = match wanted.port() {
@@ -330,8 +335,10 @@ impl Net {
 
     fn occupy(&mut self, id: SocketId, address: SocketAddr) {
         let socket = &mut self.sockets[id];
-        (socket.local, socket.bound) = (Some(address), Some(address.ip()));
-        let (host, key) = (socket.host, (socket.protocol(), address.port()));
+        socket.local = Some(address);
+        socket.bound = Some(address.ip());
+        let host = socket.host;
+        let key = (socket.protocol(), address.port());
         self.host_mut(host).ports.entry(key).or_default().push(id);
     }
 
@@ -424,7 +431,8 @@ impl Net {
     pub fn close(&mut self, id: SocketId) {
         let Ok(socket) = self.socket(id) else { return };
         if let Some(local) = socket.local {
-            let (host, key) = (socket.host, (socket.protocol(), local.port()));
+            let host = socket.host;
+            let key = (socket.protocol(), local.port());
             let ports = &mut self.host_mut(host).ports;
             if let Some(users) = ports.get_mut(&key) {
                 users.retain(|user| *user != id);

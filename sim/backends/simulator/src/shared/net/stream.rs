@@ -106,8 +106,11 @@ impl Stream {
 
     /// Drops what was not delivered, and all timers. The unread bytes remain.
     pub(super) fn break_off(&mut self) {
-        (self.broken, self.sender) = (true, Sender::default());
-        (self.alarm, self.keepalive_at, self.receiver.acknowledge_at) = (None, None, None);
+        self.broken = true;
+        self.sender = Sender::default();
+        self.alarm = None;
+        self.keepalive_at = None;
+        self.receiver.acknowledge_at = None;
     }
 
     pub(super) fn readiness(&self, has_room: bool) -> Readiness {
@@ -140,7 +143,9 @@ impl Net {
             if stream.path.is_some_and(Path::is_local) { LOOPBACK_PACKET_SIZE } else { between_machines };
         stream.sender = Sender::new(packet_size, window.max(1), round_trip);
         stream.receiver = Receiver::new(packet_size, options.receive_buffer.max(1), self.now);
-        (stream.connecting, stream.heard, stream.alarm) = (false, self.now, None);
+        stream.connecting = false;
+        stream.heard = self.now;
+        stream.alarm = None;
         self.grow_send_buffer(id);
         self.arm_keepalive(id);
     }
@@ -275,7 +280,8 @@ impl Net {
 
     fn write(&mut self, id: SocketId, bytes: &[u8], tail: Option<Tail>) -> Result<usize> {
         let room = self.room(id);
-        let (socket, length) = (self.socket(id)?, room.min(bytes.len()));
+        let socket = self.socket(id)?;
+        let length = room.min(bytes.len());
         if let Some(error) = socket.error.take() {
             return Err(error);
         }

@@ -25,7 +25,8 @@ impl Net {
         let alarm = stream.alarm.map(|(at, _)| at);
         let deadlines =
             [alarm, stream.sender.deadline(), stream.receiver.acknowledge_at, stream.keepalive_at];
-        let (old, at) = (stream.timer, deadlines.into_iter().flatten().min());
+        let old = stream.timer;
+        let at = deadlines.into_iter().flatten().min();
         if old.map(|(at, _)| at) != at {
             old.and_then(|key| self.events.remove(&key));
             let key = at.map(|at| self.schedule(at, Event::Timer(id)));
@@ -41,10 +42,12 @@ impl Net {
     }
 
     pub(super) fn run_timers(&mut self, id: SocketId) {
-        let (now, user_timeout) = (self.now, self.user_timeout(id));
+        let now = self.now;
+        let user_timeout = self.user_timeout(id);
         let is_due = |at: Option<u64>| at.is_some_and(|at| at <= now);
         let Some(stream) = self.stream_mut(id) else { return };
-        let (key, alarm) = (stream.timer.take(), stream.alarm.filter(|(at, _)| *at <= now));
+        let key = stream.timer.take();
+        let alarm = stream.alarm.filter(|(at, _)| *at <= now);
         // The program has not answered in time, so the next acknowledgements do not wait for it.
         stream.receiver.is_interactive &= !is_due(stream.receiver.acknowledge_at);
         let expiry = match is_due(stream.sender.deadline()) {
@@ -78,7 +81,8 @@ impl Net {
     }
 
     pub(super) fn arm_keepalive(&mut self, id: SocketId) {
-        let (now, keepalive) = (self.now, self.options(id).keepalive);
+        let now = self.now;
+        let keepalive = self.options(id).keepalive;
         let Some(stream) = self.stream_mut(id).filter(|stream| stream.is_open()) else { return };
         stream.keepalive_at =
             keepalive.enabled.then(|| now.max(stream.heard + keepalive.idle.as_micros() as u64));
@@ -87,10 +91,13 @@ impl Net {
 
     /// Probes an idle connection (`tcp_keepalive_timer` in Linux).
     fn keep_alive(&mut self, id: SocketId) {
-        let (now, keepalive, user_timeout) = (self.now, self.options(id).keepalive, self.user_timeout(id));
+        let now = self.now;
+        let keepalive = self.options(id).keepalive;
+        let user_timeout = self.user_timeout(id);
         let Some(stream) = self.stream_mut(id).filter(|stream| stream.is_open()) else { return };
-        let (idle, silence, probes) =
-            (keepalive.idle.as_micros() as u64, now - stream.heard, stream.sender.unanswered);
+        let idle = keepalive.idle.as_micros() as u64;
+        let silence = now - stream.heard;
+        let probes = stream.sender.unanswered;
         if stream.is_finished() || stream.closed && stream.sender.is_done() {
             return;
         }

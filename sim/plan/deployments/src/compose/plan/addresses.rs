@@ -47,10 +47,11 @@ impl Plan {
         let mut taken: BTreeSet<Ipv4Addr> =
             self.project.services.iter().flat_map(fixed_addresses).map(|(_, address)| address).collect();
         for instance in &mut self.instances {
-            let (service, fixed) = (&instance.service, fixed_addresses(&instance.service).next());
+            let service = &instance.service;
+            let fixed = fixed_addresses(&instance.service).next();
             let key = fixed.map(|(key, _)| key).or(service.networks.first().map(|first| &first.network));
-            let (subnet, network) =
-                (key.map_or(BRIDGE, |key| subnets[key]), key.map(|key| &self.project.networks[key]));
+            let subnet = key.map_or(BRIDGE, |key| subnets[key]);
+            let network = key.map(|key| &self.project.networks[key]);
             instance.prefix_length = subnet.prefix;
             instance.gateway =
                 (service.network_mode != NetworkMode::Host).then(|| gateway_of(subnet, network));
@@ -70,8 +71,8 @@ impl Plan {
         }
         for node in 0..self.instances.len() {
             let owner = &self.instances[self.namespace_of(node)?];
-            (self.instances[node].address, self.instances[node].prefix_length) =
-                (owner.address, owner.prefix_length);
+            self.instances[node].address = owner.address;
+            self.instances[node].prefix_length = owner.prefix_length;
         }
         Ok(())
     }
@@ -104,8 +105,8 @@ mod tests {
         let last_bytes = |network| assignable(subnet, network).map(|it| it.octets()[3]).collect::<Vec<_>>();
         assert_eq!(last_bytes(None), [10, 11, 12, 13, 14]);
         let mut network = Network::default();
-        (network.ip_range, network.gateway) =
-            (Some(Subnet::around([10, 5, 0, 12].into(), 30)), Some([10, 5, 0, 13].into()));
+        network.ip_range = Some(Subnet::around([10, 5, 0, 12].into(), 30));
+        network.gateway = Some([10, 5, 0, 13].into());
         assert_eq!(last_bytes(Some(&network)), [12, 14]);
     }
 }

@@ -18,7 +18,8 @@ impl Instance {
     }
 
     pub(super) fn main_command(&self) -> Result<Command, String> {
-        let (service, image) = (&self.service, &self.image.config);
+        let service = &self.service;
+        let image = &self.image.config;
         let inherited = if service.entrypoint.is_some() { &[] } else { &image.command[..] };
         let arguments = service.command.as_deref().filter(|words| !words.is_empty()).unwrap_or(inherited);
         let entry_point = service.entrypoint.as_deref().unwrap_or(&image.entrypoint);
@@ -33,8 +34,8 @@ impl Instance {
     }
 
     fn health_check(&self) -> Option<HealthCheck> {
-        let (own, image) =
-            (&self.service.healthcheck, self.image.config.health_check.clone().unwrap_or_default());
+        let own = &self.service.healthcheck;
+        let image = self.image.config.health_check.clone().unwrap_or_default();
         let words = match own.test.as_ref().unwrap_or(&image.test).split_first()? {
             (kind, words) if kind == "CMD" => words.to_vec(),
             (kind, script) if kind == "CMD-SHELL" => {
@@ -89,7 +90,8 @@ impl Plan {
             false => (service.cap_add.clone(), service.cap_drop.clone()),
         };
         sandbox.no_new_privileges = service.no_new_privileges;
-        (sandbox.has_read_only_root, sandbox.has_init) = (service.read_only, service.init);
+        sandbox.has_read_only_root = service.read_only;
+        sandbox.has_init = service.init;
         sandbox.memory_limit = service.memory_limit;
         sandbox.swap_limit =
             service.memory_and_swap_limit.unwrap_or(0).saturating_sub(service.memory_limit.unwrap_or(0));
@@ -100,9 +102,10 @@ impl Plan {
 
     pub(super) fn container(&self, node: usize) -> Result<Container, String> {
         // A container in another one's network namespace also has that one's host name and name servers.
-        let (instance, owner) = (&self.instances[node], &self.instances[self.namespace_of(node)?]);
-        let (service, mut container) =
-            (&instance.service, Container::new(self.sandbox(node, owner.host_name())?));
+        let instance = &self.instances[node];
+        let owner = &self.instances[self.namespace_of(node)?];
+        let service = &instance.service;
+        let mut container = Container::new(self.sandbox(node, owner.host_name())?);
         for dependency in &service.depends_on {
             let condition = match dependency.condition {
                 compose::Condition::Started => Condition::Started,
@@ -128,8 +131,10 @@ impl Plan {
             )
         };
         container.stop_signal = signal_number(signal).ok_or_else(unknown)?;
-        (container.networks, container.prefix_length) = (self.names_of(node), instance.prefix_length);
-        (container.gateway, container.published) = (owner.gateway, self.published_by(node));
+        container.networks = self.names_of(node);
+        container.prefix_length = instance.prefix_length;
+        container.gateway = owner.gateway;
+        container.published = self.published_by(node);
         let networks = &owner.service.networks;
         container.is_endpoint = self.managed.as_ref().is_some_and(|it| it.primary == instance.name);
         // A managed database has its address for itself.
@@ -165,7 +170,8 @@ impl Plan {
 
     /// The names of a container on each of its networks.
     pub(in crate::compose) fn names_of(&self, node: usize) -> BTreeMap<String, Vec<String>> {
-        let (instance, bridge) = (&self.instances[node], "bridge".to_owned());
+        let instance = &self.instances[node];
+        let bridge = "bridge".to_owned();
         let own = [
             instance.container_name.clone(),
             instance.service.name.clone(),

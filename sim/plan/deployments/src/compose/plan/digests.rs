@@ -99,7 +99,8 @@ impl Plan {
 
     /// The digests of the images, of the shell's variables, and of the files by their paths from the project's folder.
     pub(in crate::compose) fn digests(&self) -> BTreeMap<String, String> {
-        let (project, mounted) = (&self.project, self.mounted_files());
+        let project = &self.project;
+        let mounted = self.mounted_files();
         let file = |path: &PathBuf| {
             let name = path.strip_prefix(project.files.first()?.parent()?).unwrap_or(path);
             Some((name.display().to_string(), file_fingerprint(path)?))

@@ -83,14 +83,16 @@ fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>
         let by_image =
             replacements.iter().rfind(|(key, _)| names_image(key, service)).map(|(_, image)| image);
         if let Some(image) = replacements.get(&service.name).or(by_image) {
-            (service.image, service.is_built) = (image.clone(), false);
+            service.image = image.clone();
+            service.is_built = false;
         }
     }
     Ok(())
 }
 
 fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
-    let (name, image) = (&service.name, &service.image);
+    let name = &service.name;
+    let image = &service.image;
     let found = store.image(image).or_else(|error| {
         let other = service.other_image.as_ref().filter(|_| service.is_built && error.is_missing());
         other.and_then(|other| store.image(other).ok()).ok_or(error)
@@ -138,7 +140,8 @@ impl Plan {
         hints.read_scripts(&config.files)?;
         let catalog = catalog_beside(&config.files).map_err(hide)?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
-        let (mut instances, mut missing) = (Vec::new(), BTreeMap::new());
+        let mut instances = Vec::new();
+        let mut missing = BTreeMap::new();
         for service in &project.services {
             let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill"), Wording::Compose)
                 .map_err(hide)?;

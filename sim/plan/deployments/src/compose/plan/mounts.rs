@@ -49,7 +49,8 @@ impl Plan {
 
     /// The mounts by their targets.
     pub(super) fn mounts_of(&self, node: usize) -> Result<BTreeMap<String, Mount>, String> {
-        let (instance, mut mounts) = (&self.instances[node], BTreeMap::new());
+        let instance = &self.instances[node];
+        let mut mounts = BTreeMap::new();
         // No named volume has a space in its name.
         let anonymous = |target: &str, copies_image| Source::Volume {
             name: format!("{} {target}", instance.name),

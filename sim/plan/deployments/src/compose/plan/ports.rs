@@ -41,7 +41,8 @@ impl Plan {
 
     /// Returns a warning for each service that publishes a port of an earlier one.
     pub(in crate::compose) fn port_conflicts(&self) -> Vec<String> {
-        let (mut taken, mut warnings) = (BTreeSet::new(), Vec::new());
+        let mut taken = BTreeSet::new();
+        let mut warnings = Vec::new();
         for (node, instance) in self.instances.iter().enumerate() {
             let shared = self.published_by(node).into_keys().filter(|at| !taken.insert(*at)).min();
             warnings.extend(shared.map(|at| format!("{}: port {} leads to an earlier service, and Docker refuses this one unless its range has a free port", instance.service.place_of("ports"), at.port())));

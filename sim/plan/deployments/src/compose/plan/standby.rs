@@ -57,9 +57,15 @@ impl Plan {
         let primary = self.instances.iter().find(|it| it.name == managed.primary).ok_or_else(missing)?;
         let Some(name) = managed.standby.clone() else { return Ok(()) };
         let mut service = primary.service.clone();
-        (service.name, service.hostname, service.container_name) = (name.clone(), None, None);
-        (service.ports, service.volumes_from) = (Vec::new(), Vec::new());
-        service.networks.iter_mut().for_each(|it| (it.aliases, it.address) = (Vec::new(), None));
+        service.name = name.clone();
+        service.hostname = None;
+        service.container_name = None;
+        service.ports = Vec::new();
+        service.volumes_from = Vec::new();
+        service.networks.iter_mut().for_each(|it| {
+            it.aliases = Vec::new();
+            it.address = None;
+        });
         let data = Path::new(&managed.data_folder);
         for mount in &mut service.mounts {
             let target = Path::new(&mount.target);
@@ -74,7 +80,8 @@ impl Plan {
                 mount.source = Source::Anonymous { no_copy: false };
             }
         }
-        let (hints, image) = (primary.hints.clone(), primary.image.clone());
+        let hints = primary.hints.clone();
+        let image = primary.image.clone();
         self.instances.push(Instance {
             container_name: name.clone(),
             name,
@@ -93,7 +100,8 @@ impl Plan {
         let (Some(commands), Some(at), Some(_)) = (&product.standby, at, &managed.standby) else {
             return Ok(());
         };
-        let (primary, last) = (&self.instances[at], self.instances.len() - 1);
+        let primary = &self.instances[at];
+        let last = self.instances.len() - 1;
         let original = primary.main_command()?;
         let changes = commands
             .changed_variables(&|name| original.environment.get(name).is_some_and(|it| !it.is_empty()));
@@ -102,7 +110,8 @@ impl Plan {
             [(at, commands.words_of_primary(&original.words)), (last, [wrapper, original.words].concat())]
         {
             let service = &mut self.instances[node].service;
-            (service.entrypoint, service.command) = (Some(words), None);
+            service.entrypoint = Some(words);
+            service.command = None;
             service
                 .environment
                 .extend(changes.iter().map(|(name, value)| ((*name).clone(), (*value).clone())));

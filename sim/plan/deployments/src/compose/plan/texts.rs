@@ -13,8 +13,12 @@ const ENDINGS: [&str; 10] = ["cer", "cert", "cnf", "conf", "crt", "hcl", "json",
 const ENDINGS_OF_SCRIPTS: [&str; 8] = ["bash", "cfg", "cnf", "conf", "sh", "sql", "yaml", "yml"];
 
 fn files_below(top: &Path, endings: &[&str]) -> Vec<PathBuf> {
-    let (mut folders, mut files, mut count) = (VecDeque::from([top.to_owned()]), Vec::new(), 0);
-    while let Some(folder) = folders.pop_front().filter(|_| count < ENTRIES_MAX) {
+    let mut folders = VecDeque::from([top.to_owned()]);
+    let mut files = Vec::new();
+    let mut count = 0;
+    while let Some(folder) = folders.pop_front()
+        && count < ENTRIES_MAX
+    {
         let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
         for path in entries.collect::<BTreeSet<_>>() {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -48,7 +52,8 @@ impl Plan {
 
     /// A file that is mounted by itself counts with any ending.
     fn texts_with(&self, endings: &[&str]) -> Texts {
-        let (mut mounted, mut texts) = (BTreeSet::new(), BTreeMap::new());
+        let mut mounted = BTreeSet::new();
+        let mut texts = BTreeMap::new();
         for service in self.instances.iter().map(|instance| &instance.service) {
             for mount in &service.mounts {
                 match &mount.source {

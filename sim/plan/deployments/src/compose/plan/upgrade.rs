@@ -37,7 +37,8 @@ impl Plan {
         deployment: &mut Deployment,
     ) -> Result<(), String> {
         let Some(image) = &config.upgrade_to else { return Ok(()) };
-        let (members, mut replaced) = (config.upgraded(), config.clone());
+        let members = config.upgraded();
+        let mut replaced = config.clone();
         replaced.replace_images.extend(members.iter().map(|node| (node.service.clone(), image.clone())));
         let new =
             Plan::read(&replaced).map_err(|why| format!("the upgrade to {image} is not possible: {why}"))?;

@@ -124,7 +124,8 @@ pub(super) fn in_configuration(text: &str, origin: &str, catalog: &Catalog) -> V
         let pattern = r#"(?i)^\s*(password|username)(?:\s*:\s+|\s+)(?:"(.*?)"|'(.*?)'|(\S+))"#;
         Regex::new(pattern).expect("it is valid")
     });
-    let (mut user, mut accounts) = (String::new(), Vec::new());
+    let mut user = String::new();
+    let mut accounts = Vec::new();
     for line in text.lines().flat_map(entries_of) {
         let described = catalog.access().find_map(|access| access.login_in(line));
         let (named, password) = match (described, LINE.captures(line)) {
@@ -153,7 +154,8 @@ pub(super) fn in_pairs(text: &str, origin: &str, variables: &BTreeMap<String, St
         let pattern = r#"(?:^|[\s{,])"?(?:default_)?(user|username|pass|password)"?[ \t]*[:= \t][ \t]*(?:"(.*?)"|'(.*?)'|([^\s,}]+))"#;
         Regex::new(pattern).expect("it is valid")
     });
-    let (mut user, mut accounts) = (String::new(), Vec::new());
+    let mut user = String::new();
+    let mut accounts = Vec::new();
     for found in text
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'))
@@ -226,8 +228,8 @@ mod tests {
     #[test]
     fn a_folder_names_further_variables_and_options() {
         let mut places = Logins::default();
-        (places.user_variables, places.password_variables) =
-            (vec!["PG_USER".into()], vec!["KV_TOKEN".into()]);
+        places.user_variables = vec!["PG_USER".into()];
+        places.password_variables = vec!["KV_TOKEN".into()];
         places.password_options = vec!["token".into()];
         let variables = [("KV_TOKEN", "a"), ("KV_USER", "app"), ("PG_DB", "shop"), ("PG_USER", "boss")];
         let variables = variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect();

@@ -34,7 +34,8 @@ impl Watch<'_> {
 
     /// The running containers that are no part of the database. An exporter only reads its statistics.
     fn other_containers(&self, formation: &Formation) -> Vec<usize> {
-        let (database, instances) = (Self::database_nodes(formation), &self.subject.instances);
+        let database = Self::database_nodes(formation);
+        let instances = &self.subject.instances;
         let is_other =
             |node: &usize| !database.contains(node) && !instances[*node].image.contains("exporter");
         self.subject
@@ -164,9 +165,10 @@ impl Watch<'_> {
             formation.bypassed.extend(warning.flatten());
             return Ok(());
         }
-        let (mut plan, mut tested) =
-            (Application::default(), self.subject.application.clone().unwrap_or_default());
-        let (mut members, is_visible) = (BTreeSet::new(), self.world.bytes_sent(&[], &[]).is_some());
+        let mut plan = Application::default();
+        let mut tested = self.subject.application.clone().unwrap_or_default();
+        let mut members = BTreeSet::new();
+        let is_visible = self.world.bytes_sent(&[], &[]).is_some();
         self.restart(
             self.failing()
                 .into_iter()
@@ -175,7 +177,8 @@ impl Watch<'_> {
                 .collect(),
         );
         tested.doubt = tested.doubt.filter(|_| !is_visible);
-        (tested.titles, tested.has_invariant) = (Vec::new(), !self.subject.hints.invariant.is_empty());
+        tested.titles = Vec::new();
+        tested.has_invariant = !self.subject.hints.invariant.is_empty();
         for Prepared { mut check, target, title } in self.checks()? {
             tested.titles.push(title);
             let users = self.await_check(&mut check, target, formation)?;
@@ -199,7 +202,9 @@ impl Watch<'_> {
                 .watched()
                 .filter(|it| !is_visible && tested.members.iter().any(|name| name == self.name(*it))),
         );
-        if let Some(doubt) = tested.doubt.clone().filter(|_| self.subject.is_surveyed()) {
+        if let Some(doubt) = tested.doubt.clone()
+            && self.subject.is_surveyed()
+        {
             return Err(doubt);
         }
         plan.members = members.into_iter().collect();
@@ -217,7 +222,8 @@ impl Watch<'_> {
         tested: &mut TestedApplication,
         formation: &Formation,
     ) {
-        let (database, others) = (Self::database_nodes(formation), self.other_containers(formation));
+        let database = Self::database_nodes(formation);
+        let others = self.other_containers(formation);
         let workers = others.iter().filter(|it| self.world.bytes_sent(&[**it], &database) > Some(0));
         let all = Vec::from_iter(BTreeSet::from_iter(workers.chain(&plan.members).copied()));
         tested.members = all.iter().map(|it| self.name(*it).to_owned()).collect();
@@ -261,7 +267,8 @@ impl Watch<'_> {
     }
 
     fn libraries_in(&mut self, nodes: &[usize], stores: &[Purpose]) -> Vec<String> {
-        let (mut paths, mut contents) = (Vec::new(), Vec::new());
+        let mut paths = Vec::new();
+        let mut contents = Vec::new();
         for node in nodes.iter().copied() {
             let opened = self.world.opened_files(node);
             let is_compiled = |path: &String| {
@@ -297,7 +304,8 @@ impl Watch<'_> {
 
     /// Names the containers that have spoken with the database, or have its name in a variable. The verdict repeats this warning.
     fn untested_application(&self, formation: &Formation) -> Option<String> {
-        let (database, instances) = (Self::database_nodes(formation), &self.subject.instances);
+        let database = Self::database_nodes(formation);
+        let instances = &self.subject.instances;
         let names = Vec::from_iter(database.iter().flat_map(|it| &instances[*it].host_names));
         let is_named = |value: &String| {
             value.split(|it: char| "@:/,;= ".contains(it)).any(|word| names.iter().any(|it| *it == word))

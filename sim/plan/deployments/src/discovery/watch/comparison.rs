@@ -65,8 +65,8 @@ impl Watch<'_> {
         database: Option<String>,
         request: impl Fn(Address) -> Request,
     ) -> Option<Reply> {
-        let (own, request) =
-            (self.account(server).settings(server.protocol()?), request(self.address(server)));
+        let own = self.account(server).settings(server.protocol()?);
+        let request = request(self.address(server));
         let settings = Settings { database: database.unwrap_or(own.database), ..own };
         self.world.request_exactly(self.clients.start, settings, request).ok()
     }
@@ -106,7 +106,8 @@ impl Watch<'_> {
         let copies = Vec::from_iter(
             data[1..].iter().filter(|it| self.account(it).user == self.account(&data[0]).user),
         );
-        let (mut first, mut warning) = (self.inventory_of(&data[0])?, None);
+        let mut first = self.inventory_of(&data[0])?;
+        let mut warning = None;
         for _ in 0..ROUNDS {
             let (copy, part, count, left) = copies.iter().find_map(|copy| {
                 let own = self.inventory_of(copy)?;

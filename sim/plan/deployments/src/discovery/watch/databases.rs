@@ -73,12 +73,15 @@ impl Watch<'_> {
             (*name == client.database, has("w=0"), has("w=1"), !has("w=majority"))
         });
         let options = weakest.map(|(_, options)| options).filter(|it| !it.is_empty());
-        if let Some(options) =
-            options.filter(|_| matches!(client.protocol, Protocol::Mongodb) && !client.database.contains('?'))
+        if let Some(options) = options
+            && matches!(client.protocol, Protocol::Mongodb)
+            && !client.database.contains('?')
         {
             client.database += &format!("?{options}");
         }
-        if let Some(login) = formation.login.as_mut().filter(|_| !client.database.is_empty()) {
+        if let Some(login) = formation.login.as_mut()
+            && !client.database.is_empty()
+        {
             *login += &format!(", and use the database `{}`", client.database);
         }
         formation.follows_application =

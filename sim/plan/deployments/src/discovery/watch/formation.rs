@@ -122,7 +122,8 @@ impl Watch<'_> {
 
     /// Returns the primaries, and gives their roles to the members that hold no data.
     fn ask_for_roles(&mut self, formation: &mut Formation) -> Result<Vec<Server>, Obstacle> {
-        let (all, mut primaries) = (formation.servers.clone(), Vec::new());
+        let all = formation.servers.clone();
+        let mut primaries = Vec::new();
         for server in formation.servers.iter_mut().filter(|server| server.role == NodeRole::Data) {
             match self.log_in(server, &all)? {
                 Some(Role::Primary | Role::ReadOnlyPrimary) => primaries.push(server.clone()),
@@ -168,7 +169,9 @@ impl Watch<'_> {
     pub(super) fn has_trial_write(&mut self, server: &Server, formation: &Formation) -> bool {
         let Some(protocol) = server.protocol() else { return true };
         let mut settings = self.account(server).settings(protocol);
-        if let Some(client) = formation.client.as_ref().filter(|_| formation.route != Route::Application) {
+        if let Some(client) = formation.client.as_ref()
+            && formation.route != Route::Application
+        {
             settings.database.clone_from(&client.database);
         }
         let request = Request::ReadAt(self.address(server), on_test_key(Action::Read));

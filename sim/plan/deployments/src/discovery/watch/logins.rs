@@ -103,7 +103,8 @@ impl Watch<'_> {
         let named_in = |text: &str| paths_in(text, &endings);
         let is_include =
             |word: &str| catalog.access().flat_map(|access| &access.includes).any(|own| own == word);
-        let (mut paths, mut texts) = (named_in(&process.arguments.join(" ")), Texts::new());
+        let mut paths = named_in(&process.arguments.join(" "));
+        let mut texts = Texts::new();
         paths.extend(product.logins.files.clone());
         while let Some(path) = paths.get(texts.len()).filter(|_| texts.len() < FILES_MAX).cloned() {
             let text = self.text_of(*node, process, &path).unwrap_or_default();
@@ -135,7 +136,8 @@ impl Watch<'_> {
 
     /// Returns the logins that only the deployment's applications or its scripts name.
     fn accounts_of_others(&self, server: &Server) -> Vec<Account> {
-        let (logins, mut accounts) = (&server.product.logins, Vec::new());
+        let logins = &server.product.logins;
+        let mut accounts = Vec::new();
         for (name, value) in self.subject.instances.iter().flat_map(|it| &it.environment) {
             accounts.extend(in_urls_and_statements(value, &format!("the variable {name}"), &logins.schemes));
         }
@@ -199,8 +201,8 @@ impl Watch<'_> {
             account.tls = self.account(server).tls;
             self.passwords.insert(account.password.clone());
             if let Some(password) = &hints.password {
-                (account.password, account.origin) =
-                    (password.clone(), format!("`{}`", self.subject.wording().key()));
+                account.password = password.clone();
+                account.origin = format!("`{}`", self.subject.wording().key());
             }
             let or_usual =
                 |found: String, usual: &String| if found.is_empty() { usual.clone() } else { found };
@@ -260,7 +262,9 @@ impl Watch<'_> {
         server: &Server,
         accounts: &[Account],
     ) -> Result<Option<Role>, Option<Failure>> {
-        let (mut ways, mut refusal, mut at) = (self.ways_of_tls(server), None, 0);
+        let mut ways = self.ways_of_tls(server);
+        let mut refusal = None;
+        let mut at = 0;
         while let Some(way) = ways.get(at) {
             // A server may take the user's name from the certificate.
             let name = way.0.identity.as_ref().and_then(|it| it.chain[0].common_name());

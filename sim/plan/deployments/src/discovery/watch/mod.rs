@@ -142,10 +142,13 @@ impl Watch<'_> {
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
         self.check_form_of_checks()?;
         let limit = self.world.now() + START_WITHIN;
-        let (mut seen, mut progress_at, mut stable) = (BTreeSet::new(), Duration::ZERO, None);
+        let mut seen = BTreeSet::new();
+        let mut progress_at = Duration::ZERO;
+        let mut stable = None;
         activity::enter(Phase::Starting(vec!["the containers".to_owned()]));
         while self.world.wait(ROUND) && self.world.now() < limit + PATIENCE {
-            let (examined, now) = (self.examine_round(), self.world.now());
+            let examined = self.examine_round();
+            let now = self.world.now();
             match examined {
                 Ok(formation) => {
                     let starts: u32 =
@@ -212,7 +215,8 @@ impl Watch<'_> {
         let Obstacle { node, what, .. } = last.node.and_then(|it| self.earlier_failure(it)).unwrap_or(last);
         let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
         let (first, rest) = what.split_at(what.find(". ").unwrap_or(what.len()));
-        let (others, seconds) = (self.also_failing(node), self.world.now().as_secs());
+        let others = self.also_failing(node);
+        let seconds = self.world.now().as_secs();
         let note = self.subject.certificates.objection_to(self.subject.date()).unwrap_or_default();
         format!("{first}, {seconds} s after the start of the containers{others}{rest}{log}{note}")
     }
@@ -220,8 +224,8 @@ impl Watch<'_> {
     /// Finds the container whose failure has ended this one, as that of an application ends its proxy. It has failed first, and
     /// the last lines of this one name it.
     fn earlier_failure(&mut self, node: usize) -> Option<Obstacle> {
-        let (ended_at, lines) =
-            (self.world.state(node).ended_at?.1, self.world.last_start_lines(node, 10).join(" "));
+        let ended_at = self.world.state(node).ended_at?.1;
+        let lines = self.world.last_start_lines(node, 10).join(" ");
         let words = Vec::from_iter(lines.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)));
         let (first, _, exit) = self.failing().into_iter().find(|(other, state, _)| {
             let is_named = self.subject.instances[*other].host_names.iter().any(|it| words.contains(&&**it));

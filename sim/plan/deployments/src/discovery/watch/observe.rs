@@ -38,10 +38,8 @@ fn monitor_of_status(
     port: Option<u16>,
     role: Option<NodeRole>,
 ) -> Result<Monitor<Facts>, Mistake> {
-    let (me, environment) = (
-        SocketAddrV4::new(instance.address, port.unwrap_or_default()),
-        instance.command(Vec::new()).environment,
-    );
+    let me = SocketAddrV4::new(instance.address, port.unwrap_or_default());
+    let environment = instance.command(Vec::new()).environment;
     let make = |command: &Command| Variables::default().command(command, &environment);
     status.monitor((port, me, process_role(role)), (&make, &|text| Ok(text.to_owned())))
 }
@@ -71,8 +69,9 @@ fn cluster_log(
     node: usize,
     me: SocketAddrV4,
 ) -> impl Fn(&str) -> Facts + Clone + use<> {
-    let (members, shards, own) =
-        (formation.members.clone(), formation.shards.clone(), formation.shard_of.get(&node).copied());
+    let members = formation.members.clone();
+    let shards = formation.shards.clone();
+    let own = formation.shard_of.get(&node).copied();
     move |line| {
         let mark = |shard: Option<Shard>, mark, about| Some((shard?, Observation::Mark { mark, about }));
         if line.contains(&log_elected) {
@@ -142,8 +141,8 @@ impl Watch<'_> {
     /// Follows a server by its hints, which a pod gets only after it has started.
     fn follow_late(&mut self, server: &Server) -> Result<(), String> {
         let me = SocketAddrV4::new(self.subject.instances[server.node].address, server.port);
-        let (patterns, monitors) =
-            (Patterns::new(&self.patterns_of(server)?, me)?, Vec::from_iter(self.status_of(server)?));
+        let patterns = Patterns::new(&self.patterns_of(server)?, me)?;
+        let monitors = Vec::from_iter(self.status_of(server)?);
         self.world.observe(server.node, Box::new(move || patterns.log()), monitors);
         self.repeat_announcement(server)
     }
@@ -242,7 +241,8 @@ impl Watch<'_> {
 
     fn monitor_of(&self, server: &Server, me: SocketAddrV4, formation: &Formation) -> Option<Monitor<Facts>> {
         if formation.shard_of.contains_key(&server.node) {
-            let (shards, dialect) = (formation.shards.clone(), self.dialect(server));
+            let shards = formation.shards.clone();
+            let dialect = self.dialect(server);
             let query = self.redis_query(server, &cluster_state(&dialect));
             let read = move |reply: &str| {
                 let myself = Member::all_in(reply).into_iter().find(|member| member.is_myself)?;
@@ -251,8 +251,8 @@ impl Watch<'_> {
                     (true, false) => Role::ReadOnlyPrimary,
                     (false, _) => Role::Replica,
                 };
-                let (shard, facts) =
-                    (myself.shard(&shards)?, facts_of_role(role.name(), me, ProcessRole::Data));
+                let shard = myself.shard(&shards)?;
+                let facts = facts_of_role(role.name(), me, ProcessRole::Data);
                 Some(facts.into_iter().map(|(_, fact)| (shard, fact)).collect())
             };
             return Some(Monitor {
@@ -266,7 +266,8 @@ impl Watch<'_> {
         // The arbiters of a database that speak its own protocol have no leader to tell.
         let is_witness = server.role == NodeRole::Arbiter && !server.product.can_coordinate;
         let protocol = server.protocol().filter(|_| tells_role && !is_witness)?;
-        let (role, settings) = (process_role(Some(server.role)), self.account(server).settings(protocol));
+        let role = process_role(Some(server.role));
+        let settings = self.account(server).settings(protocol);
         let every = if role == ProcessRole::Data { DATA_EVERY } else { ARBITER_EVERY };
         let read =
             move |succeeded: bool, reply: &str| facts_of_role(if succeeded { reply } else { "" }, me, role);

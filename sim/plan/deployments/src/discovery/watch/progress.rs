@@ -34,7 +34,8 @@ fn sleep_of(arguments: &[String]) -> Option<Duration> {
 impl Watch<'_> {
     /// Fails until all commands of the hint `set_up` have succeeded. Each is repeated until it does.
     pub(super) fn set_up(&mut self) -> Result<(), Obstacle> {
-        let (commands, now) = (&self.subject.hints.set_up, self.world.now());
+        let commands = &self.subject.hints.set_up;
+        let now = self.world.now();
         let is_early = now < *self.memory.progress.began.get_or_insert(now) + SERVERS_WITHIN;
         if self.memory.progress.commands == 0 && !commands.is_empty() && is_early {
             self.servers()?;

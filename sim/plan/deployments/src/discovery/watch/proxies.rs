@@ -42,7 +42,8 @@ impl Watch<'_> {
             let is_other =
                 |to: &&Server| to.node != from.node && to.product.proxy_rank != from.product.proxy_rank;
             for to in proxies.iter().filter(is_other) {
-                let (settings, host) = (self.settings_of(from), &self.subject.instances[to.node]);
+                let settings = self.settings_of(from);
+                let host = &self.subject.instances[to.node];
                 let address = host.address.to_string();
                 let is_host = |word: &str| host.host_names.iter().chain([&address]).any(|name| name == word);
                 if words_of(&settings).any(is_host) {

@@ -23,7 +23,8 @@ impl Watch<'_> {
         );
         let cluster =
             self.subject.catalog.with_purpose(Purpose::Cluster).find(|_| !formation.shards.is_empty());
-        let (mut questions, mut consoles) = (Vec::new(), Vec::new());
+        let mut questions = Vec::new();
+        let mut consoles = Vec::new();
         for server in &asked {
             let is_peer = |other: &&&Server| {
                 other.role == server.role && other.product.purpose == server.product.purpose

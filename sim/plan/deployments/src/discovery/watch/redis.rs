@@ -129,7 +129,8 @@ impl Watch<'_> {
 
     /// Asks a data node for the settings that its folder names. Those that it does not tell keep their defaults.
     fn told_settings(&mut self, server: &Server) -> Value {
-        let (ask, names) = (self.dialect(server).ask_setting, server.product.settings.keys());
+        let ask = self.dialect(server).ask_setting;
+        let names = server.product.settings.keys();
         let reply = self.ask_redis(
             server,
             &Vec::from_iter(names.clone().map(|name| format!("{ask} {name}"))).join("\r\n"),
@@ -189,10 +190,8 @@ impl Watch<'_> {
 
     fn group_of(&mut self, sentinel: &Server) -> Result<String, Obstacle> {
         let reply = self.ask_redis(sentinel, &self.dialect(sentinel).ask_groups);
-        let (groups, hinted) = (
-            values(&reply, "name"),
-            self.subject.hints.built_in_client().and_then(|client| client.group.clone()),
-        );
+        let groups = values(&reply, "name");
+        let hinted = self.subject.hints.built_in_client().and_then(|client| client.group.clone());
         match (hinted, &groups[..]) {
             (Some(group), _) if groups.contains(&group.as_str()) => Ok(group),
             (None, [group]) => Ok((*group).to_owned()),
@@ -213,7 +212,8 @@ impl Watch<'_> {
         (replicas, others): (usize, usize),
         formation: &mut Formation,
     ) -> Result<Option<Followed>, Obstacle> {
-        let (group, dialect) = (self.group_of(sentinel)?, self.dialect(sentinel));
+        let group = self.group_of(sentinel)?;
+        let dialect = self.dialect(sentinel);
         let primary = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_primary, quoted(&group)));
         let known = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_replicas, quoted(&group)));
         let states = values(&known, "flags").into_iter().zip(values(&known, "master-link-status"));
@@ -270,7 +270,8 @@ impl Watch<'_> {
                 formation.flaws.push((server.node, "does not know all other nodes".to_owned()));
             }
             formation.shard_of.insert(server.node, shard);
-            (formation.members, formation.shards) = (members, shards);
+            formation.members = members;
+            formation.shards = shards;
         }
         if self.subject.is_surveyed() && formation.shards != self.subject.shards {
             return Err(Obstacle::new(format!(
@@ -313,7 +314,8 @@ mod tests {
         let reply = "cluster_state:ok\r\n$9\r\na 10.0.0.1:1@2 master - 0 0 1 connected 0-99 200 [5->-b]\n\
             b 10.0.0.2:1@2,db master,fail - 0 0 2 connected 100-199\nc 10.0.0.3:1@2 myself,slave b 0 0 2 connected\n\
             d :0@0 master,noaddr - 0 0 0 disconnected\n";
-        let (members, shards) = (Member::all_in(reply), vec![vec![[0, 99], [200, 200]], vec![[100, 199]]]);
+        let members = Member::all_in(reply);
+        let shards = vec![vec![[0, 99], [200, 200]], vec![[100, 199]]];
         assert_eq!(members[0].slots, shards[0]);
         let found: Vec<_> =
             members.iter().map(|it| (it.is_primary, it.shard(&shards).map(|shard| shard.0))).collect();

@@ -128,7 +128,8 @@ impl Watch<'_> {
         let protocol =
             if formation.shards.is_empty() { first.protocol() } else { Some(Protocol::RedisCluster) };
         if let Some(protocol) = protocol {
-            let (servers, first_only) = (self.addresses(&data), vec![self.address(first)]);
+            let servers = self.addresses(&data);
+            let first_only = vec![self.address(first)];
             let tried = if formation.primary.is_some() { &first_only } else { &servers };
             let client =
                 |account: &Account| Settings { servers: tried.clone(), ..account.settings(protocol.clone()) };
@@ -149,7 +150,8 @@ impl Watch<'_> {
             Some(program) if formation.client.is_none() || library_without_servers(program).is_none() => {
                 // The program only learns about the sentinels, so they need not work for the built-in client.
                 _ = self.prefer_sentinels(formation);
-                (formation.route, formation.login) = (Route::Hinted, None);
+                formation.route = Route::Hinted;
+                formation.login = None;
             }
             None if formation.client.is_none() => {
                 let what = &format!(
@@ -191,7 +193,8 @@ impl Watch<'_> {
                     self.world.request_exactly(self.clients.start, settings.clone(), read).is_ok()
                 })
             {
-                (formation.client, formation.login) = (Some(settings), Some(account.in_words()));
+                formation.client = Some(settings);
+                formation.login = Some(account.in_words());
                 return;
             }
         }
@@ -200,12 +203,14 @@ impl Watch<'_> {
     fn follow_hint(&mut self, client: &BuiltInClient, formation: &mut Formation) -> Result<(), Obstacle> {
         let mut settings =
             client.settings(&Default::default()).map_err(|mistake| Obstacle::new(mistake.into()))?;
-        let (is_http, sentinels) = (matches!(settings.protocol, Protocol::Http(_)), sentinels_in(formation));
+        let is_http = matches!(settings.protocol, Protocol::Http(_));
+        let sentinels = sentinels_in(formation);
         let mut servers = formation.with_role(NodeRole::Data);
         if let (Protocol::RedisSentinel { group, login }, Some(sentinel)) =
             (&mut settings.protocol, sentinels.first())
         {
-            (*group, servers) = (formation.group.clone().unwrap_or_default(), sentinels.clone());
+            *group = formation.group.clone().unwrap_or_default();
+            servers = sentinels.clone();
             *login = if client.sentinel_password.is_some() {
                 login.clone()
             } else {
@@ -226,7 +231,8 @@ impl Watch<'_> {
             .filter(|_| !is_http && client.user.is_none() && client.password.is_none())
         {
             Some(found) if settings.database.is_empty() => {
-                (settings.login, settings.database) = (found.login, found.database)
+                settings.login = found.login;
+                settings.database = found.database;
             }
             Some(found) => settings.login = found.login,
             None => formation.login = None,
@@ -251,7 +257,8 @@ impl Watch<'_> {
 
     /// A proxy may speak TLS although its database does not, or the reverse.
     fn choose_encryption(&mut self, proxy: &Server, all: &[Server], client: &dyn Fn(&Account) -> Settings) {
-        let (known, place) = (self.account(proxy), (proxy.node, proxy.port));
+        let known = self.account(proxy);
+        let place = (proxy.node, proxy.port);
         let has_certificates = self.subject.certificates.first_to_expire(Default::default()).is_some();
         if known.tls.is_none() && !has_certificates || self.write(&client(&known)).is_ok() {
             return;
@@ -275,10 +282,11 @@ impl Watch<'_> {
         let given = self.subject.instances[proxy.node].hints.port.or(self.subject.nodes[proxy.node].port);
         let is_fixed = given == Some(proxy.port);
         let others = proxy.ports.iter().copied().filter(|port| !is_fixed && *port != proxy.port);
-        let (protocol, mut failures) =
-            (formation.client.clone().expect("the primary took a write").protocol, Vec::new());
+        let protocol = formation.client.clone().expect("the primary took a write").protocol;
+        let mut failures = Vec::new();
         for port in [proxy.port].into_iter().chain(others) {
-            let (proxy, account) = (Server { port, ..proxy.clone() }, self.account(primary));
+            let proxy = Server { port, ..proxy.clone() };
+            let account = self.account(primary);
             self.memory.accounts.entry((proxy.node, port)).or_insert(account);
             let address = self.address(&proxy);
             let client = |account: &Account| Settings {
@@ -302,7 +310,8 @@ impl Watch<'_> {
         {
             match self.port_for_writes(proxy, primary, formation) {
                 Ok((proxy, client)) => {
-                    (formation.route, formation.client) = (Route::Proxies, Some(client));
+                    formation.route = Route::Proxies;
+                    formation.client = Some(client);
                     formation.login = Some(self.account(&proxy).in_words());
                     formation.servers[at] = proxy;
                 }
@@ -342,7 +351,8 @@ impl Watch<'_> {
             return Ok(());
         };
         client.protocol = Protocol::RedisSentinel { group, login: self.account(&sentinels[0]).login() };
-        (client.servers, formation.route) = (self.addresses(&sentinels), Route::Sentinels);
+        client.servers = self.addresses(&sentinels);
+        formation.route = Route::Sentinels;
         self.write(client).map_err(|failure| {
             self.obstacle(
                 sentinels[0].node,
@@ -361,8 +371,9 @@ impl Watch<'_> {
         let (Route::Direct, Some(client), Some(first)) = (formation.route, client, routers.first()) else {
             return Ok(());
         };
-        (client.protocol, client.servers, formation.route) =
-            (Protocol::BoltRouting, self.addresses(&routers), Route::Routers);
+        client.protocol = Protocol::BoltRouting;
+        client.servers = self.addresses(&routers);
+        formation.route = Route::Routers;
         self.write(client).map_err(|it| {
             let what = format!(
                 "has a routing table with which clients cannot write ({}){of_host}",
@@ -412,10 +423,8 @@ impl Watch<'_> {
         }
         let Some(mut settings) = formation.client.clone() else { return };
         settings.login.for_copies = self.login_for_copies(&settings, formation).map(Into::into);
-        let (rotates, reads_copies) = (
-            formation.route != Route::Proxies,
-            formation.route != Route::Application && self.subject.managed.is_none(),
-        );
+        let rotates = formation.route != Route::Proxies;
+        let reads_copies = formation.route != Route::Application && self.subject.managed.is_none();
         self.world.set_clients(self.clients.clone(), settings, rotates, reads_copies);
     }
 }

@@ -73,14 +73,18 @@ impl Watch<'_> {
     /// Completes the declared figures with the hints and the server's folder, in the survey.
     pub(crate) fn survey_size(&mut self, formation: &mut Formation) -> Result<(), String> {
         let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
-        let (data, hints) = (formation.with_role(NodeRole::Data), &self.subject.hints);
-        (size.data_size, size.write_rate) =
-            (size.data_size.or(hints.data_size), size.write_rate.or(hints.write_rate));
+        let data = formation.with_role(NodeRole::Data);
+        let hints = &self.subject.hints;
+        size.data_size = size.data_size.or(hints.data_size);
+        size.write_rate = size.write_rate.or(hints.write_rate);
         let folder = self.folder_for_size(&data[0], &size)?;
-        (size.rates, size.basis) = (hints.rates.or(&folder.rates), hints.about_size());
+        size.rates = hints.rates.or(&folder.rates);
+        size.basis = hints.about_size();
         let nodes = self.settings_for_size(&data, formation, &size)?;
         let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
-        if let Some(why) = estimate.exception()?.filter(|_| size.is_declared()) {
+        if let Some(why) = estimate.exception()?
+            && size.is_declared()
+        {
             return Err(not_covered(&why));
         }
         let replicas = data.len().div_ceil(formation.shards.len().max(1)) - 1;
@@ -171,7 +175,8 @@ impl Watch<'_> {
 
     fn write_sample(&mut self, data: &[Server], formation: &Formation, values: u64) -> Result<(), String> {
         let primary = data.iter().find(|it| it.node == formation.first_target()).unwrap_or(&data[0]);
-        let (mut client, shards) = (self.direct_client(primary, formation), &formation.shards);
+        let mut client = self.direct_client(primary, formation);
+        let shards = &formation.shards;
         if !shards.is_empty() {
             client.protocol = Protocol::RedisCluster;
         }
@@ -218,7 +223,8 @@ impl Watch<'_> {
         for statement in &estimate.folder.prepare {
             for (server, node) in data.iter().zip(estimate.nodes) {
                 if statement.when.as_ref().map_or(Ok(true), |it| estimate.holds(node, it))? {
-                    let (name, words) = (&node.name, &statement.send);
+                    let name = &node.name;
+                    let words = &statement.send;
                     self.insist(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
                         format!("--data-size needs the statement `{words}`, which {name} refuses: {why}. Give an administrator's login with the hints `user` and `password`")
                     })?;

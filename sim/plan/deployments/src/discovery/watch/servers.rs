@@ -50,7 +50,8 @@ fn is_same_database(one: &Product, other: &Product) -> bool {
 
 impl Watch<'_> {
     fn recognise(&self, node: usize, process: &Running, ports: &[u16]) -> Arc<Product> {
-        let (hints, catalog) = (&self.subject.instances[node].hints, &self.subject.catalog);
+        let hints = &self.subject.instances[node].hints;
+        let catalog = &self.subject.catalog;
         let protocol = hints.protocol.filter(|_| hints.port.is_none_or(|port| ports.contains(&port)));
         let hinted = protocol.and_then(purpose_of).and_then(|purpose| catalog.imitation_of(purpose));
         match (catalog.by_process(&process.program, &process.arguments), hinted) {
@@ -66,7 +67,8 @@ impl Watch<'_> {
     /// Whether the hints give a server its role, its port and a client of another protocol. Drills that were written before a server had
     /// a built-in protocol rely on them, and the built-in client may not work there.
     fn is_described_by_hints(&self, node: usize, product: &Product) -> bool {
-        let (hints, project) = (&self.subject.instances[node].hints, &self.subject.hints);
+        let hints = &self.subject.instances[node].hints;
+        let project = &self.subject.hints;
         let of_client = project.built_in_client().and_then(|client| purpose_of(client.protocol));
         matches!(product.purpose, Purpose::Store(protocol) if protocol > Protocol::Own)
             && hints.role == Some(NodeRole::Data)
@@ -76,7 +78,8 @@ impl Watch<'_> {
     }
 
     fn servers_in(&mut self, node: usize) -> Vec<Server> {
-        let (hints, mut servers) = (&self.subject.instances[node].hints, Vec::<Server>::new());
+        let hints = &self.subject.instances[node].hints;
+        let mut servers = Vec::<Server>::new();
         let products = self.subject.catalog.products();
         let is_for_clients = |port: &u16| products.iter().all(|it| !it.group_ports.contains(port));
         for process in self.world.running(node) {
@@ -131,7 +134,8 @@ impl Watch<'_> {
     }
 
     fn role_of(&self, server: &Server, tested: &Product, needs_coordinator: bool) -> NodeRole {
-        let (hints, purpose) = (&self.subject.instances[server.node].hints, server.product.purpose);
+        let hints = &self.subject.instances[server.node].hints;
+        let purpose = server.product.purpose;
         let is_meant = hints.port.is_none_or(|port| server.port == port);
         match (self.given_role(server.node), purpose) {
             (Some(NodeRole::Service | NodeRole::Job), _) | (_, Purpose::Manager) => NodeRole::Service,
@@ -171,7 +175,8 @@ impl Watch<'_> {
             stores.iter().any(|it| is_same_database(&it.product, &server.product) && it.node != server.node)
         };
         let order = |it: &&&Server| {
-            let (product, is_alone) = (&it.product, !is_replicated(it));
+            let product = &it.product;
+            let is_alone = !is_replicated(it);
             let is_cache = is_alone && product.purpose == Purpose::Store(Protocol::Redis);
             let protocol =
                 if let Purpose::Store(protocol) = product.purpose { protocol } else { Protocol::Own };

@@ -69,7 +69,8 @@ impl Watch<'_> {
     }
 
     fn product_and_release(&mut self, server: &Server) -> Named {
-        let (own, instance) = (&server.product, &self.subject.instances[server.node]);
+        let own = &server.product;
+        let instance = &self.subject.instances[server.node];
         let output = match &own.release {
             Release { http: Some((path, at)), .. } => {
                 self.get_json(server, path).pointer(at).map(Value::to_string).unwrap_or_default()
@@ -106,7 +107,8 @@ impl Watch<'_> {
         let managers = managers(&formation.servers).cloned().collect();
         let [data, arbiters, proxies] =
             [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy].map(|role| formation.with_role(role));
-        let (mut asked, mut names) = (BTreeSet::new(), Vec::new());
+        let mut asked = BTreeSet::new();
+        let mut names = Vec::new();
         for server in [data, managers, arbiters, proxies].concat() {
             if asked.insert((server.product.name.clone(), &self.subject.instances[server.node].image)) {
                 names.push(self.product_and_release(&server));

@@ -28,7 +28,8 @@ pub(super) enum Stage {
 impl<'a> Watch<'a> {
     /// The nodes of the primary and the standby, and the commands for them.
     fn pair(&self) -> Option<([usize; 2], &'a Standby)> {
-        let (subject, managed) = (self.subject, self.subject.managed.as_ref()?);
+        let subject = self.subject;
+        let managed = self.subject.managed.as_ref()?;
         let node = |name: &String| subject.instances.iter().position(|it| it.name == *name);
         Some((
             [node(&managed.primary)?, node(managed.standby.as_ref()?)?],
@@ -41,10 +42,8 @@ impl<'a> Watch<'a> {
         let Some((nodes, standby)) = self.pair() else { return Command::default() };
         let words =
             ["/bin/sh".to_owned(), "-ec".to_owned(), format!("exec 2>&1\n{}\n{script}", standby.shell)];
-        let (mut command, account) = (
-            self.subject.instances[node].command(words.into()),
-            primary.map(|it| self.account(it)).unwrap_or_default(),
-        );
+        let mut command = self.subject.instances[node].command(words.into());
+        let account = primary.map(|it| self.account(it)).unwrap_or_default();
         let [primary, standby] = nodes.map(|it| {
             self.subject.pod_addresses.get(&it).unwrap_or(&self.subject.instances[it].address).to_string()
         });
@@ -72,7 +71,8 @@ impl<'a> Watch<'a> {
     }
 
     fn failed_step(&self, node: usize, line: &str) -> Obstacle {
-        let (why, help) = (line.trim_start_matches(UNSUPPORTED), self.how_to_do_without());
+        let why = line.trim_start_matches(UNSUPPORTED);
+        let help = self.how_to_do_without();
         let is_final = why != line || self.memory.denials >= DENIALS_MAX;
         Obstacle {
             is_final,
@@ -106,10 +106,8 @@ impl<'a> Watch<'a> {
         match is_standby_up || !is_primary_up {
             true => Ok(()),
             false => {
-                let (state, what) = (
-                    self.world.state(standby),
-                    format!("does not start as a standby. {}", self.how_to_do_without()),
-                );
+                let state = self.world.state(standby);
+                let what = format!("does not start as a standby. {}", self.how_to_do_without());
                 let is_final = state.is_finished || state.starts >= STARTS_MAX && !state.is_running;
                 Err(Obstacle { is_final, ..self.obstacle(standby, &what) })
             }
@@ -155,12 +153,14 @@ impl<'a> Watch<'a> {
 
     /// Lets the clients know only the endpoint, and returns what the world needs for a failover.
     pub(super) fn hand_over_endpoint(&self, formation: &mut Formation) -> Option<Managed> {
-        let (described, mut managed) = (self.subject.managed.as_ref()?, Managed::default());
+        let described = self.subject.managed.as_ref()?;
+        let mut managed = Managed::default();
         let primary = formation
             .servers
             .iter()
             .find(|it| it.role == NodeRole::Data && self.name(it.node) == described.primary)?;
-        (managed.primary, managed.services) = (primary.node, self.subject.services_of_pair.clone());
+        managed.primary = primary.node;
+        managed.services = self.subject.services_of_pair.clone();
         if let Some(([_, standby], commands)) = self.pair() {
             managed.demote = self.command_on(primary.node, &commands.demote, Some(primary));
             managed.promote = self.command_on(standby, &commands.promote, Some(primary));

@@ -131,10 +131,12 @@ pub(crate) fn has_written_secret(text: &str) -> bool {
 /// Returns the client for `[METHOD] URL [BODY]`. Its request is an append, and every read fails.
 pub(crate) fn client_of(check: &str) -> Result<BuiltInClient, String> {
     let parts = parts_of(check)?;
-    let (path, tls) = (&parts.path, parts.is_secure.then(|| json!({})));
+    let path = &parts.path;
+    let tls = parts.is_secure.then(|| json!({}));
     let mut append = json!({ "method": parts.method, "path": path });
     if let Some(kind) = parts.content_type() {
-        (append["headers"], append["body"]) = (json!({ "Content-Type": kind }), json!(parts.body));
+        append["headers"] = json!({ "Content-Type": kind });
+        append["body"] = json!(parts.body);
     }
     let requests = json!({ "append": append, "read_list": { "path": path, "failed": [{ "matches": "^" }] } });
     let client = json!({ "protocol": "http", "servers": [parts.server], "requests": requests, "tls": tls });

@@ -86,7 +86,8 @@ pub(super) fn add_to(deployment: &mut Deployment, plan: Application, client: usi
 }
 
 fn try_checks(world: &mut dyn Startup, mut plan: Application, client: usize) -> Result<(), String> {
-    let (mut users, has_check) = (BTreeSet::new(), plan.checks.iter().any(|it| !it.is_invariant));
+    let mut users = BTreeSet::new();
+    let has_check = plan.checks.iter().any(|it| !it.is_invariant);
     for check in &mut plan.checks {
         let mut trial = Trial::new(world, client, plan.servers.iter().map(|(node, _)| *node).collect());
         while !trial.is_complete() {

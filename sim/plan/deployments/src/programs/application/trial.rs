@@ -65,9 +65,10 @@ impl Trial {
         candidates: &[usize],
     ) -> Result<(), String> {
         let sent = |world: &dyn Startup, node: usize| world.bytes_sent(&[node], &self.database);
-        let (before, start) =
-            (Vec::from_iter(candidates.iter().map(|node| (*node, sent(world, *node)))), world.now());
-        let (outcome, now) = (self.carry_out(world, check), world.now());
+        let before = Vec::from_iter(candidates.iter().map(|node| (*node, sent(world, *node))));
+        let start = world.now();
+        let outcome = self.carry_out(world, check);
+        let now = world.now();
         // The first attempt may have to connect, to log in, or to fill a cache.
         check.usual = if self.users.len() > 1 { check.usual.max(now - start) } else { now - start };
         check.pace.see(&outcome, now);

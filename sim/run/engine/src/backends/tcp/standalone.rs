@@ -71,7 +71,8 @@ pub(super) fn no_wire() -> io::Error {
 }
 
 fn resolver<S: System>(layout: &Layout<S>, zone: &str) -> Resolver {
-    let (names, zone) = (layout.names.clone(), zone.to_owned());
+    let names = layout.names.clone();
+    let zone = zone.to_owned();
     Box::new(move |name, port| match names.resolve(&zone, name) {
         Resolution::Ip(ip) => Resolved::Host(SocketAddrV4::new(ip, names.port(name, port))),
         Resolution::Unknown => Resolved::AskNetwork,

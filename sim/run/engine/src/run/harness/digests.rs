@@ -43,7 +43,8 @@ impl Harness<'_> {
         self.digests = Digests { answers: Vec::new(), open: nodes.len(), rounds: self.digests.rounds + 1 };
         for ((node, shard), request) in nodes.into_iter().zip(self.digests.first_request()..) {
             let mut digest = Digest::default();
-            (digest.node, digest.shard) = (self.view.name(node).to_owned(), shard.unwrap_or_default().0);
+            digest.node = self.view.name(node).to_owned();
+            digest.shard = shard.unwrap_or_default().0;
             self.digests.answers.push(digest);
             let op = Op::Command { node: self.view.address(node), words: words.clone() };
             world.request(self.operator, RequestId(request), op, PATIENCE);

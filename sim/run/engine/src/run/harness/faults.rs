@@ -267,7 +267,8 @@ impl Harness<'_> {
 
     /// Ends a fault before its time, and starts the processes that it has stopped.
     pub(super) fn end_early(&mut self, struck: usize, world: &mut dyn World) {
-        (self.struck[struck].length, self.struck[struck].back_at) = (None, None);
+        self.struck[struck].length = None;
+        self.struck[struck].back_at = None;
         for at in 0..self.later.len() {
             if self.later[at].0 == struck && !matches!(self.later[at].1, Action::Kill(_)) {
                 self.act_later(struck, &self.later[at].1.clone(), world);
@@ -323,8 +324,11 @@ impl Harness<'_> {
             return;
         }
         struck.healed = Some(now);
-        let (id, record, began) = (struck.id, struck.record, struck.began);
-        let (isolated, cut_clients) = (struck.isolated.clone(), struck.cut_clients.clone());
+        let id = struck.id;
+        let record = struck.record;
+        let began = struck.began;
+        let isolated = struck.isolated.clone();
+        let cut_clients = struck.cut_clients.clone();
         world.undo(id);
         let commands = std::mem::take(&mut self.struck[at].healing_commands);
         // The commands that began the fault have the lower numbers.
@@ -389,8 +393,8 @@ impl Harness<'_> {
             _ if matches!(fault, Fault::Hang(_)) && struck.healed.is_some() => {
                 // Without an answer, the program may still be stopped, which is not the deployment's fault.
                 if matches!(outcome, node::Outcome::Unknown(_)) {
-                    (struck.seen, struck.why) =
-                        (0, Some("the command that ends the hang got no answer".to_owned()));
+                    struck.seen = 0;
+                    struck.why = Some("the command that ends the hang got no answer".to_owned());
                 }
                 self.refusal = None;
             }
@@ -466,8 +470,8 @@ impl Harness<'_> {
 
     /// Records the faults that `heal_at` or the end of the load cut short, in length or in number.
     pub(super) fn record_shortened_faults(&mut self, now: SimTime) {
-        let (scenario, load_ends) =
-            (self.scenario, self.load_ended.unwrap_or(SimTime(self.scenario.duration.micros())));
+        let scenario = self.scenario;
+        let load_ends = self.load_ended.unwrap_or(SimTime(self.scenario.duration.micros()));
         // A branch ends all faults on purpose, and a run that stops at its first violation has no end to compare with.
         if self.calm || now < load_ends {
             return;

@@ -105,7 +105,9 @@ impl Harness<'_> {
             return false;
         };
         let patience = REPEATS[1] + self.time_for_data().as_micros() as u64;
-        let (now, refusal, runbook) = (world.now(), self.refusal.take(), &mut self.runbooks[at]);
+        let now = world.now();
+        let refusal = self.refusal.take();
+        let runbook = &mut self.runbooks[at];
         self.struck[runbook.struck].seen += 1;
         match (outcome, runbook.steps.front()) {
             (Outcome::Fail(_), Some(Step::Run(..))) if now.0 < runbook.since.0 + patience => {
@@ -119,8 +121,8 @@ impl Harness<'_> {
                 let error = refusal
                     .as_deref()
                     .map_or(super::faults::refusal_of(*why), |it| it.trim_start_matches(Op::REFUSED));
-                (runbook.record.member, runbook.record.error) =
-                    (self.view.name(*node).to_owned(), Some(error.trim().to_owned()));
+                runbook.record.member = self.view.name(*node).to_owned();
+                runbook.record.error = Some(error.trim().to_owned());
                 // The data nodes still start, so that the run shows what is left.
                 runbook.steps.retain(|step| matches!(step, Step::Act(_)));
             }

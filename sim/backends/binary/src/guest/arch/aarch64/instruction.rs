@@ -165,7 +165,8 @@ impl Instruction {
 
     /// The address of its operand in memory, and the most bytes that this has.
     fn operand(self, registers: &Registers) -> Option<(u64, u64)> {
-        let (base, is_vector) = (self.value(BASE, registers).unwrap_or(registers.sp), self.has(26));
+        let base = self.value(BASE, registers).unwrap_or(registers.sp);
+        let is_vector = self.has(26);
         let scale_of_pair = 2 + if is_vector { self.bits(30, 2) } else { self.bits(31, 1) };
         let (from, distance, length) = match self.bits(28, 2) {
             _ if !self.is(0x0a00_0000, 0x0800_0000) => return None,

@@ -27,7 +27,8 @@ pub fn behind_site(memory: Memory, returns_to: u64) -> Option<u64> {
 }
 
 fn trampoline(at: u64, returns_to: u64) -> [u32; 16] {
-    let (high, low) = ((STUB >> 32) as u32, (Entry::FastPath.address() - STUB) as u32);
+    let high = (STUB >> 32) as u32;
+    let low = (Entry::FastPath.address() - STUB) as u32;
     let word = ((SHARED - STUB) as u32 + field::NATIVE_DATA as u32) / 8;
     [
         0xb7f8_0008 | 14 << 5,          // tbnz x8, 63, other

@@ -87,7 +87,8 @@ impl Roles for user_regs_struct {
     }
 
     fn repeat_call(&mut self, _number: u64, first_argument: u64) {
-        (self.regs[0], self.pc) = (first_argument, self.pc - CALL_LENGTH);
+        self.regs[0] = first_argument;
+        self.pc = self.pc - CALL_LENGTH;
     }
 
     fn leave_stub(&mut self, memory: Memory, returns_to: u64) {

@@ -32,10 +32,14 @@ pub fn frame_below(top: u64) -> u64 {
 impl Tracee {
     /// Leaves the thread at the first instruction of a handler. Returns false if the stack below `top` has no room.
     pub fn push_signal_frame(&mut self, top: u64, frame: &Frame<'_>) -> io::Result<bool> {
-        let (memory, start, mut vectors) = (self.memory(), frame_below(top), vector_registers(self)?);
-        let (registers, mut context) = (self.registers(), [0; CONTEXT_WORDS]);
+        let memory = self.memory();
+        let start = frame_below(top);
+        let mut vectors = vector_registers(self)?;
+        let registers = self.registers();
+        let mut context = [0; CONTEXT_WORDS];
         context[STACK..MASK].copy_from_slice(&frame.saved.stack);
-        (context[MASK], context[FAULT_ADDRESS]) = (frame.saved.mask, frame.fault.unwrap_or(0));
+        context[MASK] = frame.saved.mask;
+        context[FAULT_ADDRESS] = frame.fault.unwrap_or(0);
         context[REGISTERS..SPECIAL].copy_from_slice(&registers.regs);
         context[SPECIAL..].copy_from_slice(&[
             registers.sp,
@@ -55,7 +59,8 @@ impl Tracee {
             return Ok(false);
         }
         let restorer = frame.restorer.unwrap_or(stub::function(SIGNAL_RETURN));
-        (registers.pc, registers.sp) = (frame.handler, start);
+        registers.pc = frame.handler;
+        registers.sp = start;
         registers.regs[..3].copy_from_slice(&[frame.signal.into(), start, start + CONTEXT]);
         registers.regs[29..].copy_from_slice(&[start + LINK, restorer]);
         Ok(true)
@@ -64,7 +69,8 @@ impl Tracee {
     /// Carries out the `rt_sigreturn` at which the thread has stopped. Returns `None` if the frame cannot be read, and
     /// otherwise also the stack pointer by which Linux judges whether the alternate stack is in use.
     pub fn pop_signal_frame(&mut self) -> io::Result<Option<(Saved, u64)>> {
-        let (memory, registers) = (self.memory(), self.registers());
+        let memory = self.memory();
+        let registers = self.registers();
         let at = registers.sp.wrapping_add(CONTEXT);
         let context = memory.read_words::<CONTEXT_WORDS>(at).ok();
         let context = context.filter(|it| at.is_multiple_of(16) && it[VECTORS] == VECTOR_HEADER);
@@ -73,7 +79,8 @@ impl Tracee {
         vectors.rotate_left(8);
         raw::set_register_set(memory.0, NT_PRFPREG, &vectors).map_err(lost)?;
         registers.regs.copy_from_slice(&context[REGISTERS..SPECIAL]);
-        (registers.sp, registers.pc) = (context[SPECIAL], context[SPECIAL + 1]);
+        registers.sp = context[SPECIAL];
+        registers.pc = context[SPECIAL + 1];
         registers.pstate = registers.pstate & !FLAGS | context[SPECIAL + 2] & FLAGS;
         let saved = Saved { mask: context[MASK], stack: std::array::from_fn(|at| context[STACK + at]) };
         Ok(Some((saved, registers.sp)))

@@ -40,12 +40,19 @@ pub fn saved_call([rax, rcx, rdi, rsi, rdx, r8, r9, r10]: [u64; 8]) -> ((u64, [u
 }
 
 pub fn arch_prctl(tracee: &mut Tracee, option: u32, value: u64) -> Result<u64, Errno> {
-    let (memory, registers) = (tracee.memory(), tracee.registers());
+    let memory = tracee.memory();
+    let registers = tracee.registers();
     let answer = |word: u64| memory.write(value, &word.to_le_bytes());
     match option {
         ARCH_SET_FS | ARCH_SET_GS if value >= USER_END => return Err(Errno::PERM),
-        ARCH_SET_FS => (registers.fs, registers.fs_base) = (0, value),
-        ARCH_SET_GS => (registers.gs, registers.gs_base) = (0, value),
+        ARCH_SET_FS => {
+            registers.fs = 0;
+            registers.fs_base = value;
+        }
+        ARCH_SET_GS => {
+            registers.gs = 0;
+            registers.gs_base = value;
+        }
         ARCH_GET_FS => answer(registers.fs_base)?,
         ARCH_GET_GS => answer(registers.gs_base)?,
         ARCH_GET_CPUID => return Ok(1),

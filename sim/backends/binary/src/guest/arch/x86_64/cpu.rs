@@ -74,7 +74,8 @@ impl CounterRead {
 
     /// Continues behind the instruction. The simulated CPU has 2 GHz.
     pub fn finish(self, registers: &mut Registers, nanos: u64) {
-        (registers.rax, registers.rdx) = ((2 * nanos) & 0xffff_ffff, (2 * nanos) >> 32);
+        registers.rax = (2 * nanos) & 0xffff_ffff;
+        registers.rdx = (2 * nanos) >> 32;
         registers.rip += if self.with_cpu { 3 } else { 2 };
         if self.with_cpu {
             registers.rcx = 0;
@@ -88,7 +89,10 @@ impl Cpu {
             Question::Cpuid => {
                 [it.rax, it.rbx, it.rcx, it.rdx] = self.cpuid(it.rax as u32, it.rcx as u32).map(u64::from);
             }
-            Question::Xgetbv => (it.rax, it.rdx) = (self.enabled_components().into(), 0),
+            Question::Xgetbv => {
+                it.rax = self.enabled_components().into();
+                it.rdx = 0;
+            }
             Question::Random { register, bytes } => {
                 it.eflags = it.eflags & !FLAGS | 1;
                 let register = general(it).into_iter().nth(register.into()).expect("there are sixteen");

@@ -11,7 +11,8 @@ const TRAP_FLAG: u64 = 1 << 8;
 const RESUME_FLAG: u64 = 1 << 16;
 
 pub fn step_in_generated_code(tracee: &mut Tracee, page: &mut Page) -> std::io::Result<Step> {
-    let (memory, address) = (tracee.memory(), tracee.pc());
+    let memory = tracee.memory();
+    let address = tracee.pc();
     let instruction @ Instruction(it) = Instruction::decode(&bytes_at(memory, address), address);
     let asks = |effect| Step::Asks(Site { offset: 0, length: it.len() as u8, effect });
     Ok(match it.mnemonic() {
@@ -27,11 +28,13 @@ pub fn step_in_generated_code(tracee: &mut Tracee, page: &mut Page) -> std::io::
         // A step would push the trap flag too, which the program's `popf` would then set for good.
         Mnemonic::Pushfq => {
             let registers = tracee.registers();
-            let (top, flags) = (registers.rsp.wrapping_sub(8), registers.eflags & !(TRAP_FLAG | RESUME_FLAG));
+            let top = registers.rsp.wrapping_sub(8);
+            let flags = registers.eflags & !(TRAP_FLAG | RESUME_FLAG);
             if memory.write(top, &flags.to_le_bytes()).is_err() {
                 return Ok(Step::Stops);
             }
-            (registers.rsp, registers.rip) = (top, it.next_ip());
+            registers.rsp = top;
+            registers.rip = it.next_ip();
             Step::Done
         }
         // Only `popf` itself can change some of the flags. After a step over it, Linux takes the trap flag of further steps for

@@ -87,7 +87,8 @@ impl Instruction {
 
     /// The address of its operand in memory.
     fn operand(&self, registers: Registers) -> Option<u64> {
-        let (it, value) = (&self.0, |register| value_of(register, registers));
+        let it = &self.0;
+        let value = |register| value_of(register, registers);
         let has_memory = (0..it.op_count()).any(|at| it.op_kind(at) == OpKind::Memory);
         let segment = if it.segment_prefix() == Register::FS { registers.fs_base } else { 0 };
         let index = value(it.memory_index()).wrapping_mul(it.memory_index_scale().into());

@@ -25,7 +25,8 @@ impl Trampolines {
         let site = returns_to.checked_sub(2 + NEIGHBOURHOOD)? + NEIGHBOURHOOD;
         let before = memory.read(site - NEIGHBOURHOOD, NEIGHBOURHOOD as usize + 2).ok()?;
         let mut code = lead_of(&before, number)?.to_vec();
-        let (start, at) = (site - code.len() as u64, self.take_near(site)?);
+        let start = site - code.len() as u64;
+        let at = self.take_near(site)?;
         // lea rcx, [site]; jmp [rip]
         code.extend([0x48, 0x8d, 0x0d]);
         code.extend((site.wrapping_sub(at + code.len() as u64 + 4) as u32).to_le_bytes());
@@ -128,7 +129,9 @@ mod tests {
 
     #[test]
     fn only_a_whole_load_of_the_number_with_harmless_followers_is_moved() {
-        let (xor, branch, relative_lea) = ([0x31, 0xd2], [0x74, 0x10], [0x48, 0x8d, 0x3d, 1, 0, 0, 0]);
+        let xor = [0x31, 0xd2];
+        let branch = [0x74, 0x10];
+        let relative_lea = [0x48, 0x8d, 0x3d, 1, 0, 0, 0];
         assert_eq!(lead_length(&[&xor, &LOAD]), Some(5));
         assert_eq!(lead_length(&[&LOAD, &xor]), Some(7));
         assert_eq!(lead_length(&[&LOAD, &branch]), None);

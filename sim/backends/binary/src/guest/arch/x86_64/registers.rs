@@ -72,10 +72,13 @@ impl Roles for user_regs_struct {
     }
 
     fn repeat_call(&mut self, number: u64, _first_argument: u64) {
-        (self.rax, self.rip) = (number, self.rip - CALL_LENGTH);
+        self.rax = number;
+        self.rip = self.rip - CALL_LENGTH;
     }
 
     fn leave_stub(&mut self, _: Memory, returns_to: u64) {
-        (self.rip, self.rcx, self.r11) = (returns_to, returns_to, self.eflags);
+        self.rip = returns_to;
+        self.rcx = returns_to;
+        self.r11 = self.eflags;
     }
 }

@@ -78,17 +78,22 @@ fn exception_of(signal: u32) -> u64 {
 impl Tracee {
     /// Leaves the thread at the first instruction of a handler. Returns false if the stack below `top` has no room.
     pub fn push_signal_frame(&mut self, top: u64, frame: &Frame<'_>) -> io::Result<bool> {
-        let (memory, (start, vectors)) = (self.memory(), places_below(top));
-        let (registers, mut context) = (self.registers(), [0; CONTEXT_WORDS]);
+        let memory = self.memory();
+        let (start, vectors) = places_below(top);
+        let registers = self.registers();
+        let mut context = [0; CONTEXT_WORDS];
         // These are `UC_FP_XSTATE`, `UC_SIGCONTEXT_SS` and `UC_STRICT_RESTORE_SS`.
         context[0] = 7;
         context[STACK..REGISTERS].copy_from_slice(&frame.saved.stack);
         context[REGISTERS..FLAGS].copy_from_slice(&in_context(registers).map(|it| *it));
         context[FLAGS] = registers.eflags & USER_FLAGS | ALWAYS_SET;
-        (context[SEGMENTS], context[VECTORS]) = (0x2b << 48 | 0x33, vectors);
-        (context[OLD_MASK], context[MASK]) = (frame.saved.mask, frame.saved.mask);
+        context[SEGMENTS] = 0x2b << 48 | 0x33;
+        context[VECTORS] = vectors;
+        context[OLD_MASK] = frame.saved.mask;
+        context[MASK] = frame.saved.mask;
         if let Some(address) = frame.fault {
-            (context[TRAP], context[FAULT_ADDRESS]) = (exception_of(frame.signal), address);
+            context[TRAP] = exception_of(frame.signal);
+            context[FAULT_ADDRESS] = address;
         }
         let mut bytes = Vec::from_iter(
             [frame.restorer.unwrap_or(0)].into_iter().chain(context).flat_map(u64::to_le_bytes),
@@ -100,8 +105,12 @@ impl Tracee {
         if memory.write(start, &bytes).is_err() {
             return vector_state::exchange(memory.0, &interrupted).map(|_| false).map_err(lost);
         }
-        (registers.rip, registers.rsp, registers.rax) = (frame.handler, start, 0);
-        (registers.rdi, registers.rsi, registers.rdx) = (frame.signal.into(), start + INFO_OFFSET, start + 8);
+        registers.rip = frame.handler;
+        registers.rsp = start;
+        registers.rax = 0;
+        registers.rdi = frame.signal.into();
+        registers.rsi = start + INFO_OFFSET;
+        registers.rdx = start + 8;
         registers.eflags &= !CLEARED_FOR_HANDLER;
         Ok(true)
     }
@@ -109,7 +118,8 @@ impl Tracee {
     /// Carries out the `rt_sigreturn` at which the thread has stopped. Returns `None` if the frame cannot be read, and
     /// otherwise also the stack pointer by which Linux judges whether the alternate stack is in use.
     pub fn pop_signal_frame(&mut self) -> io::Result<Option<(Saved, u64)>> {
-        let (memory, registers) = (self.memory(), self.registers());
+        let memory = self.memory();
+        let registers = self.registers();
         let pointer = registers.rsp;
         let Ok(context) = memory.read_words::<CONTEXT_WORDS>(pointer) else { return Ok(None) };
         let mut vectors = vector_state::initial();

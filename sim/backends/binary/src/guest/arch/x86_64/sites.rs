@@ -64,7 +64,8 @@ fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
     let all: Vec<Instruction> =
         decoder.into_iter().take_while(|it| it.ip() < (opcode + CONTEXT / 4) as u64).collect();
     let at = all.iter().position(|it| it.ip() == opcode as u64)?;
-    let (before, after) = (&all[at.saturating_sub(BEFORE)..at], &all[at + 1..]);
+    let before = &all[at.saturating_sub(BEFORE)..at];
+    let after = &all[at + 1..];
     let chooses_leaf = |it: &Instruction| {
         matches!(it.op0_register(), Register::EAX | Register::RAX)
             && matches!(
@@ -107,7 +108,8 @@ fn xgetbv_at(code: &[u8], opcode: usize) -> Option<Site> {
 /// A `pause` in a short loop that reads memory, and neither stores nor calls. A loop that reads nothing is only a delay.
 fn pause_at(code: &[u8], opcode: usize) -> Option<Site> {
     const REACH: u64 = 48;
-    let (from, at) = (opcode.saturating_sub(CONTEXT), opcode as u64);
+    let from = opcode.saturating_sub(CONTEXT);
+    let at = opcode as u64;
     let decoder = Decoder::with_ip(64, &code[from..], from as u64, DecoderOptions::NONE);
     let all: Vec<Instruction> = decoder.into_iter().take_while(|it| it.ip() < at + REACH).collect();
     let pause = all.iter().position(|it| it.ip() == at && it.mnemonic() == Mnemonic::Pause)?;
@@ -211,13 +213,15 @@ mod tests {
         let folders = std::env::var("FIREDRILL_CODE")
             .unwrap_or_else(|_| "/usr/lib/x86_64-linux-gnu:/usr/bin".to_owned());
         let files = folders.split(':').flat_map(std::fs::read_dir).flatten().flatten();
-        let (mut found, mut wrong) = (0, Vec::new());
+        let mut found = 0;
+        let mut wrong = Vec::new();
         for path in files
             .filter(|it| it.metadata().is_ok_and(|it| it.is_file() && it.len() < 30 << 20))
             .map(|it| it.path())
         {
             let Ok(executable) = Executable::read(&path) else { continue };
-            let (mut ours, mut pauses) = (Vec::new(), Vec::new());
+            let mut ours = Vec::new();
+            let mut pauses = Vec::new();
             for segment in
                 executable.segments.iter().filter(|it| it.protection & linux_raw_sys::general::PROT_EXEC != 0)
             {

@@ -72,7 +72,8 @@ pub(super) fn initial() -> State {
 
 /// Gives a thread new registers, and returns its old ones.
 pub(super) fn exchange(thread: Pid, new: &State) -> nix::Result<State> {
-    let (mut host, mut old) = (of_host(thread)?, initial());
+    let mut host = of_host(thread)?;
+    let mut old = initial();
     for part in LEGACY {
         old[part.clone()].copy_from_slice(&host[part.clone()]);
         host[part.clone()].copy_from_slice(&new[part]);

@@ -75,7 +75,8 @@ impl UnixDatagram {
 
     /// Two sockets that are connected with each other.
     pub fn pair() -> io::Result<(UnixDatagram, UnixDatagram)> {
-        let (one, other) = (UnixDatagram::unbound()?, UnixDatagram::unbound()?);
+        let one = UnixDatagram::unbound()?;
+        let other = UnixDatagram::unbound()?;
         one.0.state().peer = Some(Arc::downgrade(&other.0));
         other.0.state().peer = Some(Arc::downgrade(&one.0));
         Ok((one, other))

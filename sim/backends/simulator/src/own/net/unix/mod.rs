@@ -44,7 +44,8 @@ pub struct UnixListener {
 impl UnixListener {
     /// Listen at a path. It stays when the process ends, and has to be removed before the next one can listen there.
     pub fn bind<P: AsRef<Path>>(path: P) -> io::Result<UnixListener> {
-        let (site, path) = (here()?, path.as_ref());
+        let site = here()?;
+        let path = path.as_ref();
         let (disk, whole) = find(path)?;
         let number = disk.lock().create_socket(&whole)?;
         let at = local(site.ip, number);
@@ -82,7 +83,8 @@ pub struct UnixStream {
 impl UnixStream {
     /// Connect to a listener.
     pub async fn connect<P: AsRef<Path>>(path: P) -> io::Result<UnixStream> {
-        let (site, path) = (here()?, path.as_ref());
+        let site = here()?;
+        let path = path.as_ref();
         let (disk, whole) = find(path)?;
         let entry = disk.lock().entry(&whole)?;
         let refused = || io::Error::new(ErrorKind::ConnectionRefused, path.display().to_string());

@@ -34,8 +34,10 @@ fn exchange(net: &mut Net, client: SocketId, accepted: SocketId, parts: &[&[u8]]
 
 /// Sends bytes to a reader that takes them at once, and returns the milliseconds that it took.
 fn transfer(net: &mut Net, client: SocketId, accepted: SocketId, total: usize) -> u64 {
-    let (began, bytes) = (net.now(), vec![0; total]);
-    let (mut written, mut arrived) = (0, 0);
+    let began = net.now();
+    let bytes = vec![0; total];
+    let mut written = 0;
+    let mut arrived = 0;
     while arrived < total {
         written += net.send(client, &bytes[written..]).unwrap_or(0);
         net.advance(net.next_event().expect("the transfer goes on"));
@@ -172,7 +174,10 @@ fn buffers_grow_with_a_transfer_over_a_long_link_unless_the_program_has_set_them
     };
     let (seconds, send, receive) = run(|_| ());
     assert!(seconds < 8 && send == 4 << 20 && receive > 2 << 20, "{seconds} s, {send} and {receive} bytes");
-    let (seconds, send, receive) = run(|it| (it.fixed_send_buffer, it.fixed_receive_buffer) = (true, true));
+    let (seconds, send, receive) = run(|it| {
+        it.fixed_send_buffer = true;
+        it.fixed_receive_buffer = true;
+    });
     assert!(
         seconds > 200 && (send, receive) == (46_080, 128 << 10),
         "{seconds} s, {send} and {receive} bytes"
@@ -249,7 +254,8 @@ fn a_cork_holds_a_small_write_until_it_is_removed_or_200_ms_have_passed() {
 fn a_busy_healthy_connection_needs_one_event_for_each_message() {
     let (mut net, client, accepted) = connected();
     net.send(client, b"?").unwrap();
-    let (mut events, mut messages) = (0, 0);
+    let mut events = 0;
+    let mut messages = 0;
     while messages < 1_000 {
         net.advance(net.next_event().unwrap());
         events += 1;

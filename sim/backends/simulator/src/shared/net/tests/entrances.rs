@@ -6,7 +6,8 @@ const RELAY: HostIndex = HostIndex(2);
 
 #[test]
 fn a_socket_outside_reaches_only_a_node_port_and_depends_on_its_machine() {
-    let ((mut net, listener), entrance) = (listening(8), SocketAddr::from(([10, 1, 0, 2], 30_000)));
+    let (mut net, listener) = listening(8);
+    let entrance = SocketAddr::from(([10, 1, 0, 2], 30_000));
     net.set_translations(A, BTreeMap::from([(entrance, vec![server()])]).into());
     net.set_entrances([entrance].into());
     net.keep_outside(A, 0, net.address_of(A));

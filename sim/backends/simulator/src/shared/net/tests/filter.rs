@@ -26,7 +26,8 @@ fn a_datagram_opens_the_way_for_its_replies() {
     let (mut net, _) = listening(1);
     net.set_filter(A, Filter { inbound: Some(Vec::new()), outbound: only(Protocol::Udp, 7) });
     let ends = [A, B].map(|host| {
-        let (socket, address) = (net.udp_socket(host, 0), SocketAddr::new(net.address_of(host), 7));
+        let socket = net.udp_socket(host, 0);
+        let address = SocketAddr::new(net.address_of(host), 7);
         net.bind(socket, address).unwrap();
         (socket, address)
     });

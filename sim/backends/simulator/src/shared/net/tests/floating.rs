@@ -15,7 +15,8 @@ fn hold(net: &mut Net, host: HostIndex, holds: bool) {
 
 /// Sends the gratuitous ARP request that keepalived sends.
 fn announce(net: &mut Net, host: HostIndex) {
-    let (own, ip) = (net.hardware_address_of(host), FLOATING.octets());
+    let own = net.hardware_address_of(host);
+    let ip = FLOATING.octets();
     let frame = [&[0xff; 6][..], &own, &[8, 6, 0, 1, 8, 0, 6, 4, 0, 1], &own, &ip, &[0xff; 6], &ip].concat();
     net.send_frame(host, &frame);
 }
@@ -76,7 +77,8 @@ fn a_client_that_misses_the_announcement_finds_the_new_holder_when_its_entry_has
     net.cut(CUT, vec![(C, A)]);
     announce(&mut net, C);
     net.heal(CUT);
-    let (socket, mut states) = (net.udp_socket(A, 0), Vec::new());
+    let socket = net.udp_socket(A, 0);
+    let mut states = Vec::new();
     while belief(&net).unwrap().1 != Some(C) {
         net.send_datagram(socket, service(), b"x", false).unwrap();
         states.push(belief(&net).unwrap().0);

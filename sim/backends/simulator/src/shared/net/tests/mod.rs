@@ -135,7 +135,8 @@ fn a_user_timeout_ends_a_connection_only_while_bytes_are_unacknowledged() {
 #[test]
 fn keepalive_finds_a_silent_peer_and_leaves_a_healthy_one_alone() {
     let (mut net, client, _) = connected();
-    let (idle, interval) = (Duration::from_secs(10), Duration::from_secs(2));
+    let idle = Duration::from_secs(10);
+    let interval = Duration::from_secs(2);
     let keepalive = Keepalive { enabled: true, idle, interval, probes: 3 };
     net.set_options(client, Options { keepalive, ..Options::default() });
     net.advance(95 * SECOND);

@@ -17,10 +17,12 @@ impl End {
         let mut options =
             Options { no_delay: random.chance(1, 2), cork: random.chance(1, 8), ..net.options(id) };
         if random.chance(1, 3) {
-            (options.send_buffer, options.fixed_send_buffer) = (size(random, 16).max(500), true);
+            options.send_buffer = size(random, 16).max(500);
+            options.fixed_send_buffer = true;
         }
         if random.chance(1, 3) {
-            (options.receive_buffer, options.fixed_receive_buffer) = (size(random, 16).max(500), true);
+            options.receive_buffer = size(random, 16).max(500);
+            options.fixed_receive_buffer = true;
         }
         net.set_options(id, options);
         let bytes = (0..size(random, 19)).map(|_| random.between(0, 255) as u8).collect();
@@ -28,7 +30,8 @@ impl End {
     }
 
     fn write(&mut self, net: &mut Net, limit: usize) {
-        let (rest, room) = (&self.bytes[self.written..], net.room(self.id));
+        let rest = &self.bytes[self.written..];
+        let room = net.room(self.id);
         let length = rest.len().min(limit).min(room);
         if length > 0 {
             assert_eq!(net.send(self.id, &rest[..length]), Ok(length));
@@ -128,8 +131,8 @@ fn any_calls_and_faults_leave_no_socket_and_no_timer_behind() {
         let (mut net, listener) = listening(2);
         let mut ids = vec![listener];
         for _ in 0..300 {
-            let (id, host) =
-                (ids[random.between(0, ids.len() as u64 - 1) as usize], [A, B][size(random, 1) - 1]);
+            let id = ids[random.between(0, ids.len() as u64 - 1) as usize];
+            let host = [A, B][size(random, 1) - 1];
             let time = random.chance(1, 2).then(|| Duration::from_micros(size(random, 23) as u64));
             match random.between(0, 24) {
                 0 | 1 => {
@@ -144,11 +147,15 @@ fn any_calls_and_faults_leave_no_socket_and_no_timer_behind() {
                 13 => change_fault(&mut net, random),
                 14 => {
                     let mut options = net.options(id);
-                    (options.no_delay, options.cork) = (random.chance(1, 2), random.chance(1, 4));
-                    (options.user_timeout, options.linger, options.fin_timeout) = (time, time, time);
-                    (options.defer_accept, options.abort_on_close) = (time, random.chance(1, 4));
-                    (options.keepalive.enabled, options.keepalive.idle) =
-                        (time.is_some(), Duration::from_secs(1));
+                    options.no_delay = random.chance(1, 2);
+                    options.cork = random.chance(1, 4);
+                    options.user_timeout = time;
+                    options.linger = time;
+                    options.fin_timeout = time;
+                    options.defer_accept = time;
+                    options.abort_on_close = random.chance(1, 4);
+                    options.keepalive.enabled = time.is_some();
+                    options.keepalive.idle = Duration::from_secs(1);
                     net.set_options(id, options);
                 }
                 15 if id != listener => match random.between(0, 3) {

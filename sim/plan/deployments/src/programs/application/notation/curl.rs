@@ -35,8 +35,11 @@ fn variable(letters: &mut Peekable<Chars<'_>>) -> Result<String, String> {
 /// Divides a line into commands and their words, as a shell would.
 fn commands(line: &str) -> Result<Vec<Vec<String>>, String> {
     let line = format!("{} ", line.replace("\r\n", "\n"));
-    let (mut all, mut words, mut word) = (Vec::new(), Vec::new(), None::<String>);
-    let (mut letters, mut quote) = (line.chars().peekable(), None);
+    let mut all = Vec::new();
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut letters = line.chars().peekable();
+    let mut quote = None;
     while let Some(letter) = letters.next() {
         let text = match (quote, letter) {
             (Some(open), _) if open == letter => quote.take().map(|_| String::new()),
@@ -82,14 +85,16 @@ fn option(name: &str) -> Result<(&'static str, bool), String> {
     let long =
         |list: &'static str| list.split_whitespace().skip_while(|it| *it != name).find(|it| it.len() > 1);
     long(WITH_VALUE).map(|it| (it, true)).or(long(SWITCHES).map(|it| (it, false))).ok_or_else(|| {
-        let (dashes, name) = (if name.len() > 1 { "--" } else { "-" }, name.split('=').next().unwrap_or_default());
+        let dashes = if name.len() > 1 { "--" } else { "-" };
+let name = name.split('=').next().unwrap_or_default();
         format!("curl's option {dashes}{name} is not supported: leave it out. `firedrill manual checks` lists the options")
     })
 }
 
 /// Returns each option by its long name, with its value.
 fn options(words: Vec<String>) -> Result<Vec<(&'static str, String)>, String> {
-    let (mut words, mut all) = (words.into_iter(), Vec::new());
+    let mut words = words.into_iter();
+    let mut all = Vec::new();
     if words.next().as_deref() != Some("curl") {
         return Err(format!("only another curl can follow `&&`. {USE_HURL}"));
     }
@@ -135,7 +140,8 @@ fn add_data(step: &mut Step, name: &str, value: &str) -> Result<(), String> {
 }
 
 fn step_of(options: &[(&str, String)], has_jar: bool, pause: &mut Option<Duration>) -> Result<Step, String> {
-    let (mut step, mut parts) = (Step::default(), Vec::new());
+    let mut step = Step::default();
+    let mut parts = Vec::new();
     for (name, value) in options {
         match *name {
             "url" if !step.url.0.is_empty() => {
@@ -203,7 +209,8 @@ fn complete(step: &mut Step, has: &dyn Fn(&str) -> bool, parts: &[(String, Strin
 
 pub(super) fn read(line: &str) -> Result<Requests, String> {
     let commands = commands(line)?.into_iter().map(options).collect::<Result<Vec<_>, _>>()?;
-    let (has_jar, mut all) = (commands.iter().flatten().any(|it| it.0 == "cookie-jar"), Requests::default());
+    let has_jar = commands.iter().flatten().any(|it| it.0 == "cookie-jar");
+    let mut all = Requests::default();
     for options in &commands {
         all.script.login.push(step_of(options, has_jar, &mut all.pause)?);
     }

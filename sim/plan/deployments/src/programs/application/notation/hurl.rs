@@ -46,7 +46,8 @@ struct Reader {
 }
 
 pub(super) fn read(text: &str) -> Result<Requests, String> {
-    let (mut reader, mut lines) = (Reader::default(), text.lines().zip(1..));
+    let mut reader = Reader::default();
+    let mut lines = text.lines().zip(1..);
     while let Some((line, number)) = lines.next() {
         let mut following = lines.by_ref().map(|it| it.0);
         reader.take(line.trim(), &mut following).map_err(|why| format!("line {number}: {why}"))?;
@@ -121,7 +122,8 @@ impl Reader {
     }
 
     fn end_request(&mut self) -> Result<(), String> {
-        let (mut step, parts) = (std::mem::take(&mut self.step), std::mem::take(&mut self.parts));
+        let mut step = std::mem::take(&mut self.step);
+        let parts = std::mem::take(&mut self.parts);
         finish(&mut step, &parts)?;
         self.all.script.repeated.extend(Some(step).filter(|it| !it.method.is_empty()));
         self.section = Section::Headers;
@@ -186,7 +188,8 @@ impl Reader {
         if self.section == Section::Captures {
             return queries::capture(value).map(|query| step.captures.push((name.to_owned(), query)));
         }
-        let (value, mut field) = (unquoted(value)?, Text::parse_encoded(name)?);
+        let value = unquoted(value)?;
+        let mut field = Text::parse_encoded(name)?;
         field.append("=", Text::parse_encoded(&value)?);
         match self.section {
             Section::Headers => add_header(step, name, &value)?,

@@ -67,7 +67,9 @@ fn pause_of(rate: &str) -> Result<Duration, String> {
 
 /// Reads `[METHOD] URL [BODY]`, whose templates can also compute with `value`.
 fn plain(check: &str) -> Result<Requests, String> {
-    let (parts, mut step, mut all) = (parts_of(check)?, Step::default(), Requests::default());
+    let parts = parts_of(check)?;
+    let mut step = Step::default();
+    let mut all = Requests::default();
     let text = |template: String, encoding| match Text::parse(&template, encoding) {
         Ok(text) if !template.contains("{%") && !template.contains("{#") => Ok(text),
         _ => client_of(check).map(|_| {
@@ -83,7 +85,9 @@ fn plain(check: &str) -> Result<Requests, String> {
         step.headers.push(("Content-Type".to_owned(), Text::literal(kind)));
         step.body = text(parts.body, if kind.ends_with("json") { Encoding::Json } else { Encoding::Url })?;
     }
-    (step.method, step.follows_redirects, step.status) = (parts.method, true, Some(200..=299));
+    step.method = parts.method;
+    step.follows_redirects = true;
+    step.status = Some(200..=299);
     all.script.variables.insert("key".to_owned(), "check".to_owned());
     all.script.repeated.push(step);
     Ok(all)
@@ -110,7 +114,8 @@ impl Requests {
 
     /// Names the check for a report. Only a query, a header or a body is likely to hold a secret.
     pub(crate) fn title(&self) -> String {
-        let (step, none) = (self.main_step(), Variables::new());
+        let step = self.main_step();
+        let none = Variables::new();
         format!("{} {}", step.method, step.url.fill(&none).split('?').next().unwrap_or_default())
     }
 

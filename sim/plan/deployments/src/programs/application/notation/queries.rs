@@ -9,7 +9,8 @@ struct Words<'a>(&'a str);
 
 /// Reads a text up to the sign `end`, and returns it with the text after that sign, if the sign occurs.
 pub(super) fn unescape(text: &str, end: char) -> Result<(String, Option<&str>), String> {
-    let (mut read, mut letters) = (String::new(), text.chars());
+    let mut read = String::new();
+    let mut letters = text.chars();
     while let Some(letter) = letters.next() {
         match (letter, (letter == '\\').then(|| letters.next()).flatten()) {
             _ if letter == end => return Ok((read, Some(letters.as_str()))),
@@ -30,7 +31,8 @@ pub(super) fn unescape(text: &str, end: char) -> Result<(String, Option<&str>), 
 
 /// Turns a JSONPath that names one value into a JSON pointer.
 fn pointer_of(path: &str) -> Option<String> {
-    let (mut rest, mut pointer) = (path.strip_prefix('$')?, String::new());
+    let mut rest = path.strip_prefix('$')?;
+    let mut pointer = String::new();
     while !rest.is_empty() {
         let (name, after) = if let Some(quoted) = rest.strip_prefix("['") {
             quoted.split_once("']")?
@@ -162,7 +164,8 @@ pub(super) fn capture(text: &str) -> Result<Query, String> {
 
 pub(super) fn assert(line: &str) -> Result<Assert, String> {
     let mut words = Words(line);
-    let (query, first) = (words.query()?, words.word());
+    let query = words.query()?;
+    let first = words.word();
     let name = if first == "not" { words.word() } else { first };
     let predicate = match name {
         "==" | "!=" => Predicate::Compares(&[Equal], words.operand()?),

@@ -76,7 +76,9 @@ impl Wholeness {
 
     /// A member has ended, or has changed its role, so the next roll call must not wait.
     fn doubt(&mut self) {
-        (self.call, self.whole_since, self.next_call) = (None, None, SimTime(0));
+        self.call = None;
+        self.whole_since = None;
+        self.next_call = SimTime(0);
     }
 
     pub(super) fn see_strike(&mut self, now: SimTime) {
@@ -85,8 +87,11 @@ impl Wholeness {
             self.found.at_start.push(Flaw::new("", what.to_owned()));
         }
         self.doubt();
-        (self.promoted_at, self.served_since) = (None, None);
-        (self.calm_since, self.found.at_end, self.application.works_since) = (None, None, None);
+        self.promoted_at = None;
+        self.served_since = None;
+        self.calm_since = None;
+        self.found.at_end = None;
+        self.application.works_since = None;
         if self.found.spells.last().is_none_or(|(_, end)| end.is_some()) {
             self.found.spells.push((now, None));
         }
@@ -95,10 +100,15 @@ impl Wholeness {
     fn take_result(&mut self, began: SimTime, flaws: Vec<Flaw>, is_before_faults: bool) {
         self.whole_since = self.whole_since.or(Some(began)).filter(|_| flaws.is_empty());
         self.next_call = SimTime(began.0 + PAUSES[usize::from(!flaws.is_empty())]);
-        if let Some(calm) = self.calm_since.filter(|_| flaws.is_empty() && self.application.is_awaited()) {
+        if let Some(calm) = self.calm_since
+            && flaws.is_empty()
+            && self.application.is_awaited()
+        {
             // An application may need a quarter of an hour, in which roll calls would cost more than the deployment does.
             self.next_call.0 += began.0.saturating_sub(calm.0) / 20;
-        } else if let Some(calm) = self.calm_since.filter(|_| !flaws.is_empty()) {
+        } else if let Some(calm) = self.calm_since
+            && !flaws.is_empty()
+        {
             self.next_call.0 += began.0.saturating_sub(calm.0 + LONG_FLAW) / 100;
         }
         if is_before_faults {
@@ -130,7 +140,8 @@ impl Harness<'_> {
         if self.load_ended.is_none() {
             self.end_after_failover(world);
         }
-        let (now, is_calm) = (world.now(), !self.has_active_fault());
+        let now = world.now();
+        let is_calm = !self.has_active_fault();
         if self.load_ended.is_some() {
             return;
         }
@@ -149,7 +160,8 @@ impl Harness<'_> {
         let mut faults = self.scenario.faults.iter().zip(&self.strikes);
         let awaits_restore =
             faults.any(|(fault, strikes)| matches!(fault, Fault::Restore(_)) && *strikes == 0);
-        let (is_before_faults, whole) = (self.struck.is_empty(), self.wholeness());
+        let is_before_faults = self.struck.is_empty();
+        let whole = self.wholeness();
         let Some(call) = whole.call.take() else { return };
         whole.take_result(call.began, flaws, is_before_faults);
         if awaits_restore && whole.whole_since.is_some() {
@@ -161,7 +173,9 @@ impl Harness<'_> {
 
     pub(super) fn see_life_in_roll_calls(&mut self, node: NodeIndex, life: Life) {
         let has_ended = matches!(life, Life::Exited | Life::Killed | Life::HostLost);
-        if let Some(whole) = self.whole.as_mut().filter(|_| has_ended && self.view.servers().contains(&node))
+        if let Some(whole) = self.whole.as_mut()
+            && has_ended
+            && self.view.servers().contains(&node)
         {
             whole.roles.forget(node);
             whole.doubt();

@@ -54,7 +54,8 @@ impl Harness<'_> {
         if !self.is_paced() || !has_time || self.wholeness().delay.delayed.contains(&fault) {
             return false;
         }
-        let (now, whole) = (world.now(), self.wholeness());
+        let now = world.now();
+        let whole = self.wholeness();
         whole.delay.delayed.push(fault);
         if whole.delay.held.is_empty() && whole.was_whole_at_start {
             whole.delay.micros.get_or_insert(0);
@@ -79,7 +80,8 @@ impl Harness<'_> {
 
     /// Ends the faults that have begun since the deployment was last whole, once their failover is complete.
     pub(super) fn end_after_failover(&mut self, world: &mut dyn World) {
-        let (now, whole) = (world.now(), self.wholeness());
+        let now = world.now();
+        let whole = self.wholeness();
         let (Some(span), Some(promoted)) = (whole.limits.after_failover, whole.promoted_at) else { return };
         let waits = |fault: &Fault| matches!(fault.at(), At::Event { on, .. } if on == WHOLE);
         let Some(first) = self.scenario.faults.iter().rposition(waits) else { return };
@@ -129,7 +131,8 @@ impl Harness<'_> {
     }
 
     pub(super) fn set_pace(&mut self, world: &mut dyn World) {
-        let (now, awaits_whole) = (world.now(), self.awaits_whole());
+        let now = world.now();
+        let awaits_whole = self.awaits_whole();
         let is_last = (0..self.strikes.len()).all(|fault| !self.is_pending(fault));
         let calm_since = self.wholeness().calm_since.unwrap_or(now);
         let is_overdue = now.0 >= calm_since.0 + self.wholeness().limits.within.micros();
@@ -162,7 +165,8 @@ impl Harness<'_> {
     fn release_first_faults(&mut self, world: &mut dyn World) {
         let operations = &self.clients.recorder.history().operations;
         let has_written = operations.iter().any(|it| it.is_write() && it.outcome.is_ok());
-        let (now, whole) = (world.now(), self.wholeness());
+        let now = world.now();
+        let whole = self.wholeness();
         let delay = now.0 - whole.delay.held[0].1.0;
         if !whole.was_whole_at_start && delay < START_WITHIN {
             return;

@@ -59,7 +59,8 @@ impl Harness<'_> {
     }
 
     pub(super) fn flaws_of_roles(&mut self) -> Vec<Flaw> {
-        let (is_before_faults, view) = (self.struck.is_empty(), &self.view);
+        let is_before_faults = self.struck.is_empty();
+        let view = &self.view;
         let strikes_primary = self.scenario.faults.first().is_some_and(|fault| {
             fault.names().iter().any(|(_, target)| target.split(['+', ':']).any(|word| word == "primary"))
         });

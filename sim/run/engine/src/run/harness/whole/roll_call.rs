@@ -71,7 +71,8 @@ impl Harness<'_> {
     }
 
     pub(super) fn begin_roll_call(&mut self, world: &mut dyn World) {
-        let (now, whole) = (world.now(), self.wholeness());
+        let now = world.now();
+        let whole = self.wholeness();
         whole.calls += 1;
         let number = whole.calls;
         whole.call = Some(Call { began: now, number, checks: Vec::new(), asked_at: now, flaws: Vec::new() });
@@ -116,7 +117,8 @@ impl Harness<'_> {
         if !flaws.is_empty() || is_queue {
             return self.conclude_roll_call(flaws, world);
         }
-        let (lag, now) = (self.wholeness().limits.lag.micros(), world.now());
+        let lag = self.wholeness().limits.lag.micros();
+        let now = world.now();
         let copy = |&(node, created): &(NodeIndex, Option<Shard>)| {
             let shard = self.view.shard_of(node).or(created).unwrap_or_default();
             let write =
@@ -131,7 +133,8 @@ impl Harness<'_> {
 
     /// Checks that every shard that the probes ask has lately acknowledged a write.
     fn flaw_of_writes(&self, now: SimTime) -> Option<Flaw> {
-        let (probe, history) = (&self.scenario.probe, self.clients.recorder.history());
+        let probe = &self.scenario.probe;
+        let history = self.clients.recorder.history();
         let since = now.0.saturating_sub(2 * probe.every.micros() + probe.deadline.micros());
         let is_probed =
             |shard: &u16| self.view.owns_keys(*shard) && probe.shard.is_none_or(|only| only == *shard);
@@ -156,7 +159,8 @@ impl Harness<'_> {
     }
 
     fn ask_next(&mut self, world: &mut dyn World) {
-        let (call, bytes) = (self.call().clone(), self.scenario.workload.load().value.0 as u32);
+        let call = self.call().clone();
+        let bytes = self.scenario.workload.load().value.0 as u32;
         let op = match call.checks.last() {
             Some(Check::Copy(node, write)) => {
                 let KeyIndex(key) = self.clients.recorder.history().operations[*write].key;
@@ -164,7 +168,8 @@ impl Harness<'_> {
             }
             Some(Check::NewClient) if call.flaws.is_empty() => {
                 world.renew_client(self.operator);
-                let (key, value) = (NEW_CLIENTS_KEY, call.number);
+                let key = NEW_CLIENTS_KEY;
+                let value = call.number;
                 match self.scenario.workload {
                     Workload::Register(_) => Op::Write { key, value, bytes },
                     _ => Op::Append { key, value, bytes },
@@ -217,7 +222,8 @@ impl Harness<'_> {
         let Check::Copy(node, write) = check else {
             return failure.map(|why| Flaw::new("", format!("a new client cannot write ({why})")));
         };
-        let (name, history) = (self.view.name(*node), self.clients.recorder.history());
+        let name = self.view.name(*node);
+        let history = self.clients.recorder.history();
         let write = &history.operations[*write];
         let holds = match outcome {
             Outcome::List(values) => write.action.value().is_some_and(|value| values.contains(&value)),
