@@ -43,13 +43,13 @@ pub mod bench;
 pub mod expect;
 pub mod import;
 // Public only so that the engine can use it. It is not part of the API.
+pub mod injections;
 #[doc(hidden)]
 pub mod judge;
 pub mod linear;
 pub mod measure;
 pub mod meter;
 // Public only so that `firedrill-reports` can use it. It is not part of the API.
-pub mod injections;
 #[doc(hidden)]
 pub mod page;
 pub mod record;
@@ -57,13 +57,15 @@ pub mod samples;
 pub mod sessions;
 pub mod slo;
 pub mod stats;
-// Public only so that `firedrill-reports` can use it. It is not part of the API.
+// The crates above share these two. Users find their items in `firedrill-reports`.
+#[doc(hidden)]
+pub mod symptoms;
 #[doc(hidden)]
 pub mod text;
 pub mod transactions;
 
-/// The name of [`injections`] in earlier releases.
 #[doc(hidden)]
 pub use firedrill_terms::CompactSort;
+/// The name of [`injections`] in earlier releases.
 #[doc(hidden)]
 pub use injections as strikes;

@@ -1,4 +1,4 @@
-//! Rounds times for people. The checkers and the reports share these functions, so that a figure reads the same everywhere.
+//! Formats figures and names for people. All crates share these functions, so that a figure reads the same everywhere.
 
 /// Formats a duration that is given in ms, with about three digits.
 pub fn duration(value: f64) -> String {
@@ -36,6 +36,81 @@ pub(crate) fn interval(from_ms: f64, to_ms: f64) -> String {
     let decimals = if to_ms > from_ms && to_ms - from_ms < 1.0 { 6 } else { 3 };
     format!("from {:.decimals$} s to {:.decimals$} s", from_ms / 1e3, to_ms / 1e3)
 }
+
+/// Printed wherever there is no figure. A report never shows 0 for something that was not measured.
+pub const NOT_MEASURED: &str = "not measured";
+
+/// A time in milliseconds with the unit that suits its size.
+pub fn ms(value: f64) -> String {
+    if !value.is_finite() {
+        return NOT_MEASURED.to_owned();
+    }
+    duration(value)
+}
+
+/// A count with thousands separated by commas.
+pub fn count(value: u64) -> String {
+    let digits = value.to_string();
+    let mut out = String::with_capacity(digits.len() + digits.len() / 3);
+    for (i, digit) in digits.chars().enumerate() {
+        if i > 0 && (digits.len() - i).is_multiple_of(3) {
+            out.push(',');
+        }
+        out.push(digit);
+    }
+    out
+}
+
+/// A count and its noun, in the plural where it belongs.
+pub fn plural(value: u64, noun: &str) -> String {
+    let ending = if value == 1 { "" } else { "s" };
+    format!("{} {noun}{ending}", count(value))
+}
+
+/// The size of a database, in the units of `--data-size`.
+#[doc(hidden)]
+pub fn data_size(bytes: u64) -> String {
+    let power = (bytes.max(1).ilog2() as usize / 10).min(4);
+    let value = bytes as f64 / (1_u64 << (10 * power)) as f64;
+    let rounded = if value < 100.0 { (value * 10.0).round() / 10.0 } else { value.round() };
+    format!("{rounded} {}", ["B", "KiB", "MiB", "GiB", "TiB"][power])
+}
+
+/// Text for a terminal or a log: control characters (escape codes among them) become visible.
+pub fn printable(text: &str) -> String {
+    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
+}
+
+/// Text as a shell takes it for one word: what is printed as a command can be pasted.
+pub fn shell_word(text: &str) -> String {
+    let is_plain = |letter: char| letter.is_alphanumeric() || "_./=,:+-%@".contains(letter);
+    match !text.is_empty() && text.chars().all(is_plain) {
+        true => text.to_owned(),
+        false => format!("'{}'", text.replace('\'', r"'\''")),
+    }
+}
+
+/// A number with at most three decimals and no trailing zeros.
+pub fn number(value: f64) -> String {
+    if !value.is_finite() {
+        return NOT_MEASURED.to_owned();
+    }
+    let text = format!("{value:.3}");
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+/// Joins items as a sentence does: `a, b and c`.
+pub fn listed(items: &[impl AsRef<str>]) -> String {
+    let items: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
+    match items.split_last() {
+        Some((last, rest @ [_, ..])) => format!("{} and {last}", rest.join(", ")),
+        _ => items.concat(),
+    }
+}
+
+/// Begins the warning about a part that no drill tests, such as a second database. The verdict repeats it up to its first bracket.
+#[doc(hidden)]
+pub const UNTESTED_DATABASE: &str = "no drill tests ";
 
 #[cfg(test)]
 mod tests {

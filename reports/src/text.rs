@@ -7,6 +7,11 @@ use firedrill_checkers::page::{self, COMMAND_MARKS};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::stats::samples_needed;
 
+#[doc(hidden)]
+pub use firedrill_checkers::text::data_size;
+#[doc(inline)]
+pub use firedrill_checkers::text::{NOT_MEASURED, count, ms, number, plural, printable, shell_word};
+
 /// Whether an answer is good news.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mood {
@@ -34,9 +39,6 @@ pub fn file_stem(name: String) -> String {
     let cut = (0..STEM_MAX - 16).rev().find(|at| name.is_char_boundary(*at)).unwrap_or(0);
     format!("{}-{digest:016x}", &name[..cut])
 }
-
-/// Printed wherever there is no figure. A report never shows 0 for something that was not measured.
-pub const NOT_MEASURED: &str = "not measured";
 
 /// Colours of a terminal; the caller decides (terminal or pipe, `NO_COLOR`, `--color`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -92,14 +94,6 @@ impl Style {
     }
 }
 
-/// A time in milliseconds with the unit that suits its size.
-pub fn ms(value: f64) -> String {
-    if !value.is_finite() {
-        return NOT_MEASURED.to_owned();
-    }
-    firedrill_checkers::text::duration(value)
-}
-
 /// A time that may not have been measured.
 pub fn ms_or(value: Option<f64>) -> String {
     value.map_or_else(|| NOT_MEASURED.to_owned(), ms)
@@ -117,37 +111,9 @@ pub fn since(zero: Option<SimTime>, at: SimTime) -> String {
     format!("{sign}{}", clock(SimTime(at.0.abs_diff(zero.0))))
 }
 
-/// A count with thousands separated by commas.
-pub fn count(value: u64) -> String {
-    let digits = value.to_string();
-    let mut out = String::with_capacity(digits.len() + digits.len() / 3);
-    for (i, digit) in digits.chars().enumerate() {
-        if i > 0 && (digits.len() - i).is_multiple_of(3) {
-            out.push(',');
-        }
-        out.push(digit);
-    }
-    out
-}
-
 /// A count that may not have been measured.
 pub fn count_or(value: Option<u64>) -> String {
     value.map_or_else(|| NOT_MEASURED.to_owned(), count)
-}
-
-/// A count and its noun, in the plural where it belongs.
-pub fn plural(value: u64, noun: &str) -> String {
-    let ending = if value == 1 { "" } else { "s" };
-    format!("{} {noun}{ending}", count(value))
-}
-
-/// The size of a database, in the units of `--data-size`.
-#[doc(hidden)]
-pub fn data_size(bytes: u64) -> String {
-    let power = (bytes.max(1).ilog2() as usize / 10).min(4);
-    let value = bytes as f64 / (1_u64 << (10 * power)) as f64;
-    let rounded = if value < 100.0 { (value * 10.0).round() / 10.0 } else { value.round() };
-    format!("{rounded} {}", ["B", "KiB", "MiB", "GiB", "TiB"][power])
 }
 
 /// A size in bytes.
@@ -255,25 +221,11 @@ pub(crate) fn write_harmless(
     out.write_all(harmless(&String::from_utf8_lossy(&bytes), style).as_bytes())
 }
 
-/// Text for a terminal or a log: control characters (escape codes among them) become visible.
-pub fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
-}
-
 /// How a note begins that quotes a line of a real program's log.
 pub const LOG_LINE: &str = "| ";
 
 #[doc(hidden)]
 pub use firedrill_checkers::record::Sentence;
-
-/// Text as a shell takes it for one word: what is printed as a command can be pasted.
-pub fn shell_word(text: &str) -> String {
-    let is_plain = |letter: char| letter.is_alphanumeric() || "_./=,:+-%@".contains(letter);
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => format!("'{}'", text.replace('\'', r"'\''")),
-    }
-}
 
 /// How many writes were applied twice, and why if that is known; `None`: none.
 pub fn applied_twice(rpo: &RpoSummary) -> Option<String> {
@@ -322,15 +274,6 @@ fn in_unit(unit: Unit, value: Option<f64>) -> String {
         (Unit::Flag, Some(value)) => if value == 1.0 { "yes" } else { "no" }.to_owned(),
         (Unit::Count | Unit::Bytes, Some(value)) => number(value),
     }
-}
-
-/// A number with at most three decimals and no trailing zeros.
-pub fn number(value: f64) -> String {
-    if !value.is_finite() {
-        return NOT_MEASURED.to_owned();
-    }
-    let text = format!("{value:.3}");
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
 #[cfg(test)]

@@ -14,14 +14,16 @@ const UNSEEN_COPY: &str = "the data returned to an empty volume, but the sample 
 
 pub(super) fn measure(records: &Records, measured: &mut Measurement) {
     let Some(used) = records.programs.as_ref().and_then(|it| it.data.as_ref()) else { return };
-    let mut data = TestedData::default();
-    data.held = used.held;
-    data.files = used.files;
-    data.data_size = used.data_size;
-    data.write_rate = used.write_rate;
-    data.writes_per_second = writes_per_second(records);
-    data.recovery_grows = measured.restore.is_some() || measured.rto.outage && has_awaited_start(records);
-    data.whole_grows = measured.failover.count > 0 || starts(records).next().is_some();
+    let mut data = TestedData {
+        held: used.held,
+        files: used.files,
+        data_size: used.data_size,
+        write_rate: used.write_rate,
+        writes_per_second: writes_per_second(records),
+        recovery_grows: measured.restore.is_some() || measured.rto.outage && has_awaited_start(records),
+        whole_grows: measured.failover.count > 0 || starts(records).next().is_some(),
+        ..TestedData::default()
+    };
     used.work.iter().for_each(|work| data.add_work(*work));
     let has_copied = used.work.iter().any(|it| it.is_replication);
     let outrun = outrun_replica(records, used).filter(|_| !has_copied);

@@ -106,18 +106,8 @@ pub struct Provenance {
     pub inputs: BTreeMap<String, String>,
 }
 
-/// The groups in which a report lists failures.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Topic {
-    Crashes,
-    Network,
-    Clocks,
-    Disks,
-    Operations,
-}
+pub use firedrill_checkers::symptoms::Topic;
 
 /// A series of changes. Each one was measured together with the ones before it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

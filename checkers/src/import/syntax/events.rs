@@ -190,14 +190,14 @@ impl<'a> Event<'a> {
             Field::Type => match one_of(&TYPES, cursor, bytes, dialect)? {
                 Ok(kind) => {
                     self.kind = kind;
-                    seen.fields = seen.fields | TYPE;
+                    seen.fields |= TYPE;
                 }
                 Err(strange) => seen.strange_type = Some((strange, at)),
             },
             Field::Function => match one_of(&FUNCTIONS, cursor, bytes, dialect)? {
                 Ok(function) => {
                     self.function = function;
-                    seen.fields = seen.fields | FUNCTION;
+                    seen.fields |= FUNCTION;
                 }
                 Err(strange) => seen.strange_function = Some((strange, at)),
             },

@@ -99,7 +99,7 @@ fn line<'a>(text: &'a [u8], start: usize, at: usize, event: &mut Event<'a>) -> R
     match named(&TYPES, kind) {
         Some(known) => {
             event.kind = known;
-            seen.fields = seen.fields | TYPE;
+            seen.fields |= TYPE;
         }
         None => seen.strange_type = Some((kind, at)),
     }
@@ -111,7 +111,7 @@ fn line<'a>(text: &'a [u8], start: usize, at: usize, event: &mut Event<'a>) -> R
     match named(&FUNCTIONS, function) {
         Some(known) => {
             event.function = known;
-            seen.fields = seen.fields | FUNCTION;
+            seen.fields |= FUNCTION;
         }
         None => seen.strange_function = Some((function, at + 1)),
     }

@@ -68,8 +68,8 @@ impl<'a> Sum<'a> {
         let mut most = 0;
         for i in (0..lane.len()).filter(|&i| lane.kind[i] == Kind::Append) {
             let amount = i128::from(number(values, lane.a[i]));
-            least = least + amount.min(0);
-            most = most + amount.max(0);
+            least += amount.min(0);
+            most += amount.max(0);
         }
         (most - least < i128::from(u32::MAX)).then_some(Sum { values, least })
     }

@@ -11,9 +11,10 @@ pub(crate) mod objectives;
 pub(crate) mod sentences;
 pub(crate) mod subject;
 
-/// Begins the warning about a part that no drill tests, such as a second database. The verdict repeats it up to its first bracket.
 #[doc(hidden)]
-pub const UNTESTED_DATABASE: &str = "no drill tests ";
+pub use firedrill_checkers::text::UNTESTED_DATABASE;
+#[doc(inline)]
+pub use firedrill_checkers::text::listed;
 
 /// [`crate::result::cover::Cover::faults`] has these finer kinds beside those of a scenario.
 #[doc(hidden)]
@@ -32,15 +33,6 @@ pub(crate) fn seconds(ms: f64) -> String {
         seconds @ ..0.995 => format!("{seconds:.2} s"),
         seconds @ ..99.95 => format!("{seconds:.1} s"),
         seconds => format!("{} s", crate::text::count(seconds.round() as u64)),
-    }
-}
-
-/// Joins items as a sentence does: `a, b and c`.
-pub fn listed(items: &[impl AsRef<str>]) -> String {
-    let items: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
-    match items.split_last() {
-        Some((last, rest @ [_, ..])) => format!("{} and {last}", rest.join(", ")),
-        _ => items.concat(),
     }
 }
 

@@ -72,7 +72,7 @@ impl Row<'_> {
             Some(Topic::Clocks) => "Clocks",
             Some(Topic::Disks) => "Disks",
             Some(Topic::Operations) => "Operations",
-            None => "Other scenarios",
+            _ => "Other scenarios",
         }
     }
 

@@ -112,7 +112,7 @@ fn legend(drawing: &mut Drawing, sweep: &Sweep, height: f64, width: f64) {
         let room = 28.0 + meaning.len() as f64 * CHAR_WIDTH;
         if x + room > width {
             x = 10.0;
-            y = y + 18.0;
+            y += 18.0;
         }
         drawing.dot(&format!("dot {class}"), x, y, 5.5);
         drawing.text("note", x + 10.0, y + 4.0, meaning);

@@ -67,7 +67,7 @@ pub fn run_picture(scenario: &str, run: &StoredRun) -> String {
         let room = 38.0 + meaning.len() as f64 * CHAR_WIDTH;
         if x + room > width {
             x = 8.0;
-            y = y + 20.0;
+            y += 20.0;
         }
         let place = format!("translate({} {})", unit(x), unit(y));
         legend += &format!(

@@ -17,49 +17,13 @@ use crate::result::cause::{Clue, Symptom};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, Sentence, SimTime};
 
+#[doc(hidden)]
+pub use firedrill_checkers::symptoms::KnownBug;
+#[doc(inline)]
+pub use firedrill_checkers::symptoms::{Knowledge, Sign};
+
 /// A run keeps only this many clues, and the first one for each symptom, because each is stored in its line of results.
 const CLUES_MAX: usize = 8;
-
-/// The facts about a deployment that its records do not show.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Knowledge {
-    /// Whether the data nodes take writes only while most of them are connected.
-    pub needs_majority: bool,
-    /// Whether each power loss was aimed at one machine, so that all members which it took down had shared that machine.
-    pub strikes_single_machines: bool,
-    /// The log lines whose meaning is known, with the most telling ones first.
-    pub signs: Vec<Sign>,
-    /// The known bugs that show in a clue.
-    #[doc(hidden)]
-    pub bugs: Vec<KnownBug>,
-}
-
-#[derive(Clone, Debug, Default)]
-#[doc(hidden)]
-#[non_exhaustive]
-pub struct KnownBug {
-    /// The name of its scenario.
-    pub name: String,
-    /// The kind of the clue in which it shows.
-    pub clue: String,
-    /// The releases that have it, such as `Patroni 3.0.2`.
-    pub software: Vec<String>,
-}
-
-/// A log line whose meaning is known.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Sign {
-    /// The kind of the clue.
-    pub kind: String,
-    /// The line contains one of these texts.
-    pub texts: Vec<String>,
-    /// The meaning, in words that follow the name of the member.
-    pub means: String,
-    /// The symptoms that it can explain.
-    pub explains: Vec<Symptom>,
-}
 
 /// Returns the clues of a run, with the most telling ones first.
 pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Vec<Clue> {

@@ -69,7 +69,8 @@ impl Run {
         records.journal.life.extend((0..6).map(|node| event(0, node, Life::Up)));
         records.journal.life.extend(down.iter().map(|node| event(10, *node, Life::HostLost)));
         records.journal.life.extend(down.iter().map(|node| event(60, *node, Life::Up)));
-        let known = Knowledge { strikes_single_machines: true, ..Knowledge::default() };
+        let mut known = Knowledge::default();
+        known.strikes_single_machines = true;
         Run { records, measured: Measurement::default(), known }.with(0, 0, Fact::Role(Role::Primary))
     }
 
@@ -182,12 +183,12 @@ fn a_sign_explains_the_end_only_on_a_flawed_member_or_if_it_lasts() {
         let mut run = Run::new(&[0], 12).flawed("db-1").logs(seconds, node, "said NOAUTH");
         let texts = vec!["NOAUTH".to_owned()];
         let explains = vec![Symptom::Redundancy];
-        run.known.signs.push(Sign {
-            kind: "no-login".to_owned(),
-            texts,
-            means: "cannot log in".to_owned(),
-            explains,
-        });
+        let mut sign = Sign::default();
+        sign.kind = "no-login".to_owned();
+        sign.texts = texts;
+        sign.means = "cannot log in".to_owned();
+        sign.explains = explains;
+        run.known.signs.push(sign);
         run.cause(Symptom::Redundancy)
     };
     assert_eq!(cause(0, 61..62), "db-1 cannot log in. It logged at 61.0 s: “said NOAUTH”.");
@@ -228,7 +229,11 @@ fn a_disk_that_stops_the_writes_is_their_cause_and_a_known_bug_needs_its_release
     fault.label = "disk of db-1 is stuck".to_owned();
     let name = "db/waits".to_owned();
     let clue = "during-disk".to_owned();
-    run.known.bugs.push(KnownBug { name, clue, software: vec!["DB 1.2".to_owned()] });
+    let mut bug = KnownBug::default();
+    bug.name = name;
+    bug.clue = clue;
+    bug.software = vec!["DB 1.2".to_owned()];
+    run.known.bugs.push(bug);
     for (software, is_named) in [("db 1.2 with etcd 3", true), ("DB 1.20", false)] {
         run.records.programs.as_mut().unwrap().software = software.to_owned();
         let cause = run.cause(Symptom::Outage);

@@ -153,7 +153,7 @@ impl Output {
             && let Some((_, oldest)) = self.lines.pop_front()
         {
             self.bytes = self.bytes - oldest.len() - 1;
-            self.dropped = self.dropped + 1;
+            self.dropped += 1;
         }
     }
 

@@ -31,14 +31,14 @@ impl Promises {
             match line.split_once(' ').map(|(word, number)| (word, number.parse::<u32>())) {
                 Some(("committed", Ok(number))) => {
                     self.last = Some(number);
-                    self.commits = self.commits + 1;
+                    self.commits += 1;
                 }
                 // The transaction that the power loss has interrupted may have survived.
                 Some(("found", Ok(number)))
                     if self.last.is_none_or(|last| [last, last + 1].contains(&number)) =>
                 {
                     self.last = Some(number);
-                    self.starts = self.starts + 1;
+                    self.starts += 1;
                 }
                 _ => return Some(format!("`{line}` with {} committed,", self.last.unwrap_or(0))),
             }

@@ -40,7 +40,7 @@ impl Client {
         let mut state = self.io.0.borrow_mut();
         state.deadline = deadline;
         state.is_in_doubt = false;
-        state.request = state.request + 1;
+        state.request += 1;
         state.is_repeatable = false;
         state.was_in_doubt = false;
         self.task = Some(Box::pin(async move {

@@ -197,7 +197,7 @@ impl View {
         match life {
             Life::Up => {
                 member.up = true;
-                member.starts = member.starts + 1;
+                member.starts += 1;
             }
             Life::Exited | Life::Killed | Life::HostLost => {
                 member.up = false;

@@ -37,8 +37,8 @@ impl Matcher {
                 own.fallback = fallback;
                 own.long = own.long.max(long);
                 own.begun = own.begun.max(begun);
-                own.words = own.words | words;
-                own.ordinary = own.ordinary | ordinary;
+                own.words |= words;
+                own.ordinary |= ordinary;
                 queue.push_back(child);
             }
         }

@@ -4,7 +4,7 @@ use crate::draft::Draft;
 use crate::expect::Objectives;
 use crate::profile::millis;
 use crate::promises::Promises;
-use firedrill_reports::text;
+use firedrill_checkers::text;
 
 impl Objectives {
     /// Adds the objectives to the report, or the targets that stand in for them.

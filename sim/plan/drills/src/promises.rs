@@ -56,7 +56,7 @@ impl Promises {
 
     /// Continues the words "a loss target (RPO) of".
     pub(crate) fn in_words(self, recovery: u64) -> String {
-        let time = |ms: u64| firedrill_reports::text::ms(ms as f64);
+        let time = |ms: u64| firedrill_checkers::text::ms(ms as f64);
         let isolation = match self.testable_fencing(recovery) {
             Some(fencing) => format!("{} for an isolated primary", time(fencing)),
             None => "the time until the failover for an isolated primary".to_owned(),

@@ -1,8 +1,8 @@
 //! Checks that the drills of a deployment can honour `--data-size` and `--write-rate`.
 
 use crate::{Draft, Request};
+use firedrill_checkers::text::ms;
 use firedrill_input::Error;
-use firedrill_reports::text::ms;
 
 impl Draft {
     pub(crate) fn check_size(&mut self, options: &Request) -> Result<(), Error> {

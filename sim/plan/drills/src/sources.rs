@@ -3,11 +3,11 @@
 use crate::folder::record::{RECORD, Record, seen_from};
 use crate::request::is_pipe;
 use crate::{Draft, Reader, Request};
+use firedrill_checkers::text::listed;
+use firedrill_checkers::text::shell_word;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::text::{self, normalized};
 use firedrill_input::{Error, Ledger};
-use firedrill_reports::cover::listed;
-use firedrill_reports::text::shell_word;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -88,6 +88,6 @@ pub fn ms(span: u64) -> String {
 pub fn in_words(span: u64) -> String {
     match span {
         120_000.. if span.is_multiple_of(60_000) => format!("{} minutes", span / 60_000),
-        _ => format!("{} s", firedrill_reports::text::number(span as f64 / 1e3)),
+        _ => format!("{} s", firedrill_checkers::text::number(span as f64 / 1e3)),
     }
 }

@@ -1,6 +1,6 @@
 //! Sanitizes text from files for the terminal, so that it cannot move the cursor or flood the screen.
 
-use firedrill_reports::text::printable;
+use firedrill_checkers::text::printable;
 
 /// Characters of a message that quotes a file.
 const TEXT_MAX: usize = 400;

@@ -7,7 +7,7 @@
 use super::{At, Scenario, Span};
 use crate::faults::Fault;
 use firedrill_checkers::expect::{self, registry::SHORTENED};
-use firedrill_reports::text::ms;
+use firedrill_checkers::text::ms;
 use std::time::Duration;
 
 impl Scenario {

@@ -2,10 +2,10 @@
 
 use super::SystemConfig;
 use firedrill_checkers::record::programs::Programs;
+use firedrill_checkers::symptoms::{Knowledge, Sign};
 use firedrill_deployments::compose::{NodeRole, TestedApplication};
 use firedrill_deployments::installed::{Installed, release_in};
 use firedrill_deployments::programs::description::{Command, ProcessRole};
-use firedrill_reports::clues::{Knowledge, Sign};
 use firedrill_servers::{Advice, Catalog, Product, Purpose};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -125,7 +125,7 @@ pub fn knowledge(system: &SystemConfig) -> Knowledge {
     }
     for product in catalog.products() {
         for own in &product.known_bugs {
-            let mut bug = firedrill_reports::clues::KnownBug::default();
+            let mut bug = firedrill_checkers::symptoms::KnownBug::default();
             bug.name = own.name.clone();
             bug.clue = own.clue.clone();
             bug.software = own.releases.iter().map(|release| format!("{} {release}", product.name)).collect();
@@ -197,7 +197,7 @@ pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
         }
     }
     if !others.is_empty() {
-        programs.software += &format!(" with {}", firedrill_reports::cover::listed(&others));
+        programs.software += &format!(" with {}", firedrill_checkers::text::listed(&others));
     }
 }
 

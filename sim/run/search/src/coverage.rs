@@ -129,8 +129,8 @@ impl Coverage {
                 }
             }
             let known = self.templates.entry(text).or_default();
-            known.runs = known.runs + new.runs;
-            known.strikes = known.strikes + new.strikes;
+            known.runs += new.runs;
+            known.strikes += new.strikes;
             known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
         }
         for (call, mut points) in other.durable_steps {

@@ -230,7 +230,7 @@ impl Plan {
             let pace =
                 Setting { label: String::new(), patch: json!({ "load": { "until_whole": until_whole } }) };
             pace.apply(&mut scenario)?;
-            heal_at = heal_at + 2 * START_WITHIN;
+            heal_at += 2 * START_WITHIN;
             tail = longest + START_WITHIN;
         }
         let own = json!({ "faults": faults, "heal_at": span(heal_at), "duration": span(heal_at + tail), "expect": expect, "seeds": self.seed.to_string() });

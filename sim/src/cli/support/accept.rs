@@ -1,5 +1,6 @@
 //! Applies the risks that the user has accepted, in a hint or with `--accept`.
 
+use super::risk_terms;
 use crate::campaign::{Job, read_plan};
 use crate::cli::Failure;
 use crate::scenario::load_recorded;
@@ -38,7 +39,7 @@ pub(crate) fn judge(jobs: &[Job], campaign: &mut Campaign) {
     let day = super::cover::real_day();
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios).filter(|(_, it)| it.summary.runs > 0) {
         let Some(risk) = risk_of(job) else { continue };
-        let acceptance = risk.judge(result, &day);
+        let acceptance = risk_terms::judge(&risk, result, &day);
         if acceptance.applies {
             result.summary.exit = 0;
         }

@@ -221,7 +221,7 @@ impl<'a> Replay<'a> {
             let anomaly = match self.make(revision, from, deadline) {
                 Ok(one) => {
                     made.push(one);
-                    revision = revision + 1;
+                    revision += 1;
                     from = 0;
                     continue;
                 }

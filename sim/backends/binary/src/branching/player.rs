@@ -186,7 +186,7 @@ impl<'a> Player<'a> {
     #[expect(clippy::disallowed_methods, reason = "the places of snapshots change no run")]
     fn continue_with(&mut self, copy: io::Result<BinaryWorld>) {
         self.copied_at = Some(Instant::now());
-        self.copies = self.copies + 1;
+        self.copies += 1;
         self.state = match copy {
             Ok(world) => State::Running(world.into()),
             Err(error) => State::Failed(error.to_string()),

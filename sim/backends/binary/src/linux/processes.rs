@@ -337,8 +337,8 @@ impl Linux {
         tracees.extend(process.exited_leader.take());
         let times = Tracee::kill_process(&tracees.iter().collect::<Vec<_>>());
         let sum = &mut self.nodes[process.node].host_cpu;
-        sum.user = sum.user + times.user;
-        sum.system = sum.system + times.system;
+        sum.user += times.user;
+        sum.system += times.system;
         let node = process.node;
         let mappings = std::mem::take(&mut process.shared_mappings);
         mappings.into_iter().for_each(|mapping| self.stores[node].tree.release(mapping.inode));

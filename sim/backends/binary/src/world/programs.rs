@@ -149,7 +149,7 @@ impl BinaryWorld {
         real.seen = vec![Vec::new(); real.program.monitors.len()];
         real.last_lines = LastLines::default();
         real.environment.clone_from(&launch.command.environment);
-        real.starts = real.starts + 1;
+        real.starts += 1;
         real.is_wiped = false;
         if let Some(former) = former {
             self.announce(

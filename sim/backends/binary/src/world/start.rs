@@ -200,7 +200,7 @@ impl BinaryWorld {
             .lines()
             .for_each(|line| lines.push(line, 0));
         if exit == Exit::Code(0) {
-            once.succeeded = once.succeeded + 1;
+            once.succeeded += 1;
             once.failure = None;
             self.run_once(node);
         } else {

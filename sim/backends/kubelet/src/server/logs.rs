@@ -60,7 +60,7 @@ impl Logs {
         }
         text.truncate(self.bytes_left);
         self.next_line = log.count();
-        self.bytes_left = self.bytes_left - text.len();
+        self.bytes_left -= text.len();
         if !text.is_empty() {
             output.extend([format!("{:x}\r\n", text.len()).as_bytes(), &text, b"\r\n"].concat());
         }

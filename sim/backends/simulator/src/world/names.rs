@@ -189,7 +189,7 @@ impl Names {
                 LookUpTrouble::Failing => meaning = Resolution::Unknown,
                 LookUpTrouble::Silent => {
                     meaning = Resolution::Unknown;
-                    took = took + SILENCE;
+                    took += SILENCE;
                 }
                 LookUpTrouble::OwnNameMissing => continue,
                 LookUpTrouble::Stale => {

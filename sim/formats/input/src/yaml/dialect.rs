@@ -72,13 +72,13 @@ impl Scan<'_> {
         match self.byte(0) {
             b'\n' => {
                 self.line_start = self.at + 1;
-                self.at = self.at + 1;
+                self.at += 1;
                 self.key = None;
             }
             byte if is_blank(byte) => self.at += 1,
             b'#' => self.comment(),
             _ if self.is_at_document_marker() => {
-                self.at = self.at + 3;
+                self.at += 3;
                 self.levels = Vec::new();
             }
             first => {
@@ -196,13 +196,13 @@ impl Scan<'_> {
         loop {
             match self.byte(0) {
                 b'[' | b'{' => {
-                    depth = depth + 1;
-                    self.at = self.at + 1;
+                    depth += 1;
+                    self.at += 1;
                 }
                 b']' | b'}' if depth == 1 => return self.advance(),
                 b']' | b'}' => {
-                    depth = depth - 1;
-                    self.at = self.at + 1;
+                    depth -= 1;
+                    self.at += 1;
                 }
                 b'"' | b'\'' => self.quoted()?,
                 b'#' => self.comment(),

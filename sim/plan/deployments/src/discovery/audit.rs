@@ -2,7 +2,7 @@
 //! such as a login that only the first primary knows.
 
 use super::certificates::Texts;
-use firedrill_reports::cover::listed;
+use firedrill_checkers::text::listed;
 use firedrill_servers::{HELP, Product};
 use regex_lite::Regex;
 use serde::Deserialize;

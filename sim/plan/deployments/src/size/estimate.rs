@@ -4,7 +4,7 @@ use super::{Folder, Size};
 use firedrill_binary::data::{Costs, MARKS_PER_VALUE, Step, Trigger, VALUES_MAX};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{Limit, WorkKind};
-use firedrill_reports::text::{data_size, ms};
+use firedrill_checkers::text::{data_size, ms};
 use firedrill_servers::formula::{Formula, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -175,9 +175,7 @@ impl Estimate<'_> {
     /// Returns the costs for a server that really holds this much. The caller adds what concerns its processes.
     pub fn costs(&self, held: Option<u64>) -> Result<Costs, String> {
         let Size { data_size, write_rate, rates, .. } = self.size;
-        let mut costs = Costs::default();
-        costs.disk = rates.with_disk(None);
-        costs.link = rates.of_link();
+        let mut costs = Costs { disk: rates.with_disk(None), link: rates.of_link(), ..Costs::default() };
         [costs.copy, costs.load, costs.import] =
             [rates.copy, rates.load.filter(|_| self.folder.in_memory), rates.import]
                 .map(|rate| rate.map(|it| it.0));

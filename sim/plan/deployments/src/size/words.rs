@@ -2,9 +2,9 @@
 
 use super::{ByteRate, Estimate, Size};
 use firedrill_checkers::record::data::WorkKind;
+use firedrill_checkers::text::listed;
+use firedrill_checkers::text::{data_size, ms};
 use firedrill_contract::units::Span;
-use firedrill_reports::cover::listed;
-use firedrill_reports::text::{data_size, ms};
 
 /// A smaller setting or volume is no sign of a size that would change a recovery.
 const WORTH_SUGGESTING: u64 = 1 << 30;

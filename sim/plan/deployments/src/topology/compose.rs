@@ -2,7 +2,7 @@
 
 use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
 use crate::compose::{Config, Node, Survey};
-use firedrill_reports::text::plural;
+use firedrill_checkers::text::plural;
 
 fn member(node: &Node) -> Member {
     let place = node.machine.clone().map_or(Place::OwnMachine, Place::Machine);

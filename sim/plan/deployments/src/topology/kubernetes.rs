@@ -3,7 +3,7 @@
 use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
 use crate::RealSystem;
 use crate::kubernetes::{Config, Container, PodFacts, Survey};
-use firedrill_reports::text::plural;
+use firedrill_checkers::text::plural;
 
 fn member(container: &Container) -> Member {
     Member {

@@ -21,7 +21,7 @@ pub use manual::manual_page;
 
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
-use firedrill_reports::result::cover::Topic;
+use firedrill_checkers::symptoms::Topic;
 use firedrill_scenario::Evidence;
 use needs::Need;
 use serde::{Deserialize, Serialize};

@@ -3,9 +3,9 @@
 use super::millis;
 use crate::fault::Target;
 use crate::standard::in_words;
+use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Topology;
-use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
 use firedrill_scenario::Span;
 use firedrill_scenario::units::Bytes;
 use serde::Deserialize;

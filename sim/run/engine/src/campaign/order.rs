@@ -100,8 +100,8 @@ impl Queue {
             self.groups.get_mut(&start)?.later.pop_front()
         })?;
         let group = self.groups.get_mut(&self.starts[at])?;
-        group.threads = group.threads + 1;
-        group.not_begun = group.not_begun - 1;
+        group.threads += 1;
+        group.not_begun -= 1;
         if group.not_begun == 0 {
             self.groups.remove(&self.starts[at]);
         }

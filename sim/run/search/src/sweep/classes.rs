@@ -221,7 +221,7 @@ impl Classes {
         let before = self.by_name.len();
         for (name, new) in other.by_name {
             if let Some(known) = self.by_name.get_mut(&name) {
-                known.states = known.states + new.states;
+                known.states += new.states;
                 known.progress = known.progress.max(new.progress);
                 known.way = new.way.or(known.way.take());
             } else if self.by_name.len() < CLASSES_MAX {

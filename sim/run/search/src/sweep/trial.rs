@@ -122,7 +122,7 @@ impl Way {
                 break;
             } else if other.node == step.node && *call == calls[index] {
                 first = micros(other) / 1_000;
-                nth = nth + 1;
+                nth += 1;
             }
         }
         Way {

@@ -59,8 +59,8 @@ pub(crate) fn measure_drills<W: Write>(against: Option<&Path>, table: &mut Table
         let own = seconds_of(&std::env::current_exe()?, name, "1..5")?;
         table.figure(name, own, "CPU s", Bar::None)?;
         other.iter().try_for_each(|other| table.figure("  the other build", *other, "CPU s", Bar::None))?;
-        all_own = all_own + own;
-        all_other = all_other + other.unwrap_or(0.0);
+        all_own += own;
+        all_other += other.unwrap_or(0.0);
     }
     if against.is_some() {
         table.figure("speed, against the other build", all_other / all_own, "times", Bar::None)?;

@@ -36,7 +36,7 @@ impl Linux {
         let command = operation & FUTEX_CMD_MASK as u32;
         let count = (value as i32).max(1) as usize;
         self.admit(&options::FUTEX, command)?;
-        if address % 4 != 0 {
+        if !address.is_multiple_of(4) {
             return Err(Errno::INVAL.into());
         }
         let [key, second] =

@@ -173,7 +173,7 @@ impl Linux {
         });
         let work = &mut all[at].2;
         work.until = work.until.max(until);
-        work.bytes = work.bytes + bytes;
+        work.bytes += bytes;
         work
     }
 

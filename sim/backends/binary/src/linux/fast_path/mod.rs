@@ -114,7 +114,7 @@ impl Linux {
         }
         let calls = process.fast_path.sites.entry(returns_to).or_default();
         *calls = calls.saturating_add(1);
-        let is_due = *calls % PATCH_AFTER == 0 && (*calls / PATCH_AFTER).is_power_of_two();
+        let is_due = (*calls).is_multiple_of(PATCH_AFTER) && (*calls / PATCH_AFTER).is_power_of_two();
         let Some(trampolines) = process.fast_path.trampolines.as_mut().filter(|_| is_due) else { return };
         let memory = thread.tracee.memory();
         if !UNPATCHED.iter().any(|it| it.id() as u64 == call.number)
@@ -170,8 +170,8 @@ impl Linux {
             page.set_u32(at + slot::THEN, then);
             page.set_u32(at + slot::ROOM, room.min(SHARED_SIZE as usize) as u32);
             self.fast_path.offered.push(socket);
-            at = at + slot::SIZE;
-            input = input + length;
+            at += slot::SIZE;
+            input += length;
         }
         self.supervisor.page.set(field::SLOTS_END, at as u64);
         self.supervisor.page.set(field::LOG_END, field::LOG as u64);

@@ -232,7 +232,7 @@ impl BinaryWorld {
             && (own.rounds < FIRST_BURSTS || now >= own.next_burst);
         let is_examined = is_due && is_burst && self.has_had_fault;
         if is_due {
-            own.rounds = own.rounds + 1;
+            own.rounds += 1;
             own.next_burst = if is_burst { now + BURST_EVERY } else { own.next_burst };
             own.last_round = now;
             // An application may reach its database only after it has answered.

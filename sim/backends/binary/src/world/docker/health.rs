@@ -102,7 +102,7 @@ impl BinaryWorld {
             }
             Some(_) if health.is_excused => {}
             Some(failure) => {
-                health.failures = health.failures + 1;
+                health.failures += 1;
                 health.last_failure = failure;
                 if health.failures >= check.retries {
                     health.verdict = Some(false);

@@ -94,7 +94,7 @@ impl BinaryWorld {
             .zip(real)
             .filter(|(it, _)| self.has_begun && !it.is_cut_short)
         {
-            restarts.ends = restarts.ends + 1;
+            restarts.ends += 1;
             restarts.longest = restarts.longest.max(now - restarts.started_at);
             restarts.exit = real.exit;
             restarts.lines = real.last_lines.lines();

@@ -231,7 +231,7 @@ impl Sender {
             && next.fate != Fate::Held
             && piece.length + next.length <= self.packet_size
         {
-            piece.length = piece.length + next.length;
+            piece.length += next.length;
             piece.ends = next.ends;
             self.pieces.remove(at + 1);
         }

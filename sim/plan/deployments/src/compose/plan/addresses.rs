@@ -70,9 +70,9 @@ impl Plan {
             };
         }
         for node in 0..self.instances.len() {
-            let owner = &self.instances[self.namespace_of(node)?];
-            self.instances[node].address = owner.address;
-            self.instances[node].prefix_length = owner.prefix_length;
+            let owner = self.namespace_of(node)?;
+            self.instances[node].address = self.instances[owner].address;
+            self.instances[node].prefix_length = self.instances[owner].prefix_length;
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use firedrill_binary::Exit;
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::application::{Application, Check, Way};
 use firedrill_checkers::CompactSort;
-use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
+use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
 use firedrill_secrets::run::{mask, with_passwords};
 use firedrill_servers::Purpose;
 use std::collections::BTreeSet;

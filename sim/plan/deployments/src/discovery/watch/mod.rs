@@ -111,7 +111,7 @@ impl Watch<'_> {
     fn names<'a>(&self, servers: impl IntoIterator<Item = &'a Server>) -> String {
         let names: Vec<String> =
             servers.into_iter().map(|server| self.name(server.node).to_owned()).collect();
-        firedrill_reports::cover::listed(&names)
+        firedrill_checkers::text::listed(&names)
     }
 
     /// `what` continues a sentence that begins with the node's name.

@@ -181,7 +181,7 @@ impl Watch<'_> {
                 .map(|(node, followed)| format!("{} names {}", self.name(*node), followed.address));
             formation.discord = Some(format!(
                 "the sentinels follow different primaries: {}{}",
-                firedrill_reports::cover::listed(&Vec::from_iter(each)),
+                firedrill_checkers::text::listed(&Vec::from_iter(each)),
                 self.subject.cause_of_several_primaries()
             ));
         }

@@ -116,7 +116,7 @@ impl Watch<'_> {
         (!holders.is_empty()).then(|| {
             format!(
                 "clients bypass the floating address of {}, so no drill tests it ({} sends them there)",
-                firedrill_reports::cover::listed(&holders),
+                firedrill_checkers::text::listed(&holders),
                 self.subject.wording().hint("client: {protocol: NAME, servers: [ADDRESS:PORT]}")
             )
         })

@@ -5,7 +5,7 @@ use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::products::purpose_of;
 use crate::discovery::{NodeRole, Presence};
 use firedrill_binary::{Exit, Running};
-use firedrill_reports::cover::UNTESTED_DATABASE;
+use firedrill_checkers::text::UNTESTED_DATABASE;
 use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
 use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@ use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::installed::release_in;
 use firedrill_binary::{Command, Query};
-use firedrill_reports::cover::listed;
+use firedrill_checkers::text::listed;
 use firedrill_servers::{Purpose, Release, Timing};
 use serde_json::Value;
 use std::collections::BTreeSet;

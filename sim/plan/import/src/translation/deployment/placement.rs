@@ -3,7 +3,7 @@
 use super::cluster::shards_of_replicas;
 use super::machines::{numbered, shared};
 use super::{Deployment, Kind};
-use firedrill_reports::cover::listed;
+use firedrill_checkers::text::listed;
 use firedrill_terms::CompactSort;
 use serde_json::json;
 

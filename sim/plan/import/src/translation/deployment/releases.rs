@@ -5,8 +5,8 @@ use crate::translation::deployment::topics::Topic;
 use crate::translation::input::AS_PROGRAMS;
 use crate::translation::redis::release::{self, Release};
 use crate::translation::redis::stated::Stated;
+use firedrill_checkers::record::Sentence;
 use firedrill_protocols::redis::version::{Product, Version};
-use firedrill_reports::text::Sentence;
 use firedrill_systems::release::Number;
 
 /// Older servers lack the names of options and the log lines that runs of real servers rely on.

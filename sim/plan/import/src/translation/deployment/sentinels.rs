@@ -4,7 +4,7 @@
 use super::{Deployment, Kind, Nodes, millis};
 use crate::Error;
 use crate::translation::redis::options::SENTINEL;
-use firedrill_reports::text::{ms, plural};
+use firedrill_checkers::text::{ms, plural};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 

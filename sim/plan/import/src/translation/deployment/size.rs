@@ -2,10 +2,10 @@
 
 use super::{Deployment, Kind};
 use crate::Error;
+use firedrill_checkers::text::{data_size, ms};
 use firedrill_drills::Request;
 use firedrill_protocols::contract::units::Bytes;
 use firedrill_protocols::redis::settings::Memory;
-use firedrill_reports::text::{data_size, ms};
 use serde_json::json;
 
 /// Memgraph's model has no rate of its own, so it gets that of a usual disk.

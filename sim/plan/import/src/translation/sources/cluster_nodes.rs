@@ -7,7 +7,7 @@ use crate::translation::deployment::machines::{Machines, identifying, numbered, 
 use crate::translation::deployment::{Deployment, Nodes};
 use crate::translation::input::{Ledger, Place, limits};
 use crate::translation::redis::line::Line;
-use firedrill_reports::text::{count, plural};
+use firedrill_checkers::text::{count, plural};
 use firedrill_terms::CompactSort;
 
 /// A cluster has so many slots.

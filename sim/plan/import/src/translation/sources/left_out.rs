@@ -5,7 +5,7 @@
 use crate::translation::containers::{Program, Started};
 use crate::translation::deployment::Deployment;
 use crate::translation::input::rules::is_listed;
-use firedrill_reports::text::Sentence;
+use firedrill_checkers::record::Sentence;
 use firedrill_servers::Catalog;
 use serde_json::Value;
 

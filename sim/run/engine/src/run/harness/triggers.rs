@@ -78,7 +78,7 @@ impl Harness<'_> {
             // With a copy of the random numbers, a target such as `replica` does not change from one event to the next.
             let is_meant = || self.view.resolve(&awaited.by, &mut self.random.clone()).contains(&node);
             if !subject.starts_with(FAILOVER_BLOCKED) && awaited.pattern.is_match(subject) && is_meant() {
-                awaited.events_left = awaited.events_left - 1;
+                awaited.events_left -= 1;
                 awaited.cause = Some(node);
                 due.extend((awaited.events_left == 0).then_some(awaited.fault));
             }

@@ -73,7 +73,7 @@ impl Roles for user_regs_struct {
 
     fn repeat_call(&mut self, number: u64, _first_argument: u64) {
         self.rax = number;
-        self.rip = self.rip - CALL_LENGTH;
+        self.rip -= CALL_LENGTH;
     }
 
     fn leave_stub(&mut self, _: Memory, returns_to: u64) {

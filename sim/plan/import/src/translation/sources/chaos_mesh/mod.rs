@@ -17,7 +17,7 @@ use crate::translation::input::Ledger;
 use crate::translation::redis::line::Line;
 use crate::translation::redis::release::Release;
 use faults::Translator;
-use firedrill_reports::text::plural;
+use firedrill_checkers::text::plural;
 
 const RULES: [&str; 1] = [include_str!("../../../../rules/chaos-mesh.txt")];
 

@@ -10,7 +10,7 @@ use crate::translation::redis::line::Line;
 use crate::translation::redis::release::Release;
 use crate::translation::redis::sides::of_sentinel;
 use crate::translation::sources::haproxy;
-use firedrill_reports::text::plural;
+use firedrill_checkers::text::plural;
 use serde_json::json;
 
 /// The script of the chart's own preStop hook.

@@ -12,7 +12,7 @@ use crate::translation::input::{Ledger, Place};
 use crate::translation::redis::conf::TextLine;
 pub(super) use account::OF_PROCESS;
 use cfg::Section;
-use firedrill_reports::text::plural;
+use firedrill_checkers::text::plural;
 use firedrill_scenario::Span;
 use serde_json::{Map, Value, json};
 

@@ -3,7 +3,7 @@
 //! The defaults are those of `Config.__DEFAULT_CONFIG` in Patroni 3.0.2, and the consequences are from its `ha.py`.
 
 use super::options::{Member, Options};
-use firedrill_reports::text::count;
+use firedrill_checkers::text::count;
 use serde_json::Value;
 
 const LAG: (&str, u64) = ("maximum_lag_on_failover", 1 << 20);
