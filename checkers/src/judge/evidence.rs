@@ -4,7 +4,7 @@
 use crate::measure::Measurement;
 use crate::record::witnessed::Witnessed;
 use crate::record::{
-    Fact, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Records, Role,
+    Action, Fact, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Records, Role,
 };
 use std::collections::BTreeMap;
 
@@ -23,6 +23,9 @@ pub enum Evidence {
 
 const NO_FAILOVER: &str =
     "no failover took place. If the deployment has no automatic one, leave this drill out with `without`";
+
+const OVERWRITTEN_LOSS: &str = "reads have missed acknowledged writes that were overwritten later, so the run cannot show whether \
+    those writes were lost. Use the workload `append`";
 
 pub(super) fn check(required: &[Evidence], records: &Records, measured: &mut Measurement) {
     let witnessed = records.programs.as_ref().and_then(|it| it.witnessed.as_ref());
@@ -51,6 +54,15 @@ pub(super) fn check(required: &[Evidence], records: &Records, measured: &mut Mea
         };
         measured.missing_evidence.extend(missing);
         measured.limits_of_evidence.extend(limit);
+    }
+}
+
+/// The final state of a register shows only its last write. A stale read may be the only trace of an earlier write that was lost.
+pub(super) fn check_overwritten_losses(records: &Records, measured: &mut Measurement) {
+    let overwrites =
+        |operation: &Operation| matches!(operation.action, Action::Write(_) | Action::Cas { .. });
+    if measured.reads.stale > 0 && records.history.operations.iter().any(overwrites) {
+        measured.missing_evidence.push(OVERWRITTEN_LOSS.to_owned());
     }
 }
 

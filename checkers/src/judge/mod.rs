@@ -35,6 +35,10 @@ impl Terms {
     fn mentions(&self, text: &str) -> bool {
         self.expectations.iter().any(|expectation| expectation.contains(text))
     }
+
+    fn uses_the_rule(&self) -> bool {
+        OF_THE_RULE.iter().any(|metric| self.mentions(metric))
+    }
 }
 
 /// The metrics of the verdict rule.
@@ -69,12 +73,15 @@ pub fn measure(
     aftermath::measure(terms, records, &mut measured.extra);
     data_size::measure(records, &mut measured);
     evidence::check(&terms.evidence, records, &mut measured);
+    if terms.uses_the_rule() && terms.mentions("rpo.") {
+        evidence::check_overwritten_losses(records, &mut measured);
+    }
     measured
 }
 
 /// Results show the figure that the scenario limits. A scenario that limits none shows those of the rule if it uses the rule at all.
 fn choose_figures(terms: &Terms, measured: &mut Measurement) {
-    if !OF_THE_RULE.iter().any(|metric| terms.mentions(metric)) {
+    if !terms.uses_the_rule() {
         return;
     }
     let expectations = Vec::from_iter(terms.expectations.iter().filter_map(|text| parse(text).ok()));
