@@ -96,10 +96,12 @@ pub(super) fn by_failures(
         return Vec::new();
     }
     let voters = voters(run);
+    let has_arbiters = !nodes_of(run.records, NodeClass::Arbiter).is_empty();
     let copies = copies(run.records, shard);
     let missed = last_write.map_or(Vec::new(), |at| missed_write(run, shard, &failures, at));
 
     let mut moments = Vec::from_iter(failures.iter().flat_map(|failure| [failure.from, failure.until]));
+    moments.extend(run.timeline.shards[shard].reigns.iter().flat_map(|reign| [reign.from, reign.until]));
     moments.retain(|at| outage.contains(at));
     moments.extend([outage.start, outage.end]);
     moments.compact_sort();
@@ -108,7 +110,9 @@ pub(super) fn by_failures(
     for pair in moments.windows(2) {
         let active = failures.iter().filter(|failure| failure.is_active(pair[0]));
         let out = Vec::from_iter(active.flat_map(|it| it.out.iter().map(|node| (*node, it.fault))));
-        let reason = if takes_several(&voters, voters.len().div_ceil(2), &out) {
+        // Arbiters only replace a primary, so their loss cannot explain the outage of one that no failure has touched.
+        let needs_voters = !has_arbiters || !has_untouched_primary(run, shard, &failures, pair[0]);
+        let reason = if needs_voters && takes_several(&voters, voters.len().div_ceil(2), &out) {
             LeftOut::NoMajority
         } else if takes_several(&copies, copies.len(), &[&out[..], &missed[..]].concat()) {
             LeftOut::NoCurrentCopy
@@ -118,6 +122,16 @@ pub(super) fn by_failures(
         periods.push(Period { from: pair[0], until: pair[1], reason });
     }
     periods
+}
+
+fn has_untouched_primary(run: &Run, shard: usize, failures: &[&Impact], at: SimTime) -> bool {
+    let is_touched = |node: NodeIndex| {
+        failures.iter().filter(|failure| failure.is_active(at)).any(|failure| {
+            failure.out.contains(&node) || failure.separated.iter().any(|&(a, b)| a == node || b == node)
+        })
+    };
+    let reigns = &run.timeline.shards[shard].reigns;
+    reigns.iter().any(|reign| (reign.from..reign.until).contains(&at) && !is_touched(reign.node))
 }
 
 /// In a cluster of several shards without arbiters, the voters change with each failover, so no lack of a majority is excused.

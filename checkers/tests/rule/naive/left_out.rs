@@ -54,7 +54,8 @@ impl<'a> Excuses<'a> {
     /// Returns the pieces of an outage that several failures excuse. `last_good` is the moment at which the
     /// latest good probe before the outage was sent.
     pub fn excused(&self, begin: SimTime, end: SimTime, last_good: Option<Instant>) -> Vec<Piece> {
-        let mut all = pieces(self.records, begin, end, &[]);
+        let reigns = Vec::from_iter(self.reigns.iter().map(|reign| (reign.from.at, reign.until.at)));
+        let mut all = pieces(self.records, begin, end, &reigns);
         all.retain(|(from, _)| self.is_due_to_several_failures(*from, last_good));
         all
     }
@@ -81,7 +82,23 @@ impl<'a> Excuses<'a> {
             lacks_majority &= !self.lacks_majority(&alone, at);
             lacks_copy &= !self.lacks_copy(&alone, at, last_good);
         }
-        lacks_majority || lacks_copy
+        lacks_majority && self.needs_voters(&all, at) || lacks_copy
+    }
+
+    fn needs_voters(&self, impacts: &[&Impact], at: SimTime) -> bool {
+        if self.voters == self.data_nodes {
+            return true;
+        }
+        for reign in self.reigns.iter().filter(|reign| reign.from.at <= at && at < reign.until.at) {
+            let mut is_partitioned = false;
+            for impact in impacts.iter().filter(|impact| impact.is_active(at)) {
+                is_partitioned |= impact.separated.iter().any(|pair| [pair.0, pair.1].contains(&reign.node));
+            }
+            if !is_partitioned && !is_out(impacts, reign.node, at) {
+                return false;
+            }
+        }
+        true
     }
 
     fn lacks_majority(&self, impacts: &[&Impact], at: SimTime) -> bool {

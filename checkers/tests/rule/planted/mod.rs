@@ -6,7 +6,7 @@ use super::harm::assert_no_improvement;
 use super::{figures, measure, naive};
 use firedrill_checkers::judge::Terms;
 use firedrill_checkers::measure::{LeftOut, Measurement};
-use firedrill_checkers::record::{Failure, Outcome, Purpose, SimTime};
+use firedrill_checkers::record::{Action, Failure, KeyIndex, Outcome, Purpose, Returned, SimTime};
 use history::{FIRST_FAULT, Harm, Plan, Planted, SECOND, TICK};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -109,9 +109,41 @@ fn one_failure_excuses_no_time_whatever_it_takes_away() {
 #[test]
 fn time_is_left_out_only_while_several_failures_leave_no_majority() {
     let arbiter = |first| Harm::ArbitersOut { first, count: 1 };
-    let harms = [(Harm::Outage, 2..8), (arbiter(0), 2..8), (arbiter(1), 3..7)];
+    let harms = [(Harm::Outage, 2..8), (Harm::CopyOut(0), 2..8), (arbiter(0), 2..8), (arbiter(1), 3..7)];
     assert_eq!(outage(3, &harms), (2.0, 6.0, Some(LeftOut::NoMajority)));
     assert_eq!(outage(5, &harms), (6.0, 6.0, None));
+}
+
+#[test]
+fn lost_arbiters_do_not_excuse_the_outage_of_an_untouched_primary() {
+    let arbiter = |first| Harm::ArbitersOut { first, count: 1 };
+    let harms = [(Harm::Outage, 2..8), (arbiter(0), 2..8), (arbiter(1), 3..7)];
+    assert_eq!(outage(3, &harms), (6.0, 6.0, None));
+}
+
+#[test]
+fn a_stale_read_of_a_register_leaves_the_rpo_unproven() {
+    let terms = Terms { expectations: vec!["rpo.longest <= 1s".to_owned()], ..Terms::default() };
+    let lacks_evidence = |reads_old_value: bool| {
+        let mut records = Plan { shards: 1, ..Plan::default() }.records();
+        let key = KeyIndex(2);
+        let mut written = Vec::new();
+        for operation in records.history.operations.iter_mut().filter(|operation| operation.key == key) {
+            if let Some(value) = operation.action.value() {
+                operation.action = Action::Write(value);
+                written.push(value);
+            } else if reads_old_value && written.len() == 50 {
+                operation.outcome = Outcome::Ok(Returned::Value(written.first().copied()));
+            } else {
+                operation.outcome = Outcome::Ok(Returned::Value(written.last().copied()));
+            }
+        }
+        let measured = measure(&records, &terms);
+        assert_eq!(measured.rpo.writes, Some(0));
+        !measured.missing_evidence.is_empty()
+    };
+    assert!(lacks_evidence(true));
+    assert!(!lacks_evidence(false));
 }
 
 #[test]
