@@ -1,6 +1,9 @@
 //! Reads the built-in scenarios (the gallery), which are embedded in the program for use outside a checkout. Paths that
 //! begin with [`BUILT_IN`] refer to embedded files, and all other paths are read from the disk.
 
+#[cfg(reads_checkout)]
+mod listing;
+
 use firedrill_terms::CompactSort;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -27,7 +30,15 @@ pub const RUNS: &str = "runs.jsonl";
 const RESULTS: [&str; 4] = ["campaign.json", "cover.json", "summary.json", "code-quality.json"];
 
 /// Path below the gallery and text of every file, in order.
+#[cfg(not(reads_checkout))]
 static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/gallery.rs"));
+
+/// The same list, read from the checkout, so that an edit of a server's file needs no compiling.
+#[cfg(reads_checkout)]
+static FILES: std::sync::LazyLock<Vec<(&str, &str)>> = std::sync::LazyLock::new(|| {
+    let files = listing::files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));
+    files.into_iter().map(|(name, text)| (&*name.leak(), &*text.leak())).collect()
+});
 
 /// A path inside the program: where it points to, below the gallery.
 fn inside(path: &Path) -> Option<&str> {
@@ -86,14 +97,14 @@ fn files_below(folder: &str) -> impl Iterator<Item = &'static str> {
 }
 
 /// The text of a file, for a first look at it: one in UTF-16 is read as well, without its zeros.
-fn glance(path: &Path) -> String {
+fn rough_text(path: &Path) -> String {
     let bytes: Vec<u8> = read(path).unwrap_or_default().into_iter().filter(|byte| *byte != 0).collect();
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Whether a file holds a system and no scenario: each scenario names its system.
 fn is_deployment(path: &Path) -> bool {
-    path.file_name().is_some_and(|name| name == DEPLOYMENT) && !glance(path).contains("\"system\"")
+    path.file_name().is_some_and(|name| name == DEPLOYMENT) && !rough_text(path).contains("\"system\"")
 }
 
 /// Whether a file is a capsule: a recorded run, with its scenario inside.
@@ -103,7 +114,7 @@ fn is_capsule(path: &Path) -> bool {
         #[serde(rename = "capsule")]
         _version: u32,
     }
-    let text = glance(path);
+    let text = rough_text(path);
     let json = text.trim_start_matches(|c: char| c != '{');
     // Most files are scenarios, which need no parsing here.
     json.contains("\"capsule\"") && serde_json::from_str::<Capsule>(json).is_ok()

@@ -5,76 +5,100 @@ mod reference;
 
 use crate::cli::{Exit, Failure};
 
+/// Returns the text of a file.
+type Text = fn() -> &'static str;
+
+/// Embeds a file of this package.
+#[cfg(not(reads_checkout))]
+macro_rules! text_of {
+    ($path:literal) => {
+        || include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", $path))
+    };
+}
+
+/// Reads the file when it is needed, so that an edit of it needs no compiling.
+#[cfg(reads_checkout)]
+macro_rules! text_of {
+    ($path:literal) => {
+        || {
+            let path = concat!(env!("CARGO_MANIFEST_DIR"), "/", $path);
+            std::fs::read_to_string(path).expect("the checkout has the file").leak()
+        }
+    };
+}
+
+const INDEX: Text = text_of!("manual/README.md");
+
 /// The name of `kubernetes.md`. Scripts rely on `firedrill manual kubernetes` to print the template of a Job.
 const KUBERNETES_GUIDE: &str = "helm";
 
 /// Name and text of every page, in reading order.
-const PAGES: &[(&str, &str)] = &[
-    ("install", include_str!("../../../../manual/install.md")),
-    ("container", include_str!("../../../../manual/container.md")),
-    ("tutorial", include_str!("../../../../manual/tutorial.md")),
-    ("first-run", include_str!("../../../../manual/first-run.md")),
-    ("reports", include_str!("../../../../manual/reports.md")),
-    ("troubleshooting", include_str!("../../../../manual/troubleshooting.md")),
-    ("checks", include_str!("../../../../manual/checks.md")),
-    ("data-size", include_str!("../../../../manual/data-size.md")),
-    ("risks", include_str!("../../../../manual/risks.md")),
-    ("whole", include_str!("../../../../manual/whole.md")),
-    ("importing", include_str!("../../../../manual/importing.md")),
-    ("scenarios", include_str!("../../../../manual/scenarios.md")),
-    ("settings", include_str!("../../../../manual/settings.md")),
-    ("advice", include_str!("../../../../manual/advice.md")),
-    ("failures", include_str!("../../../../manual/failures.md")),
-    ("search", include_str!("../../../../manual/search.md")),
-    ("verdicts", include_str!("../../../../manual/verdicts.md")),
-    ("metrics", include_str!("../../../../manual/metrics.md")),
-    ("histories", include_str!("../../../../manual/histories.md")),
-    ("real-programs", include_str!("../../../../manual/real-programs.md")),
-    ("hosts", include_str!("../../../../manual/hosts.md")),
-    ("servers", include_str!("../../../../manual/servers.md")),
-    ("any-server", include_str!("../../../../manual/any-server.md")),
-    ("folders", include_str!("../../../../manual/folders.md")),
-    ("compose", include_str!("../../../../manual/compose.md")),
-    ("application", include_str!("../../../../manual/application.md")),
-    ("disasters", include_str!("../../../../manual/disasters.md")),
-    ("server-upgrades", include_str!("../../../../manual/server-upgrades.md")),
-    ("patroni", include_str!("../../../../manual/patroni.md")),
-    ("memgraph", include_str!("../../../../manual/memgraph.md")),
-    ("hand-over", include_str!("../../../../manual/hand-over.md")),
-    ("tls", include_str!("../../../../manual/tls.md")),
-    ("docker", include_str!("../../../../manual/docker.md")),
-    (KUBERNETES_GUIDE, include_str!("../../../../manual/kubernetes.md")),
-    ("images", include_str!("../../../../manual/images.md")),
-    ("speed", include_str!("../../../../manual/speed.md")),
-    ("clients", include_str!("../../../../manual/clients.md")),
-    ("chaos-mesh", include_str!("../../../../manual/chaos-mesh.md")),
-    ("floating-addresses", include_str!("../../../../manual/floating-addresses.md")),
-    ("own-servers", include_str!("../../../../manual/own-servers.md")),
-    ("ci", include_str!("../../../../manual/ci.md")),
-    ("evidence", include_str!("../../../../manual/evidence.md")),
-    ("compatibility", include_str!("../../../../manual/compatibility.md")),
-    ("upgrading", include_str!("../../../../manual/upgrading.md")),
-    ("glossary", include_str!("../../../../manual/glossary.md")),
-    ("commands", include_str!("../../../../manual/commands.md")),
-    ("drills", include_str!("../../../../manual/drills.md")),
-    ("scenario-fields", include_str!("../../../../manual/scenario-fields.md")),
-    ("faults", include_str!("../../../../manual/faults.md")),
-    ("server-settings", include_str!("../../../../manual/server-settings.md")),
-    ("metric-names", include_str!("../../../../manual/metric-names.md")),
-    ("exit-codes", include_str!("../../../../manual/exit-codes.md")),
-    ("system-calls", include_str!("../../../../manual/system-calls.md")),
-    ("limits", include_str!("../../../../manual/limits.md")),
+const PAGES: &[(&str, Text)] = &[
+    ("install", text_of!("manual/install.md")),
+    ("container", text_of!("manual/container.md")),
+    ("tutorial", text_of!("manual/tutorial.md")),
+    ("first-run", text_of!("manual/first-run.md")),
+    ("reports", text_of!("manual/reports.md")),
+    ("troubleshooting", text_of!("manual/troubleshooting.md")),
+    ("checks", text_of!("manual/checks.md")),
+    ("data-size", text_of!("manual/data-size.md")),
+    ("risks", text_of!("manual/risks.md")),
+    ("whole", text_of!("manual/whole.md")),
+    ("importing", text_of!("manual/importing.md")),
+    ("scenarios", text_of!("manual/scenarios.md")),
+    ("settings", text_of!("manual/settings.md")),
+    ("advice", text_of!("manual/advice.md")),
+    ("failures", text_of!("manual/failures.md")),
+    ("search", text_of!("manual/search.md")),
+    ("verdicts", text_of!("manual/verdicts.md")),
+    ("metrics", text_of!("manual/metrics.md")),
+    ("histories", text_of!("manual/histories.md")),
+    ("real-programs", text_of!("manual/real-programs.md")),
+    ("hosts", text_of!("manual/hosts.md")),
+    ("servers", text_of!("manual/servers.md")),
+    ("any-server", text_of!("manual/any-server.md")),
+    ("folders", text_of!("manual/folders.md")),
+    ("compose", text_of!("manual/compose.md")),
+    ("application", text_of!("manual/application.md")),
+    ("disasters", text_of!("manual/disasters.md")),
+    ("server-upgrades", text_of!("manual/server-upgrades.md")),
+    ("patroni", text_of!("manual/patroni.md")),
+    ("memgraph", text_of!("manual/memgraph.md")),
+    ("hand-over", text_of!("manual/hand-over.md")),
+    ("tls", text_of!("manual/tls.md")),
+    ("docker", text_of!("manual/docker.md")),
+    (KUBERNETES_GUIDE, text_of!("manual/kubernetes.md")),
+    ("images", text_of!("manual/images.md")),
+    ("speed", text_of!("manual/speed.md")),
+    ("clients", text_of!("manual/clients.md")),
+    ("chaos-mesh", text_of!("manual/chaos-mesh.md")),
+    ("floating-addresses", text_of!("manual/floating-addresses.md")),
+    ("own-servers", text_of!("manual/own-servers.md")),
+    ("ci", text_of!("manual/ci.md")),
+    ("evidence", text_of!("manual/evidence.md")),
+    ("compatibility", text_of!("manual/compatibility.md")),
+    ("upgrading", text_of!("manual/upgrading.md")),
+    ("glossary", text_of!("manual/glossary.md")),
+    ("commands", text_of!("manual/commands.md")),
+    ("drills", text_of!("manual/drills.md")),
+    ("scenario-fields", text_of!("manual/scenario-fields.md")),
+    ("faults", text_of!("manual/faults.md")),
+    ("server-settings", text_of!("manual/server-settings.md")),
+    ("metric-names", text_of!("manual/metric-names.md")),
+    ("exit-codes", text_of!("manual/exit-codes.md")),
+    ("system-calls", text_of!("manual/system-calls.md")),
+    ("limits", text_of!("manual/limits.md")),
 ];
 
 /// What pages link to, ready files for services that run drills among them: as it is asked for, the link's target, and the text.
-const FILES: &[(&str, &str, &str)] = &[
-    ("github", "../../ci/github-workflow.yml", include_str!("../../../../ci/github-workflow.yml")),
-    ("gitlab", "../../ci/gitlab.yml", include_str!("../../../../ci/gitlab.yml")),
-    ("jenkins", "../../ci/Jenkinsfile", include_str!("../../../../ci/Jenkinsfile")),
-    ("kubernetes", "../../ci/kubernetes.yaml", include_str!("../../../../ci/kubernetes.yaml")),
-    ("slurm", "../../ci/slurm.sh", include_str!("../../../../ci/slurm.sh")),
-    ("parallel", "../../ci/parallel.sh", include_str!("../../../../ci/parallel.sh")),
-    ("checkers", "../internals/checkers.md", include_str!("../../../../internals/checkers.md")),
+const FILES: &[(&str, &str, Text)] = &[
+    ("github", "../../ci/github-workflow.yml", text_of!("ci/github-workflow.yml")),
+    ("gitlab", "../../ci/gitlab.yml", text_of!("ci/gitlab.yml")),
+    ("jenkins", "../../ci/Jenkinsfile", text_of!("ci/Jenkinsfile")),
+    ("kubernetes", "../../ci/kubernetes.yaml", text_of!("ci/kubernetes.yaml")),
+    ("slurm", "../../ci/slurm.sh", text_of!("ci/slurm.sh")),
+    ("parallel", "../../ci/parallel.sh", text_of!("ci/parallel.sh")),
+    ("checkers", "../internals/checkers.md", text_of!("internals/checkers.md")),
 ];
 
 #[derive(Debug, clap::Args)]
@@ -87,11 +111,12 @@ pub struct Args {
 pub fn main(args: &Args) -> Result<Exit, Failure> {
     let is_asked_for = |name: &str| Some(name) == args.page.as_deref();
     if let Some((.., text)) = FILES.iter().find(|(name, ..)| is_asked_for(name)) {
-        print!("{text}");
+        print!("{}", text());
         return Ok(Exit::Holds);
     }
     let page = PAGES.iter().find(|(name, _)| is_asked_for(name));
-    print!("{}", with_commands(page.map_or(include_str!("../../../../manual/README.md"), |(_, text)| text)));
+    let text = page.map_or(INDEX, |(_, text)| *text);
+    print!("{}", with_commands(text()));
     Ok(Exit::Holds)
 }
 
@@ -140,7 +165,7 @@ fn command(target: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{FILES, PAGES, with_commands};
+    use super::{FILES, INDEX, PAGES, with_commands};
     use clap::Parser;
     use std::path::Path;
 
@@ -171,13 +196,12 @@ mod tests {
 
     #[test]
     fn printed_pages_link_to_nothing_that_only_a_checkout_has() {
-        let index = include_str!("../../../../manual/README.md");
-        for page in PAGES.iter().map(|(_, text)| *text).chain([index]) {
-            let printed = with_commands(page);
+        for page in PAGES.iter().map(|(_, text)| *text).chain([INDEX]) {
+            let printed = with_commands(page());
             let targets = printed.split("](").skip(1).filter_map(|rest| rest.split(')').next());
             assert_eq!(targets.filter(|target| !target.contains("://")).collect::<Vec<_>>(), [""; 0]);
         }
-        let printed: String = PAGES.iter().map(|(_, text)| with_commands(text)).collect();
+        let printed: String = PAGES.iter().map(|(_, text)| with_commands(text())).collect();
         assert!(printed.contains("| gitlab.yml (`firedrill manual gitlab`) |"));
         for (name, ..) in FILES {
             assert!(printed.contains(&format!("(`firedrill manual {name}`)")), "{name}");
