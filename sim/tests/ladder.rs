@@ -28,13 +28,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("docker", "binary clients"),
     (
         "deployments",
-        "secrets terms contract checkers reports input servers compose images clients simulator binary kubelet",
+        "secrets terms contract checkers input servers compose images clients simulator binary kubelet",
     ),
     ("worlds", "simulator protocols"),
-    ("systems", "protocols node checkers reports gallery servers simulator worlds binary deployments"),
-    ("scenario", "secrets protocols checkers reports gallery input simulator systems"),
-    ("drills", "terms reports gallery input servers compose deployments scenario"),
-    ("import", "terms protocols reports gallery input servers compose systems scenario drills"),
+    ("systems", "protocols node checkers gallery servers simulator worlds binary deployments"),
+    ("scenario", "secrets protocols checkers gallery input simulator systems"),
+    ("drills", "terms checkers gallery input servers compose deployments scenario"),
+    ("import", "terms protocols checkers gallery input servers compose systems scenario drills"),
     (
         "engine",
         "secrets protocols node checkers reports gallery input images worlds libc binary docker deployments systems scenario",
@@ -46,7 +46,11 @@ const ALLOWED: &[(&str, &str)] = &[
         "firedrill",
         "secrets protocols node checkers reports servers compose import engine calibration search bench",
     ),
+    ("features", "firedrill"),
 ];
+
+/// The groups in `sim`, from the lowest to the highest. The crates outside `sim` lie below all of them.
+const GROUPS: [&str; 5] = ["formats", "backends", "plan", "run", "tools"];
 
 fn metadata() -> Value {
     let output = Command::new(env!("CARGO"))
@@ -91,9 +95,34 @@ fn arrows_between_our_crates_point_one_way() {
 }
 
 #[test]
-fn real_programs_need_no_model_and_drills_no_engine() {
+fn a_group_depends_only_on_those_below_it() {
+    let metadata = metadata();
+    let sim = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut levels = BTreeMap::new();
+    for package in metadata["packages"].as_array().expect("a list of packages") {
+        let name = package["name"].as_str().expect("a package has a name");
+        let manifest = Path::new(package["manifest_path"].as_str().expect("a package has a manifest"));
+        let level = match manifest.strip_prefix(sim) {
+            _ if ["firedrill", "firedrill-features"].contains(&name) => GROUPS.len() + 1,
+            Ok(inside) => {
+                let group = GROUPS.iter().position(|group| inside.starts_with(group));
+                1 + group.unwrap_or_else(|| panic!("{name} lies in no group"))
+            }
+            Err(_) => 0,
+        };
+        levels.insert(name, level);
+    }
+    for (from, dependencies) in edges(&metadata) {
+        for dependency in dependencies.iter().filter(|name| name.starts_with("firedrill")) {
+            assert!(levels[dependency.as_str()] <= levels[from.as_str()], "{dependency} lies above {from}");
+        }
+    }
+}
+
+#[test]
+fn real_programs_need_no_model_and_drills_neither_engine_nor_reports() {
     let edges = edges(&metadata());
-    for (from, forbidden) in [("deployments", "protocols"), ("import", "engine")] {
+    for (from, forbidden) in [("deployments", "protocols"), ("import", "engine"), ("import", "reports")] {
         let mut open = vec![format!("firedrill-{from}")];
         while let Some(name) = open.pop() {
             assert_ne!(name, format!("firedrill-{forbidden}"), "{from} reaches it");
