@@ -28,7 +28,8 @@ fn json(arguments: &[&str]) -> (serde_json::Value, Option<i32>) {
 #[test]
 fn a_worse_setting_is_named_with_the_moment_at_which_runs_part() {
     let scenario = stall("worse-setting");
-    let [a, b] = ["down_after=1s pause.for=4s", "down_after=3s pause.for=4s"];
+    let a = "down_after=1s pause.for=4s";
+    let b = "down_after=3s pause.for=4s";
     let (result, code) = json(&["compare", text(&scenario), "--a", a, "--b", b, "--runs", "12"]);
     assert_eq!((result["verdict"].as_str(), code), (Some("worse"), Some(7)), "{result}");
     let metrics = result["metrics"].as_array().expect("a list");
