@@ -1,7 +1,7 @@
 //! Classifies each fault by what the system was doing when it was injected. A second fault in the middle of a
 //! failover tests something different from a fault in a calm cluster.
 
-use crate::record::{Fact, Instant, Mark, Records, SimTime};
+use crate::record::{Fact, FaultKind, Instant, Mark, Records, SimTime};
 use firedrill_terms::CompactSort;
 use serde::{Deserialize, Serialize};
 
@@ -80,6 +80,13 @@ pub struct InjectedFault {
     /// Why it had none, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
+}
+
+impl InjectedFault {
+    #[doc(hidden)]
+    pub fn fault_kind(&self) -> FaultKind {
+        FaultKind::from_name(&self.kind)
+    }
 }
 
 /// A fault that ended so long ago is not being detected any more.

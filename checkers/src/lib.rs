@@ -42,8 +42,8 @@ pub mod backup;
 pub mod bench;
 pub mod expect;
 pub mod import;
-// Public only so that the engine can use it. It is not part of the API.
 pub mod injections;
+// Public only so that the engine can use it. It is not part of the API.
 #[doc(hidden)]
 pub mod judge;
 pub mod linear;

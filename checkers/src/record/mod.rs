@@ -14,6 +14,7 @@ pub mod backups;
 #[doc(hidden)]
 pub mod data;
 pub mod impacts;
+mod kinds;
 pub mod programs;
 pub mod roll_calls;
 pub mod runbooks;
@@ -22,6 +23,8 @@ mod sentence;
 pub mod witnessed;
 
 pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
+#[doc(hidden)]
+pub use kinds::{ClueKind, FaultKind};
 #[doc(hidden)]
 pub use sentence::Sentence;
 

@@ -3,6 +3,8 @@
 use super::Seed;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use firedrill_checkers::record::ClueKind;
 #[doc(inline)]
 pub use firedrill_checkers::symptoms::Symptom;
 
@@ -30,6 +32,11 @@ pub struct Clue {
 }
 
 impl Clue {
+    #[doc(hidden)]
+    pub fn clue_kind(&self) -> ClueKind {
+        ClueKind::from_name(&self.kind)
+    }
+
     /// Returns the sentence, followed by the quoted line.
     pub fn sentence(&self) -> String {
         match self.line.as_str() {

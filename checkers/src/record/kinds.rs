@@ -1,0 +1,183 @@
+//! Gives types to the kinds that records and results store as text.
+//!
+//! The stored fields stay strings, because a file can come from a later release, and a server profile can define further kinds of clues.
+
+use super::FaultRecord;
+use super::application::Finding;
+use super::data::Limit;
+
+/// Defines an enum whose variants have stored names, and a variant `Other` for every other name.
+macro_rules! stored_kinds {
+    ($(#[$meta:meta])* $kind:ident { $($variant:ident = $name:literal,)* }) => {
+        $(#[$meta])*
+        #[doc(hidden)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum $kind {
+            $($variant,)*
+            /// Any other kind. Only the stored text tells two of them apart.
+            Other,
+        }
+
+        impl $kind {
+            /// Returns the name under which files store this kind.
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $name,)*
+                    Self::Other => "other",
+                }
+            }
+
+            /// Returns the kind that has this stored name, or `Other`.
+            pub fn from_name(name: &str) -> Self {
+                match name {
+                    $($name => Self::$variant,)*
+                    _ => Self::Other,
+                }
+            }
+        }
+    };
+}
+
+stored_kinds! {
+    /// The kind of a recorded fault. The names are those of scenario files.
+    FaultKind {
+        Crash = "crash",
+        HostCrash = "host_crash",
+        Pause = "pause",
+        Suspend = "suspend",
+        Cut = "cut",
+        Slow = "slow",
+        Clock = "clock",
+        Disk = "disk",
+        Terminate = "terminate",
+        Command = "command",
+        Rename = "rename",
+        Dns = "dns",
+        Certificates = "certificates",
+        Reset = "reset",
+        Idle = "idle",
+        Failover = "failover",
+        Runbook = "runbook",
+        Restore = "restore",
+        Upgrade = "upgrade",
+        Damage = "damage",
+        Hang = "hang",
+    }
+}
+
+stored_kinds! {
+    /// The kind of a clue. The advice in a server profile refers to these names.
+    ClueKind {
+        // Lost writes.
+        StalePrimary = "stale-primary",
+        NotReplicated = "not-replicated",
+        NotStored = "not-stored",
+        EmptyVolume = "empty-volume",
+        LostInRestart = "lost-in-restart",
+        OldPrimaryLeads = "old-primary-leads",
+        OldPrimaryReturned = "old-primary-returned",
+
+        // Roles and consistency.
+        TwoPrimaries = "two-primaries",
+        SharedAddress = "shared-address",
+        NotLinearizable = "not-linearizable",
+        Failover = "failover",
+
+        // Outages.
+        NoCopy = "no-copy",
+        NoMajority = "no-majority",
+        SharedMachine = "shared-machine",
+        SlowDetection = "slow-detection",
+        NoAgreement = "no-agreement",
+        NoFailover = "no-failover",
+        SlowFailover = "slow-failover",
+        DuringDisk = "during-disk",
+        DuringClock = "during-clock",
+        DuringHang = "during-hang",
+        DuringCut = "during-cut",
+        AfterFailover = "after-failover",
+        AfterReturn = "after-return",
+        ClientError = "client-error",
+
+        // The state of a member.
+        NotWhole = "not-whole",
+        StaysDown = "stays-down",
+        NewAddress = "new-address",
+        RepeatedError = "repeated-error",
+        Exit = "exit",
+        CrashLoop = "crash-loop",
+        FailedHook = "failed-hook",
+        FailedProbe = "failed-probe",
+        GracePeriod = "grace-period",
+
+        // The user's application.
+        OldPrimary = "old-primary",
+        DeadConnection = "dead-connection",
+        DroppedConnection = "dropped-connection",
+        OldAddress = "old-address",
+        SlowConnect = "slow-connect",
+        NoReconnect = "no-reconnect",
+        IdleConnection = "idle-connection",
+        WrongAnswer = "wrong-answer",
+        BrokenInvariant = "broken-invariant",
+        ConfirmedUnsent = "confirmed-unsent",
+        BackOff = "back-off",
+        NotRunning = "not-running",
+        CheckFailed = "check-failed",
+        NoBursts = "no-bursts",
+        RateLimit = "rate-limit",
+
+        // Runbooks and restores.
+        RunbookFailed = "runbook-failed",
+        RestoreTime = "restore-time",
+        Unfenced = "unfenced",
+        MissedPoint = "missed-point",
+        TornBackup = "torn-backup",
+        EmptyBackup = "empty-backup",
+        StaleBackup = "stale-backup",
+        BackupCycle = "backup-cycle",
+
+        // The size of the data.
+        OutOfMemory = "out-of-memory",
+        LogOutrun = "log-outrun",
+        EndlessCopy = "endless-copy",
+        EndlessStart = "endless-start",
+        PrimaryLoads = "primary-loads",
+        SlowStart = "slow-start",
+        SlowCopy = "slow-copy",
+        UnfinishedSave = "unfinished-save",
+    }
+}
+
+impl FaultRecord {
+    #[doc(hidden)]
+    pub fn fault_kind(&self) -> FaultKind {
+        FaultKind::from_name(&self.kind)
+    }
+}
+
+impl Finding {
+    #[doc(hidden)]
+    pub fn clue_kind(&self) -> ClueKind {
+        ClueKind::from_name(&self.kind)
+    }
+}
+
+impl Limit {
+    #[doc(hidden)]
+    pub fn clue_kind(&self) -> ClueKind {
+        ClueKind::from_name(&self.kind)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_name_gives_its_kind_and_an_unknown_one_gives_other() {
+        assert_eq!(FaultKind::from_name("host_crash"), FaultKind::HostCrash);
+        assert_eq!(ClueKind::StaysDown.name(), "stays-down");
+        assert_eq!(ClueKind::from_name("no-spare"), ClueKind::Other);
+    }
+}
