@@ -35,7 +35,7 @@ pub mod standard;
 mod upgrade;
 
 #[doc(hidden)]
-pub use catalog::{manual_page, title_of};
+pub use catalog::{failure_rank, manual_page, title_of};
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;

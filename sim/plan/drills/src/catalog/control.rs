@@ -18,6 +18,7 @@ const UNSAFE_SETTINGS: Drill = Drill {
     name: NAME,
     title: "Unsafe settings lose writes",
     topic: Topic::Operations,
+    failure_rank: None,
     about: "Another drill runs with unsafe settings, and must lose writes.",
     needs: &[Need::UnsafeSettings],
     evidence: &[],

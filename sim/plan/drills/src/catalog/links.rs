@@ -39,6 +39,7 @@ const PARTIAL_CUT: Drill = Drill {
     name: "partial-cut",
     title: "One link is cut",
     topic: Topic::Network,
+    failure_rank: None,
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
             The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node.",
     needs: &[],
@@ -81,6 +82,7 @@ const ONE_WAY_CUT: Drill = Drill {
     name: "one-way-cut",
     title: "The network fails in one direction",
     topic: Topic::Network,
+    failure_rank: None,
     about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it. \
             Without `--rto`, the first variant allows one more round of a manager, whose next renewal of its lease still arrives.",
     needs: &[],
@@ -108,6 +110,7 @@ const FLAPPING_LINK: Drill = Drill {
     name: "flapping-link",
     title: "One link flaps",
     topic: Topic::Network,
+    failure_rank: None,
     about: "The link between the primary and one replica fails again and again, each time for longer than the detection takes.",
     needs: &[],
     evidence: &[],

@@ -56,6 +56,9 @@ struct Drill {
     /// The failure in a few plain words.
     title: &'static str,
     topic: Topic,
+    /// Its place among the drills that deployments and applications have failed most often, from 0. A campaign runs those first.
+    /// The order is a judgement, and changes no result.
+    failure_rank: Option<usize>,
     /// The description of the failure in the manual.
     about: &'static str,
     needs: &'static [Need],
@@ -113,6 +116,12 @@ pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
     }
     let entry = entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?;
     Some((entry.drill.title, entry.drill.topic))
+}
+
+/// Returns the place of a standard drill among those that fail most often, from 0. Its variants and all other drills have none.
+#[doc(hidden)]
+pub fn failure_rank(drill: &str) -> Option<usize> {
+    entries().find(|entry| entry.drill.name == drill)?.drill.failure_rank
 }
 
 /// The titles of the drills that only models get, and that therefore have no entry.

@@ -54,6 +54,7 @@ const UPGRADE: Drill = Drill {
     name: "upgrade",
     title: "The members are upgraded",
     topic: Topic::Operations,
+    failure_rank: None,
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
             one. A StatefulSet chooses its own order.",
     needs: &[],
@@ -65,6 +66,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
     name: "upgrade-failover",
     title: "The primary fails during an upgrade",
     topic: Topic::Operations,
+    failure_rank: None,
     about: "All members but the primary are upgraded, and the primary then loses power. It returns with the old release, \
             and must follow a primary with the new one.",
     needs: &[Need::Failover],
@@ -80,6 +82,7 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     name: "upgrade-rollback",
     title: "An upgrade is rolled back",
     topic: Topic::Operations,
+    failure_rank: None,
     about: "All members are upgraded, and then return to the old release in the same order.",
     needs: &[],
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
