@@ -17,6 +17,8 @@ mod faults;
 mod finale;
 mod finding;
 mod folder;
+#[cfg(test)]
+mod golden;
 mod includes;
 mod kinds;
 mod kubernetes;
