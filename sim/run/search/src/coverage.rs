@@ -1,6 +1,7 @@
 //! Remembers which kinds of log lines the runs have reached, and aims further faults at the rare ones.
 
 use crate::dice::Dice;
+use crate::event::AwaitedEvent;
 use crate::kinds::Kind;
 use crate::lab::Ran;
 use crate::plan::Plan;
@@ -12,7 +13,7 @@ use crate::template::{pattern, template};
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Sentence};
 use firedrill_protocols::contract::Op;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
@@ -185,7 +186,7 @@ impl Coverage {
             _ if variant.has_primary && variant.majority_may_fail && dice.one_in(3) => "primary",
             _ => "cause",
         };
-        let trigger = Some((json!({ "on": "log", "matches": pattern(text) }), variant.detection + 1_000));
+        let trigger = Some((AwaitedEvent::log_line(pattern(text)), variant.detection + 1_000));
         plan.storm.push(Step { at: at.saturating_sub(1), trigger, ..kind.step(target, &variant, dice) });
         plan.finale = if dice.one_in(2) { dice.finale(&variant) } else { Vec::new() };
         Some(plan)

@@ -3,11 +3,13 @@
 
 use crate::description::Command;
 use crate::dice::Dice;
+use crate::event::AwaitedEvent;
 use crate::kinds::Kind;
 use crate::rule_name::RuleName;
 use crate::step::Step;
+use crate::untimed;
 use crate::variant::Variant;
-use serde_json::{Value, json};
+use firedrill_engine::faults::Fault;
 use std::ops::Range;
 
 /// Each choice is made in one of this many cases.
@@ -123,16 +125,14 @@ impl Dice {
             role @ ("primary" | "replica") if variant.shards > 1 => self.in_shard(role, variant),
             other => other.to_owned(),
         };
-        let mut fields =
-            json!({ "words": self.fill_in(&command.words, variant), "unplanned": !command.switchover });
-        if command.each {
-            fields["each"] = true.into();
-        }
+        let mut fault = untimed::command(&target, &self.fill_in(&command.words, variant));
+        fault.unplanned = !command.switchover;
+        fault.each = command.each;
         let at_risk = RuleName::AT_RISK.iter().filter(|_| command.risky);
         let mut step = Step {
             breaks: command.breaks.iter().chain(at_risk).copied().collect(),
             source: command.words.clone(),
-            ..Step::new("command", &target, fields)
+            ..Step::new(fault)
         };
         for next in &command.then {
             let at =
@@ -191,7 +191,10 @@ impl Dice {
                 step.at = stop.at + stop.lasts + self.scale(5, 1_000);
             }
             if variant.is_real
-                && matches!(step.fault.as_str(), "crash" | "host_crash" | "pause" | "reset")
+                && matches!(
+                    step.fault,
+                    Fault::Crash(_) | Fault::HostCrash(_) | Fault::Pause(_) | Fault::Reset(_)
+                )
                 && self.one_in(odds::FAULT_AWAITS_SYSTEM_CALL)
             {
                 step.trigger = Some((self.network_call(&target), TRIGGER_WAIT_MS));
@@ -202,9 +205,10 @@ impl Dice {
     }
 
     /// Calls that touch the disk are listed and tried in turn, and there are too many of these for that.
-    fn network_call(&mut self, by: &str) -> Value {
+    fn network_call(&mut self, by: &str) -> AwaitedEvent {
         let (call, most) = *self.pick(&[("connect", 2), ("send", 16), ("send", 16)]);
-        json!({ "on": format!("{}_{call}", self.pick(&["before", "after"])), "by": by, "nth": self.scale(1, most) })
+        let point = format!("{}_{call}", self.pick(&["before", "after"]));
+        AwaitedEvent::system_call(&point, by, self.scale(1, most) as u32)
     }
 
     /// Draws the faults of a plain nemesis: one at a time, on any node, and with a calm time of the same length after each.

@@ -1,78 +1,114 @@
 //! Draws the details of a fault.
 
 use crate::dice::Dice;
-use crate::kinds::Kind::{self, *};
-use crate::step::{Step, span};
+use crate::kinds::Kind;
+use crate::step::Step;
+use crate::stored::PPM_PER_PERCENT;
+use crate::untimed::{self, on};
 use crate::variant::Variant;
-use serde_json::{Value, json};
+use firedrill_engine::faults::{
+    Clock, Crash, Cut, Direction, DiskHarm, DnsHarm, Fault, HostCrash, Keeps, Reset, Shape, Slow,
+};
+use firedrill_engine::scenario::{Chance, Span};
 
 impl Kind {
     pub fn step(self, target: &str, variant: &Variant, dice: &mut Dice) -> Step {
-        Step { source: self.name(), ..self.details(target, variant, dice) }
-    }
-
-    fn details(self, target: &str, variant: &Variant, dice: &mut Dice) -> Step {
-        // Only one arbiter ever loses its disk, so that a majority keeps its memory.
-        let wiped = variant
-            .arbiters
-            .iter()
-            .cycle()
-            .nth(dice.favourite as usize % 60)
-            .filter(|_| self == WipedArbiter);
-        let (fault, fields) = match self {
-            WipedArbiter if wiped.is_some() => ("crash", json!({ "data": "wiped" })),
-            Crash | WipedArbiter => ("crash", json!({})),
-            NameVanishes => ("crash", json!({ "name_vanishes": true })),
-            NewAddress => {
-                let loses_power = !dice.one_in(2) && variant.kinds.contains(&HostCrash);
-                (if loses_power { "host_crash" } else { "crash" }, json!({ "new_address": true }))
-            }
-            HostCrash => ("host_crash", json!({})),
-            Upgrade => return Step { lasts: 1_000, ..Step::new("upgrade", target, json!({})) },
-            Terminate => ("terminate", json!({})),
-            Pause => ("pause", json!({})),
-            Suspend => ("suspend", json!({})),
-            Cut => ("cut", json!({})),
-            Reset if dice.one_in(2) => return Step::new("reset", target, json!({})),
-            Reset => return Step::new("reset", target, json!({ "from": dice.peer_of(target, variant) })),
-            PartialCut => ("cut", partial_cut(target, variant, dice)),
-            SlowLink => ("slow", slow_link(target, variant, dice)),
-            SlowDisk if dice.one_in(3) => ("disk", json!({ "harm": "stuck" })),
-            SlowDisk => ("disk", json!({ "harm": { "slow": span(dice.scale(20, 2_000)) } })),
-            DiskError => ("disk", json!({ "harm": dice.pick(&["full", "failing", "failing_once"]) })),
-            Clock => (
-                "clock",
-                json!({ *dice.pick(&["jump", "jump_back"]): span(dice.scale(100, 4 * variant.detection)) }),
-            ),
-            Dns => ("dns", json!({ "harm": dice.pick(&["failing", "silent"]) })),
+        let fault = self.fault(target, variant, dice);
+        // An upgrade and a reset have no duration. Theirs only says when the next step can follow.
+        let lasts = match self {
+            Kind::Upgrade => 1_000,
+            Kind::Reset => 1,
+            _ => dice.length(variant),
         };
-        Step { lasts: dice.length(variant), ..Step::new(fault, wiped.map_or(target, String::as_str), fields) }
+        Step { lasts, source: self.name(), ..Step::new(fault) }
     }
-}
 
-fn partial_cut(target: &str, variant: &Variant, dice: &mut Dice) -> Value {
-    match dice.below(5) {
-        4 if !variant.arbiters.is_empty() => json!({ "from": "arbiters" }),
-        0 => json!({ "direction": dice.pick(&["inbound", "outbound"]) }),
-        1 => json!({ "from": dice.peer_of(target, variant) }),
-        _ if variant.nodes().count() == 1 => json!({ "from": "clients" }),
-        2 if variant.majority_may_fail && !variant.has_pods() => json!({ "shape": "bridge" }),
-        // Clients still reach the target, so a deposed primary can acknowledge their writes.
-        _ => json!({ "from": if variant.arbiters.is_empty() { "data" } else { "data+arbiters" } }),
-    }
-}
-
-fn slow_link(target: &str, variant: &Variant, dice: &mut Dice) -> Value {
-    let mut fields = match dice.one_in(3) {
-        true => json!({ "loss": format!("{}%", dice.scale(2, 40)) }),
-        false => {
-            json!({ "delay": span(dice.scale(10, variant.detection)), "jitter": span(dice.scale(1, 1_000)) })
+    fn fault(self, target: &str, variant: &Variant, dice: &mut Dice) -> Fault {
+        match self {
+            Kind::Crash => Fault::Crash(on(target)),
+            Kind::HostCrash => Fault::HostCrash(on(target)),
+            Kind::Terminate => Fault::Terminate(on(target)),
+            Kind::Pause => Fault::Pause(on(target)),
+            Kind::Suspend => Fault::Suspend(on(target)),
+            Kind::Cut => Fault::Cut(on(target)),
+            Kind::Upgrade => Fault::Upgrade(on(target)),
+            Kind::NameVanishes => Crash { name_vanishes: true, ..on(target) }.into(),
+            Kind::WipedArbiter => wiped_arbiter(target, variant, dice).into(),
+            Kind::NewAddress => new_address(target, variant, dice),
+            Kind::Reset => reset(target, variant, dice).into(),
+            Kind::PartialCut => partial_cut(target, variant, dice).into(),
+            Kind::SlowLink => slow_link(target, variant, dice).into(),
+            Kind::Clock => clock_jump(target, variant, dice).into(),
+            Kind::SlowDisk if dice.one_in(3) => untimed::disk(target, DiskHarm::Stuck).into(),
+            Kind::SlowDisk => {
+                untimed::disk(target, DiskHarm::Slow(Span::millis(dice.scale(20, 2_000)))).into()
+            }
+            Kind::DiskError => {
+                let harm = *dice.pick(&[DiskHarm::Full, DiskHarm::Failing, DiskHarm::FailingOnce]);
+                untimed::disk(target, harm).into()
+            }
+            Kind::Dns => untimed::dns(target, *dice.pick(&[DnsHarm::Failing, DnsHarm::Silent])).into(),
         }
-    };
-    if dice.one_in(2) {
-        fields["from"] = dice.peer_of(target, variant).into();
     }
-    fields
+}
+
+/// Only one arbiter of a plan ever loses its disk, so that a majority keeps its memory. Without arbiters, this is a plain crash.
+fn wiped_arbiter(target: &str, variant: &Variant, dice: &Dice) -> Crash {
+    match variant.arbiters.iter().cycle().nth(dice.favourite as usize % 60) {
+        Some(arbiter) => Crash { data: Keeps::Wiped, ..on(arbiter) },
+        None => on(target),
+    }
+}
+
+fn new_address(target: &str, variant: &Variant, dice: &mut Dice) -> Fault {
+    let loses_power = !dice.one_in(2) && variant.kinds.contains(&Kind::HostCrash);
+    if loses_power {
+        HostCrash { new_address: true, ..on(target) }.into()
+    } else {
+        Crash { new_address: true, ..on(target) }.into()
+    }
+}
+
+fn reset(target: &str, variant: &Variant, dice: &mut Dice) -> Reset {
+    let mut reset: Reset = on(target);
+    if !dice.one_in(2) {
+        reset.from = Some(dice.peer_of(target, variant));
+    }
+    reset
+}
+
+fn partial_cut(target: &str, variant: &Variant, dice: &mut Dice) -> Cut {
+    let from = |others: &str| Cut { from: Some(others.to_owned()), ..on(target) };
+    match dice.below(5) {
+        4 if !variant.arbiters.is_empty() => from("arbiters"),
+        0 => Cut { direction: *dice.pick(&[Direction::Inbound, Direction::Outbound]), ..on(target) },
+        1 => from(&dice.peer_of(target, variant)),
+        _ if variant.nodes().count() == 1 => from("clients"),
+        2 if variant.majority_may_fail && !variant.has_pods() => Cut { shape: Shape::Bridge, ..on(target) },
+        // Clients still reach the target, so a deposed primary can acknowledge their writes.
+        _ => from(if variant.arbiters.is_empty() { "data" } else { "data+arbiters" }),
+    }
+}
+
+fn slow_link(target: &str, variant: &Variant, dice: &mut Dice) -> Slow {
+    let mut slow: Slow = on(target);
+    if dice.one_in(3) {
+        let percent = dice.scale(2, 40) as u32;
+        slow.loss = Chance { ppm: percent * PPM_PER_PERCENT };
+    } else {
+        slow.delay = Span::millis(dice.scale(10, variant.detection));
+        slow.jitter = Span::millis(dice.scale(1, 1_000));
+    }
+    if dice.one_in(2) {
+        slow.from = Some(dice.peer_of(target, variant));
+    }
+    slow
+}
+
+fn clock_jump(target: &str, variant: &Variant, dice: &mut Dice) -> Clock {
+    let is_forward = dice.one_in(2);
+    let jump = Some(Span::millis(dice.scale(100, 4 * variant.detection)));
+    if is_forward { Clock { jump, ..on(target) } } else { Clock { jump_back: jump, ..on(target) } }
 }
 
 #[cfg(test)]
@@ -83,9 +119,10 @@ mod tests {
     fn other_ends(target: &str, nodes: &[&str]) -> Vec<String> {
         let variant = Variant { data: nodes.iter().map(|it| it.to_string()).collect(), ..Variant::default() };
         let draw = |number| {
-            [Reset, PartialCut, SlowLink].map(|it| it.step(target, &variant, &mut Dice::new(1, 0, number)))
+            [Kind::Reset, Kind::PartialCut, Kind::SlowLink]
+                .map(|it| it.step(target, &variant, &mut Dice::new(1, 0, number)))
         };
-        let ends = (0..200).flat_map(draw).filter_map(|step| step.fields["from"].as_str().map(str::to_owned));
+        let ends = (0..200).flat_map(draw).filter_map(|step| Some(step.fault.names().get(1)?.1.to_owned()));
         Vec::from_iter(BTreeSet::from_iter(ends))
     }
 

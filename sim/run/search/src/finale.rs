@@ -5,8 +5,9 @@ use crate::dice::{Dice, STRIDES};
 use crate::kinds::Kind::{self, *};
 use crate::rule_name::RuleName;
 use crate::step::Step;
+use crate::untimed::on;
 use crate::variant::Variant;
-use serde_json::json;
+use firedrill_engine::faults;
 
 /// The replica may lack the last writes, and the old primary never returns.
 const AFTER_MANUAL_FAILOVER: [RuleName; 7] = {
@@ -88,7 +89,10 @@ impl Dice {
         let mut steps = match event {
             Event::Failure => vec![self.failure(variant, &failures)],
             Event::CutFromArbiters => {
-                vec![Step::new("cut", &self.primary(variant), json!({ "from": "arbiters" }))]
+                vec![Step::new(faults::Cut {
+                    from: Some("arbiters".to_owned()),
+                    ..on(&self.primary(variant))
+                })]
             }
             Event::Switchover => vec![self.one_of(&switchovers(variant), variant)],
             Event::InterruptedSwitchover => {
@@ -126,10 +130,10 @@ impl Dice {
         let primary = self.primary(variant);
         let command = self.pick(&variant.manual_failovers);
         let mut loss = self.pick(stops).step(&primary, variant, self);
-        loss.fields["forever"] = true.into();
+        loss.prevent_restart();
         let mut order = Step { at: self.scale(50, variant.detection / 2), ..self.command(variant, command) };
         if command.target == "replica" {
-            order.fields["target"] = primary.replace("primary", "replica").into();
+            order.send_to(&primary.replace("primary", "replica"));
         }
         order.breaks.extend(AFTER_MANUAL_FAILOVER);
         vec![loss, order]

@@ -149,6 +149,8 @@ mod tests {
     use crate::rule_name::RuleName;
     use crate::rules::Proof;
     use crate::step::Step;
+    use crate::untimed;
+    use firedrill_engine::world::FileHarm;
     use serde_json::json;
 
     #[test]
@@ -159,8 +161,8 @@ mod tests {
             expect: String::new(),
             proof: Proof::AnyRun,
         };
-        let command = Step { source: "save".to_owned(), ..Step::new("command", "a", json!({})) };
-        let [saves, damages] = [command, Step::new("damage", "a", json!({}))]
+        let command = Step { source: "save".to_owned(), ..Step::new(untimed::command("a", "save")) };
+        let [saves, damages] = [command, Step::new(untimed::damage("a", ".log", FileHarm::Truncated))]
             .map(|step| Plan { storm: vec![step], ..Plan::default() });
         let fields = json!({
             "rule": rule, "plan": saves, "run": 7, "evidence": "", "faults": [], "flags": "", "replays": true,

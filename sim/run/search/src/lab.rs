@@ -52,7 +52,7 @@ impl Ran {
     /// Whether its storm is worth a further fault. A broken rule would only break again, and after a damaged file the data has
     /// one copy less.
     pub fn can_grow(&self, plan: &Plan) -> bool {
-        self.broken.is_empty() && plan.storm.iter().all(|it| it.fault != "damage")
+        self.broken.is_empty() && plan.storm.iter().all(|it| !it.damages_file())
     }
 
     /// Whether all its servers have kept running and it breaks no rule, except perhaps that it is not whole.

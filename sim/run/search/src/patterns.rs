@@ -5,8 +5,9 @@ use crate::dice::{Dice, STRIDES};
 use crate::kinds::Kind::{self, *};
 use crate::rule_name::RuleName;
 use crate::step::Step;
+use crate::untimed;
 use crate::variant::Variant;
-use serde_json::json;
+use firedrill_engine::world::FileHarm;
 
 const STOPS: [Kind; 5] = [HostCrash, HostCrash, Crash, Crash, Cut];
 
@@ -37,7 +38,7 @@ impl Dice {
         }
         steps.extend(self.pattern(variant));
         // Restarts would repair the connections and settings that a procedure has left in a bad state.
-        let may_go_on = steps.iter().all(|step| step.fault != "damage" && step.then.is_empty());
+        let may_go_on = steps.iter().all(|step| !step.damages_file() && step.then.is_empty());
         if !self.is_frugal && self.one_in(4) && may_go_on {
             let begins =
                 steps.iter().map(Step::end).max().unwrap_or(0) + self.scale(200, variant.rejoins / 4);
@@ -132,14 +133,8 @@ impl Dice {
         // Only a replica that has missed very much needs a full copy.
         self.is_extreme = self.one_in(2);
         for (command, turn) in commands.iter().zip(1..) {
-            let mut step = Step {
-                at: begins + turn * lasts / (commands.len() as u64 + 2),
-                ..self.command(variant, command)
-            };
-            if command.target == "data" && !command.each {
-                step.fields["target"] = primary.as_str().into();
-            }
-            steps.push(step);
+            let at = begins + turn * lasts / (commands.len() as u64 + 2);
+            steps.push(Step { at, ..self.command_on(&primary, variant, command) });
         }
         self.is_extreme = false;
         Some(steps)
@@ -177,15 +172,15 @@ impl Dice {
             return None;
         }
         let mut steps = self.maintenance(variant);
-        let harm = self.pick(&["flipped_bit", "zeroed_sector", "truncated"]);
-        let fields = json!({ "path": self.pick(&variant.checksummed), "harm": harm });
+        let harm = *self.pick(&[FileHarm::FlippedBit, FileHarm::ZeroedSector, FileHarm::Truncated]);
+        let path = self.pick(&variant.checksummed);
         let target =
             if variant.failover.is_some() { self.pick(&variant.data).clone() } else { self.replica(variant) };
         steps.push(Step {
             at: steps.iter().map(Step::end).max().unwrap_or(0) + variant.rejoins / 4,
             lasts: 1_000,
             breaks: vec![RuleName::NoRestart, RuleName::NotWhole],
-            ..Step::new("damage", &target, fields)
+            ..Step::new(untimed::damage(&target, path, harm))
         });
         Some(steps)
     }
@@ -194,6 +189,7 @@ impl Dice {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
     use std::collections::BTreeSet;
 
     fn variant(majority_may_fail: bool) -> Variant {

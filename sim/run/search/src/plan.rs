@@ -8,8 +8,11 @@ use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
 use crate::step::{Step, span};
 use crate::sweep::Purpose;
+use crate::untimed::on;
 use crate::variant::{Variant, checked};
-use firedrill_engine::scenario::{Scenario, merge};
+use firedrill_engine::faults::{Fault, Keeps};
+use firedrill_engine::scenario::{At, Scenario, Span, merge};
+use firedrill_engine::units::{BEGAN, WHOLE};
 use firedrill_secrets::MASK;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -81,10 +84,11 @@ impl Plan {
 
     /// Whether writes can be lost only because a server has not synced them, and no unsynced write survives a power loss by chance.
     pub fn loses_only_unsynced_data(&self) -> bool {
-        self.steps().all(|step| match step.fault.as_str() {
-            "host_crash" => !step.fields["data"].is_null(),
-            "disk" => !step.is_disk_error(),
-            other => ["command", "crash", "terminate"].contains(&other),
+        self.steps().all(|step| match &step.fault {
+            Fault::HostCrash(crash) => crash.data != Keeps::Kept,
+            Fault::Disk(_) => !step.is_disk_error(),
+            Fault::Command(_) | Fault::Crash(_) | Fault::Terminate(_) => true,
+            _ => false,
         })
     }
 
@@ -133,12 +137,12 @@ impl Plan {
     }
 
     pub fn loses_power(&self) -> bool {
-        self.steps().any(|step| step.fault == "host_crash")
+        self.steps().any(|step| matches!(step.fault, Fault::HostCrash(_)))
     }
 
     /// Whether a server gets errors from its disk, or finds a file damaged.
     pub fn spoils_files(&self) -> bool {
-        self.steps().any(|step| step.fault == "damage" || step.is_disk_error())
+        self.steps().any(|step| step.damages_file() || step.is_disk_error())
     }
 
     /// Whether a step allows the system to break a rule.
@@ -172,18 +176,11 @@ impl Plan {
     }
 
     pub fn unusual_faults(&self) -> BTreeSet<String> {
-        let of_step = |step: &Step| match step.fault.as_str() {
-            "damage" | "upgrade" => Some(step.fault.clone()),
-            "disk" if step.is_disk_error() => Some("disk error".to_owned()),
-            _ if step.is_first_start() || step.fields["data"] == "wiped" => Some("data".to_owned()),
-            "crash" | "host_crash" => ["name_vanishes", "new_address"]
-                .into_iter()
-                .find(|field| !step.fields[field].is_null())
-                .map(str::to_owned),
-            _ => None,
-        };
-        let is_strict = self.loses_power() && self.settings.iter().any(|it| it.label == STRICT_DISK);
-        self.steps().filter_map(of_step).chain(is_strict.then(|| STRICT_DISK.to_owned())).collect()
+        let mut names = BTreeSet::from_iter(self.steps().filter_map(Step::unusual_effect).map(str::to_owned));
+        if self.loses_power() && self.settings.iter().any(|it| it.label == STRICT_DISK) {
+            names.insert(STRICT_DISK.to_owned());
+        }
+        names
     }
 
     /// The time for which this run lets writes stop in the finale, if these settings promise one.
@@ -204,8 +201,8 @@ impl Plan {
             false if variant.checks_whole => variant.usual_recovery().min(variant.recovery),
             false => variant.rejoins.min(variant.recovery),
         };
-        let mut faults: Vec<Value> =
-            self.storm.iter().flat_map(|step| step.written(variant.first_fault)).collect();
+        let mut faults: Vec<Fault> =
+            self.storm.iter().flat_map(|step| step.faults(variant.first_fault)).collect();
         let mut end = variant.first_fault + self.storm_ends();
         let of_storm = faults.len();
         let last_lasts;
@@ -213,10 +210,10 @@ impl Plan {
         if !self.restarted.is_empty() {
             end += variant.rejoins;
             let at = match variant.checks_whole && faults.len() > of_storm {
-                true => json!({ "on": "began", "plus": span(last_lasts + variant.rejoins) }),
-                false => span(end).into(),
+                true => after(BEGAN, last_lasts + variant.rejoins),
+                false => At::Time(Span::millis(end)),
             };
-            faults.push(Step::new("crash", &self.restarted.join("+"), json!({})).starting_at(at));
+            faults.push(Step::new(Fault::Crash(on(&self.restarted.join("+")))).starting_at(at));
         }
         let mut scenario = variant.base.clone();
         if !expect.iter().any(|text| text.contains("linearizable")) {
@@ -239,7 +236,7 @@ impl Plan {
     }
 
     /// Returns the latest time at which the finale ends, if the storm ends at `end`, and the length of its last step.
-    fn add_finale(&self, variant: &Variant, faults: &mut Vec<Value>, mut end: u64, wait: u64) -> (u64, u64) {
+    fn add_finale(&self, variant: &Variant, faults: &mut Vec<Fault>, mut end: u64, wait: u64) -> (u64, u64) {
         let gap = self.allowed_gap(variant);
         if gap.is_none() && self.kind_of_finale() != Some(Finale::Restart) {
             return (end, 0);
@@ -250,15 +247,13 @@ impl Plan {
         let origin = if is_first { end } else { end + wait };
         for step in &self.finale {
             // A primary that clients still reach serves them until it has noticed the cut, and only then does the gap begin.
-            let serves = if step.fields["from"].is_null() { 0 } else { variant.detection };
+            let serves = if step.is_partial_cut() { variant.detection } else { 0 };
             let step = Step { lasts: gap.map_or(step.lasts, |gap| serves + gap + MARGIN), ..step.clone() };
             let at = match earlier.replace(step.at) {
-                _ if !variant.checks_whole => span(origin + step.at).into(),
-                Some(earlier) => json!({ "on": "began", "plus": span(step.at.saturating_sub(earlier)) }),
+                _ if !variant.checks_whole => At::Time(Span::millis(origin + step.at)),
+                Some(earlier) => after(BEGAN, step.at.saturating_sub(earlier)),
                 // A new system is whole before it has settled.
-                None => {
-                    json!({ "on": "whole", "plus": span(step.at + if is_first { variant.settles } else { 0 }) })
-                }
+                None => after(WHOLE, step.at + if is_first { variant.settles } else { 0 }),
             };
             faults.push(step.starting_at(at));
             end = end.max(origin + step.end());
@@ -302,19 +297,25 @@ impl Plan {
     }
 }
 
+fn after(event: &str, millis: u64) -> At {
+    At::Event { on: event.to_owned(), plus: Span::millis(millis) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::event::AwaitedEvent;
+    use crate::untimed;
 
     #[test]
     fn only_a_triggered_fault_during_a_procedure_can_cut_its_command_short() {
-        let command = |at| Step { at, ..Step::new("command", "data", json!({})) };
+        let command = |at| Step { at, ..Step::new(untimed::command("data", "save")) };
         let procedure = Step { then: vec![command(1_000)], ..command(10_000) };
         let strikes = |at, trigger| {
-            let fault = Step { at, trigger, ..Step::new("crash", "cause", json!({})) };
+            let fault = Step { at, trigger, ..Step::new(Fault::Crash(on("cause"))) };
             Plan { storm: vec![procedure.clone(), fault], ..Plan::default() }.strikes_within_procedure()
         };
-        let trigger = || Some((json!({}), 2_000));
+        let trigger = || Some((AwaitedEvent::log_line(String::new()), 2_000));
         assert!(strikes(10_999, trigger()));
         assert!(!strikes(10_999, None) && !strikes(1_000, trigger()) && !strikes(50_000, trigger()));
     }
@@ -324,7 +325,7 @@ mod tests {
         let with = |words: &[&str]| {
             let step = |words: &&str| Step {
                 source: (*words).to_owned(),
-                ..Step::new("command", "data", json!({}))
+                ..Step::new(untimed::command("data", "save"))
             };
             Plan { storm: words.iter().map(step).collect(), ..Plan::default() }.ingredients()
         };
@@ -343,7 +344,7 @@ mod tests {
         let variant =
             Variant { detection: 5_000, rejoins: 12_000, failover: Some(30_000), ..Variant::default() };
         let finale =
-            vec![Step::new("crash", "primary", json!({})), Step::new("command", "replica", json!({}))];
+            vec![Step::new(Fault::Crash(on("primary"))), Step::new(untimed::command("replica", "promote"))];
         let plan = Plan { finale, ..Plan::default() };
         let (_, watched) = plan.pace(&variant, variant.usual_recovery());
         assert!(Some(watched - variant.detection) > plan.allowed_gap(&variant));

@@ -3,9 +3,11 @@
 use crate::description::Command;
 use crate::dice::Dice;
 use crate::kinds::Kind::*;
-use crate::step::{Step, span};
+use crate::step::Step;
+use crate::untimed;
 use crate::variant::Variant;
-use serde_json::json;
+use firedrill_engine::faults::DiskHarm;
+use firedrill_engine::scenario::Span;
 
 /// Peers need up to this many milliseconds to connect to a member that has returned.
 const RECONNECTS_WITHIN: u64 = 1_500;
@@ -35,7 +37,7 @@ impl Dice {
             if variant.kinds.contains(&SlowDisk) && self.one_in(5) {
                 let sync = self.scale(20, 500);
                 let lasts = sync + self.below(12 * sync);
-                let slow = Step::new("disk", &target, json!({ "harm": { "slow": span(sync) } }));
+                let slow = Step::new(untimed::disk(&target, DiskHarm::Slow(Span::millis(sync))));
                 steps.push(Step { at, lasts, ..slow });
                 fault.at = at + lasts;
             }
@@ -88,7 +90,7 @@ impl Dice {
     pub fn command_on(&mut self, node: &str, variant: &Variant, command: &Command) -> Step {
         let mut step = self.command(variant, command);
         if command.target == "data" && !command.each {
-            step.fields["target"] = node.into();
+            step.send_to(node);
         }
         step
     }
@@ -125,7 +127,7 @@ impl Dice {
             for command in self.routine(variant, if are_cheap { 32 } else { 8 }, is_for_it) {
                 let mut step = Step { at: at + 1 + self.below(150), ..self.command(variant, command) };
                 if !command.each {
-                    step.fields["target"] = target.as_str().into();
+                    step.send_to(&target);
                 }
                 steps.push(step);
             }

@@ -149,9 +149,9 @@ impl<'a> Reduction<'a> {
 
     /// A long storm repeats a few kinds of steps, and a finding seldom needs all kinds.
     fn remove_kinds(&mut self) -> Result<(), Stopped> {
-        for kind in BTreeSet::from_iter(self.plan.storm.iter().map(|step| step.fault.clone())) {
+        for kind in BTreeSet::from_iter(self.plan.storm.iter().map(|step| step.fault.kind())) {
             if self.plan.storm.len() > REPEATED_STEPS_MAX && self.futile < self.patience {
-                self.change(|plan| plan.storm.retain(|step| step.fault != kind))?;
+                self.change(|plan| plan.storm.retain(|step| step.fault.kind() != kind))?;
             }
         }
         Ok(())
@@ -197,11 +197,13 @@ impl<'a> Reduction<'a> {
 mod tests {
     use super::*;
     use crate::setting::Setting;
-    use serde_json::json;
+    use crate::untimed::on;
+    use firedrill_engine::faults::Fault;
 
     /// Reduces a storm with a step at each of the times 1 to 120, and returns the result and the number of attempts.
     fn reduced(shows: impl Fn(&Plan) -> bool, shows_at: Option<u64>) -> (Plan, usize) {
-        let step = |at| Step { at, ..Step::new(["crash", "cut", "pause"][at as usize % 3], "a", json!({})) };
+        let faults = [Fault::Crash(on("a")), Fault::Cut(on("a")), Fault::Pause(on("a"))];
+        let step = |at| Step { at, ..Step::new(faults[at as usize % 3].clone()) };
         let settings = vec![Setting::strict_disk()];
         let plan = Plan { storm: (1..=120).map(step).collect(), settings, ..Plan::default() };
         let mut attempts = 0;

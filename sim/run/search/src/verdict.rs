@@ -67,7 +67,7 @@ fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
     let failed = faults.filter(|it| it.kind == "command" && it.effects < it.targets.len().max(1) as u64);
     let mut failed = failed.filter_map(|it| it.command());
     let parts = plan.storm.iter().flat_map(|step| {
-        step.then.iter().chain((step.fields["each"] == true && !step.then.is_empty()).then_some(step))
+        step.then.iter().chain((step.is_sent_to_each() && !step.then.is_empty()).then_some(step))
     });
     failed.any(|label| parts.clone().any(|step| step.is_shown_by(label)))
 }

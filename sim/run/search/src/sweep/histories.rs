@@ -10,8 +10,11 @@ use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
 use crate::step::Step;
 use crate::subject::Subject;
+use crate::untimed::{self, on};
 use crate::variant::Variant;
 use firedrill_checkers::CompactSort;
+use firedrill_engine::faults::{self, DiskHarm, Keeps};
+use firedrill_engine::scenario::Span;
 use serde_json::{Value, json};
 
 /// The milliseconds from one command of a tour to the next, with small arguments and with the largest.
@@ -19,7 +22,7 @@ const PACE: u64 = 400;
 const SLOW_PACE: u64 = 1_000;
 const OVERLAP_AFTER: u64 = 100;
 /// Syncs that take this much longer stretch a server's work, as more data would.
-const SYNC_DELAY: &str = "20ms";
+const SYNC_DELAY: Span = Span::millis(20);
 const SHORT_STOP: u64 = 200;
 /// Servers write some files only a moment after they are back in service.
 const LINGERS: u64 = 3_000;
@@ -235,7 +238,7 @@ fn first_start(variant: &Variant) -> Step {
         true => Step::on_all_nodes(crate::kubernetes::DESTROY),
         false => Step {
             lasts: SHORT_STOP,
-            ..Step::new("crash", &all_nodes(variant), json!({ "data": "first_start" }))
+            ..Step::new(faults::Crash { data: Keeps::FirstStart, ..on(&all_nodes(variant)) })
         },
     };
     let breaks = RuleName::AT_RISK.into_iter().filter(|rule| *rule != RuleName::NotWhole).collect();
@@ -272,7 +275,7 @@ impl Dice {
             steps.extend([other, Step { at, ..self.command_on(node, variant, chore) }]);
         }
         let lasts = steps.last().map_or(0, Step::end) + PACE;
-        let slow = Step { lasts, ..Step::new("disk", node, json!({ "harm": { "slow": SYNC_DELAY } })) };
+        let slow = Step { lasts, ..Step::new(untimed::disk(node, DiskHarm::Slow(SYNC_DELAY))) };
         // On a slow disk, a chore that blocks its client falls behind the tour, and so misses most commands. It gets one such round.
         let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (chore.is_built_in() || round == ROUNDS - 1);
         is_slow.then_some(slow).into_iter().chain(steps).collect()

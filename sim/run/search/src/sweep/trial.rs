@@ -4,6 +4,7 @@ use super::Purpose;
 use super::states::{Crash, micros, name_of};
 use crate::description::Command;
 use crate::dice::Dice;
+use crate::event::AwaitedEvent;
 use crate::kinds::Kind;
 use crate::lab::Ran;
 use crate::plan::Plan;
@@ -11,12 +12,13 @@ use crate::rule_name::RuleName;
 use crate::step::Step;
 use crate::subject::Subject;
 use crate::template::{path_pattern, path_template};
+use crate::untimed::on;
 use crate::variant::Variant;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{FaultRecord, Life, NodeClass, Records};
 use firedrill_engine::backends::binary::DurableStep;
+use firedrill_engine::faults::{Fault, HostCrash, Keeps};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -76,7 +78,7 @@ pub(super) fn strike_of<'a>(
     calls: &[DurableStep],
 ) -> Option<(usize, &'a FaultRecord)> {
     let (event, waits) = step.trigger.as_ref().filter(|_| step.wider.is_some())?;
-    let node = records.topology.nodes.iter().position(|it| event["by"] == it.name)?;
+    let node = records.topology.nodes.iter().position(|it| event.node() == Some(&it.name))?;
     let watched = (origin + step.at) * 1_000 + step.micros..(origin + step.at + waits) * 1_000;
     let follows_call =
         |at: u64| watched.contains(&at) && calls.iter().rev().any(|it| it.node == node && micros(it) == at);
@@ -86,7 +88,7 @@ pub(super) fn strike_of<'a>(
             .journal
             .faults
             .iter()
-            .find(|it| it.kind == step.fault && it.effects > 0 && follows_call(it.began.at.0))?,
+            .find(|it| it.kind == step.fault.kind() && it.effects > 0 && follows_call(it.began.at.0))?,
     ))
 }
 
@@ -142,11 +144,13 @@ impl Way {
     }
 
     fn strike(&self, node: &str, crash: Crash, lasts: u64) -> Step {
-        let event = |pattern: String, nth: u32| json!({ "on": format!("after_{}", self.call), "matches": pattern, "by": self.node, "nth": nth });
-        let fields = match crash {
-            Crash::OnlySynced => json!({ "data": "only_synced" }),
-            Crash::SyncedAndNames => json!({ "data": "synced_and_names" }),
-            Crash::Kill | Crash::Torn => json!({}),
+        let point = format!("after_{}", self.call);
+        let event = |pattern, nth| AwaitedEvent::system_call(&point, &self.node, nth).matching(pattern);
+        let fault = match crash {
+            Crash::Kill => Fault::Crash(on(node)),
+            Crash::Torn => Fault::HostCrash(on(node)),
+            Crash::OnlySynced => HostCrash { data: Keeps::OnlySynced, ..on(node) }.into(),
+            Crash::SyncedAndNames => HostCrash { data: Keeps::SyncedAndNames, ..on(node) }.into(),
         };
         Step {
             at: self.at(),
@@ -158,7 +162,7 @@ impl Way {
             )),
             wider: Some((self.wider.0, event(path_pattern(&path_template(&self.path)), self.wider.1))),
             source: crash.kind().name(),
-            ..Step::new(&crash.kind().name(), node, fields)
+            ..Step::new(fault)
         }
     }
 
@@ -240,15 +244,11 @@ impl Way {
             return recent;
         }
         // The role that a command has named may belong to another node by now.
-        let is_single = |it: &&mut Step| it.fields["each"] != true && it.then.is_empty();
+        let is_single = |it: &&mut Step| !it.is_sent_to_each() && it.then.is_empty();
         let suits_any_node = |step: &&mut Step| {
             variant.commands.iter().any(|it| it.words == step.source && it.target == "data")
         };
-        recent
-            .iter_mut()
-            .filter(is_single)
-            .filter(suits_any_node)
-            .for_each(|step| step.fields["target"] = self.node.as_str().into());
+        recent.iter_mut().filter(is_single).filter(suits_any_node).for_each(|step| step.send_to(&self.node));
         let has_other_work = depth == Depth::Ordeal && variant.starts_cheaply;
         let other_work =
             has_other_work.then(|| dice.maintenance_of(&self.node, variant, 48, Command::is_harmless));
