@@ -1,4 +1,4 @@
-//! Runs plans as scenarios, and counts the time that real programs take.
+//! Turns plans into scenarios, has the engine's runner run them, and judges the results by the rules.
 
 use crate::plan::Plan;
 use crate::repairs;
@@ -9,11 +9,11 @@ use crate::sweep::{GLANCE_LASTS, Purpose};
 use crate::variant::Variant;
 use crate::verdict::{self, Doubt, Verdict};
 use firedrill_checkers::measure::Measurement;
+use firedrill_engine::backends::Backend;
 use firedrill_engine::backends::binary::{DurableStep, Reuse};
-use firedrill_engine::backends::{activity, binary};
-use firedrill_engine::run::{self, Detail, Outcome};
+use firedrill_engine::explore::runner::{self, MeasuredRun, RunRequest, Runner, SnapshotUse};
+use firedrill_engine::run::{Detail, Outcome};
 use firedrill_engine::scenario::{Scenario, Span};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Seeds at this distance branch from the same start of real servers.
@@ -28,7 +28,7 @@ pub struct Lab<'a> {
     pub(crate) threads: usize,
     must_stop: &'a (dyn Fn(&Lab<'_>) -> bool + Sync),
     is_late: &'a (dyn Fn() -> bool + Sync),
-    programs_micros: AtomicU64,
+    runner: Runner,
 }
 
 pub(crate) struct Ran {
@@ -105,7 +105,7 @@ impl<'a> Lab<'a> {
             threads: threads.max(1),
             must_stop,
             is_late: &|| false,
-            programs_micros: AtomicU64::new(0),
+            runner: Runner::new(if subject.has_real_programs() { Backend::Binary } else { Backend::Kernel }),
         }
     }
 
@@ -120,76 +120,87 @@ impl<'a> Lab<'a> {
 
     /// The CPU time that real programs have used, which is not part of this process's own.
     pub fn programs_cpu(&self) -> Duration {
-        Duration::from_micros(self.programs_micros.load(Ordering::Relaxed))
+        self.runner.programs_cpu()
     }
 
     pub(crate) fn has_real_programs(&self) -> bool {
         self.subject.has_real_programs()
     }
 
-    pub(crate) fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
-        if (self.must_stop)(self) { Err(Stopped) } else { activity::unless_stopped(work).ok_or(Stopped) }
+    fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
+        runner::unless_stopped((self.must_stop)(self), work).ok_or(Stopped)
     }
 
     /// The inner error says why the run proves nothing.
     pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, Doubt>, Stopped> {
-        self.unless_stopped(|| {
-            let variant = self.subject.variant(&plan.settings)?;
-            if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
-                return Err(format!("these settings do not allow `{}`", step.source).into());
-            }
-            let rules = rules::of(plan, &variant);
-            let of_storm = rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant);
-            let more = of_storm.iter().filter(|rule| !rules.contains(rule));
-            let scenario = plan.scenario(
-                &variant,
-                &Vec::from_iter(rules.iter().chain(more).map(|rule| rule.expect.as_str())),
-            )?;
-            let (outcome, durable_steps) = self.outcome(&scenario, plan, variant.first_fault);
-            let measurement = run::measure(&scenario, &outcome.records);
-            let records = &outcome.records;
-            let finale_began = verdict::finale_began(plan, &variant, records);
-            let rules = if finale_began.is_some() { rules } else { of_storm };
-            let Verdict { judged, broken } =
-                verdict::of(plan, rules, &self.subject.description, (&measurement, records))?;
-            let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
-            let planned = scenario.faults.len()
-                - if finale_began.is_some() { 0 } else { plan.faults_of_finale().min(scenario.faults.len()) };
-            let has_met_triggers = match plan.purpose {
-                Purpose::Trial { .. } => {
-                    crate::sweep::has_struck(plan, variant.first_fault, records, &durable_steps)
-                }
-                _ => began >= planned,
-            };
-            let origin = variant.first_fault;
-            Ok(Ran {
-                variant,
-                scenario,
-                outcome,
-                measurement,
-                origin,
-                finale_began,
-                has_met_triggers,
-                durable_steps,
-                judged,
-                broken,
-            })
-        })
+        self.unless_stopped(|| self.run_and_judge(plan))
     }
 
-    fn outcome(&self, scenario: &Scenario, plan: &Plan, origin: u64) -> (Outcome, Vec<DurableStep>) {
-        if !self.has_real_programs() {
-            return (run::run(scenario, plan.seed, &with_log()), Vec::new());
-        }
-        let reuse = match plan.purpose {
-            Purpose::Storm => Reuse::Unknown,
-            Purpose::History { .. } => Reuse::Trunk,
-            Purpose::Trial { .. } => Reuse::Twig,
+    /// Whether the run has the same digest when it is made again, without any snapshot.
+    pub(crate) fn replays(&self, Shown { plan, ran, .. }: &Shown) -> Result<bool, Stopped> {
+        let request = RunRequest {
+            scenario: &ran.scenario,
+            seed: plan.seed,
+            detail: &with_log(),
+            snapshots: SnapshotUse::Never,
         };
-        let until =
-            plan.is_glance().then(|| Span(Duration::from_millis(origin + plan.inherited + GLANCE_LASTS)));
-        let (outcome, cost, steps) = binary::run_for_search(scenario, plan.seed, &with_log(), reuse, until);
-        self.programs_micros.fetch_add(cost.programs_cpu.as_micros() as u64, Ordering::Relaxed);
-        (outcome, steps)
+        let replay = self.unless_stopped(|| self.runner.run_unmeasured(request))?;
+        Ok(replay.trace.hex() == ran.outcome.trace.hex())
     }
+
+    fn run_and_judge(&self, plan: &Plan) -> Result<Ran, Doubt> {
+        let variant = self.subject.variant(&plan.settings)?;
+        if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
+            return Err(format!("these settings do not allow `{}`", step.source).into());
+        }
+        let origin = variant.first_fault;
+
+        // The finale may never begin, and other rules apply then. The scenario must measure both sets.
+        let with_finale = rules::of(plan, &variant);
+        let without_finale = rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant);
+        let further = without_finale.iter().filter(|rule| !with_finale.contains(rule));
+        let expect = Vec::from_iter(with_finale.iter().chain(further).map(|rule| rule.expect.as_str()));
+        let scenario = plan.scenario(&variant, &expect)?;
+
+        let snapshots = snapshots_for(plan, origin);
+        let request = RunRequest { scenario: &scenario, seed: plan.seed, detail: &with_log(), snapshots };
+        let MeasuredRun { outcome, measurement, durable_steps } = self.runner.run(request);
+
+        let records = &outcome.records;
+        let finale_began = verdict::finale_began(plan, &variant, records);
+        let rules = if finale_began.is_some() { with_finale } else { without_finale };
+        let Verdict { judged, broken } =
+            verdict::of(plan, rules, &self.subject.description, (&measurement, records))?;
+        let has_met_triggers = match plan.purpose {
+            Purpose::Trial { .. } => crate::sweep::has_struck(plan, origin, records, &durable_steps),
+            _ => {
+                let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
+                let not_due = if finale_began.is_some() { 0 } else { plan.faults_of_finale() };
+                began >= scenario.faults.len().saturating_sub(not_due)
+            }
+        };
+        Ok(Ran {
+            variant,
+            scenario,
+            outcome,
+            measurement,
+            origin,
+            finale_began,
+            has_met_triggers,
+            durable_steps,
+            judged,
+            broken,
+        })
+    }
+}
+
+/// The trials of a history continue from its snapshots. `origin` is the millisecond at which the storm begins.
+fn snapshots_for(plan: &Plan, origin: u64) -> SnapshotUse {
+    let reuse = match plan.purpose {
+        Purpose::Storm => Reuse::Unknown,
+        Purpose::History { .. } => Reuse::Trunk,
+        Purpose::Trial { .. } => Reuse::Twig,
+    };
+    let until = plan.is_glance().then(|| Span::millis(origin + plan.inherited + GLANCE_LASTS));
+    SnapshotUse::Shared { reuse, until }
 }

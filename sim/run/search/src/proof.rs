@@ -1,13 +1,11 @@
 //! Repeats a suspicious run until the suspicion is proven or gone.
 
-use crate::lab::{Lab, Ran, SEED_STEP, Shown, Stopped, with_log};
+use crate::lab::{Lab, Ran, SEED_STEP, Shown, Stopped};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule, exited, has_exited_before};
 use crate::sweep::Purpose;
 use firedrill_checkers::record::Life;
-use firedrill_engine::backends::binary;
-use firedrill_engine::run;
 
 /// A rule that bad luck can break needs this many of so many further seeds.
 const REPEATS: (u64, u64) = (3, 6);
@@ -139,14 +137,6 @@ impl Lab<'_> {
             left -= 1;
         }
         Ok(needed == 0)
-    }
-
-    /// Whether the run has the same digest when it is made again, without any snapshot.
-    pub(crate) fn replays(&self, Shown { plan, ran, .. }: &Shown) -> Result<bool, Stopped> {
-        let run = if self.has_real_programs() { binary::run_from_beginning } else { run::run };
-        self.unless_stopped(|| {
-            run(&ran.scenario, plan.seed, &with_log()).trace.hex() == ran.outcome.trace.hex()
-        })
     }
 
     pub(crate) fn keeps(&self, plan: &Plan, rule: &Rule, others: u64) -> Result<bool, Stopped> {

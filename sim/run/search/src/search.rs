@@ -15,7 +15,8 @@ use crate::subject::Subject;
 use crate::sweep::{Purpose, Sweep, is_suspect};
 use crate::verdict::is_early_crash;
 use firedrill_engine::backends::binary;
-use firedrill_engine::campaign::{Part, spread};
+use firedrill_engine::campaign::Part;
+use firedrill_engine::explore::runner::in_parallel;
 use firedrill_engine::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -163,7 +164,7 @@ impl Search {
         let is_awaited = self.findings.iter().any(|finding| finding.replays.is_none());
         let size = if is_awaited { lab.threads } else { 4 * lab.threads - 3 };
         let batch = &self.pending[..most.min(self.pending.len().min(size) as u64) as usize];
-        for tried in spread(batch, lab.threads.min(batch.len()), |plan| self.try_plan(lab, plan)) {
+        for tried in in_parallel(batch, lab.threads, |plan| self.try_plan(lab, plan)) {
             let Ok(tried) = tried else { return Ok(false) };
             if self.skip_needless_trial() {
                 continue;

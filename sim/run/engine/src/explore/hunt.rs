@@ -8,7 +8,7 @@ use super::mutate::{MutationScope, mutated, retimed, usual_faults};
 use super::smaller::{length, with_field};
 use super::{Lab, Promise};
 use crate::backends::activity;
-use crate::run::{self, Detail, Way, beginning};
+use crate::run::{Detail, Way, beginning};
 use crate::scenario::{Scenario, Span};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{self, ExitClass, Subject};
@@ -228,7 +228,7 @@ impl Hunt<'_> {
             return Some(ended);
         }
         let scenario = Scenario { heal_at: Some(run.scenario.heal_at()), duration, ..run.scenario.clone() };
-        let longer = || run::measure(&scenario, &lab.records(&scenario, run.seed, &Detail::default()));
+        let longer = || lab.run_uncounted(&scenario, run.seed, &Detail::default()).measurement;
         let recovered = self.worst.of(&activity::unless_stopped(longer)?).filter(|value| *value < NEVER_MS);
         Some(recovered.map_or(ended, |value| Found { scenario, value, ..run.clone() }))
     }

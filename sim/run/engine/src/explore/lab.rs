@@ -1,14 +1,14 @@
-//! Executes the runs of a search on all cores, and counts them.
+//! Counts the runs of an exploration, and remembers what its report needs of them. The `runner` makes the runs.
 
 use super::recorded::Recorded;
-use crate::backends::{Backend, activity};
-use crate::campaign::{Interrupt, spread};
+use super::runner::{self, MeasuredRun, RunRequest, Runner, SnapshotUse};
+use crate::backends::Backend;
+use crate::campaign::Interrupt;
 use crate::run::{self, Detail, Outcome, Way};
 use crate::scenario::Scenario;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
 use std::cell::Cell;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -20,7 +20,7 @@ pub struct Lab<'a> {
     /// Is told the number of runs so far.
     pub progress: &'a (dyn Fn(u64) + Sync),
     made: AtomicU64,
-    backend: Backend,
+    runner: Runner,
     /// Why the real programs of some run did not work.
     problem: OnceLock<String>,
     pub(super) recorded: Recorded,
@@ -39,7 +39,7 @@ impl<'a> Lab<'a> {
             interrupt,
             progress,
             made: AtomicU64::new(0),
-            backend: Backend::Kernel,
+            runner: Runner::new(Backend::Kernel),
             problem: OnceLock::new(),
             recorded: Recorded::default(),
         }
@@ -48,11 +48,11 @@ impl<'a> Lab<'a> {
     /// The same on another backend whose seeds repeat their runs.
     #[must_use]
     pub fn on(self, backend: Backend) -> Self {
-        Lab { backend, ..self }
+        Lab { runner: Runner::new(backend), ..self }
     }
 
     pub fn backend(&self) -> Backend {
-        self.backend
+        self.runner.backend()
     }
 
     /// Why the real programs did not work in one of the runs, which then showed nothing.
@@ -69,22 +69,22 @@ impl<'a> Lab<'a> {
         self.interrupt.load(Ordering::Relaxed)
     }
 
-    /// One run; `None` after an interrupt.
+    /// Makes one run, or returns `None` after an interrupt.
     pub fn run(&self, scenario: &Scenario, seed: u64, detail: &Detail) -> Option<Ran> {
-        if self.is_interrupted() {
-            return None;
-        }
         let detail = Detail { no_digest: true, ..detail.clone() };
-        activity::unless_stopped(|| self.measured(scenario, self.records(scenario, seed, &detail)))
+        runner::unless_stopped(self.is_interrupted(), || {
+            self.count(self.run_uncounted(scenario, seed, &detail))
+        })
     }
 
-    /// Makes a run that is not counted. It unwinds if its real programs are stopped.
-    pub(super) fn records(&self, scenario: &Scenario, seed: u64, detail: &Detail) -> Records {
-        let outcome = or_say_which(&|| scenario, seed, || self.backend.run(scenario, seed, detail));
-        if self.backend == Backend::Binary && detail.branch.is_none() {
+    /// Unwinds if a signal ends the real programs of the run.
+    pub(super) fn run_uncounted(&self, scenario: &Scenario, seed: u64, detail: &Detail) -> Ran {
+        let request = RunRequest { scenario, seed, detail, snapshots: SnapshotUse::Automatic };
+        let MeasuredRun { outcome, measurement, .. } = self.runner.run(request);
+        if self.backend() == Backend::Binary && detail.branch.is_none() {
             self.recorded.add(scenario, seed, &outcome);
         }
-        outcome.records
+        Ran { records: outcome.records, measurement }
     }
 
     /// A run of real programs as the search made it. An interrupted search has no time to repeat its result.
@@ -98,7 +98,7 @@ impl<'a> Lab<'a> {
         if self.is_interrupted() {
             return judged;
         }
-        if self.backend != Backend::Kernel {
+        if self.backend() != Backend::Kernel {
             // The backend of real programs finds the common part of runs by itself.
             let run = |way: &Way<'_>| {
                 self.run(way.scenario, seed, &Detail { branch: way.branch, ..Detail::default() })
@@ -107,38 +107,27 @@ impl<'a> Lab<'a> {
         }
         let done = Cell::new(0);
         let mut each = |outcome: Outcome| {
-            judged.push(judge(self.measured(ways[done.get()].scenario, outcome.records)));
+            let measurement = run::measure(ways[done.get()].scenario, &outcome.records);
+            judged.push(judge(self.count(Ran { records: outcome.records, measurement })));
             done.set(done.get() + 1);
             !self.is_interrupted()
         };
-        or_say_which(&|| ways[done.get()].scenario, seed, || {
+        runner::explaining_panic(&|| ways[done.get()].scenario, seed, || {
             run::run_alike(ways, seed, &Detail { no_digest: true, ..Detail::default() }, &mut each);
         });
         judged
     }
 
-    fn measured(&self, scenario: &Scenario, records: Records) -> Ran {
-        let measurement = run::measure(scenario, &records);
-        measurement.problems().first().inspect(|problem| _ = self.problem.set((*problem).clone()));
-        (self.progress)(self.made.fetch_add(1, Ordering::Relaxed) + 1);
-        Ran { records, measurement }
-    }
-
-    /// What `work` makes of every item, in their order.
-    pub fn each<T: Sync, R: Send>(&self, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-        spread(items, self.threads.clamp(1, items.len().max(1)), work)
-    }
-}
-
-/// Should the program itself fail in a run, it says how to see that again: no file has this scenario.
-fn or_say_which<'s, T>(scenario: &dyn Fn() -> &'s Scenario, seed: u64, run: impl FnOnce() -> T) -> T {
-    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
-        if !activity::is_stop(&*panic) {
-            eprintln!(
-                "internal error; reproduce it with seed {seed} of this scenario:\n{}",
-                scenario().to_json()
-            );
+    fn count(&self, ran: Ran) -> Ran {
+        if let Some(problem) = ran.measurement.problems().first() {
+            self.problem.get_or_init(|| problem.clone());
         }
-        resume_unwind(panic)
-    })
+        (self.progress)(self.made.fetch_add(1, Ordering::Relaxed) + 1);
+        ran
+    }
+
+    /// Applies `work` to every item on the lab's threads, and returns the results in the order of the items.
+    pub fn each<T: Sync, R: Send>(&self, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+        runner::in_parallel(items, self.threads, work)
+    }
 }

@@ -13,6 +13,8 @@ mod points;
 pub mod promise;
 mod race;
 mod recorded;
+#[doc(hidden)]
+pub mod runner;
 pub mod shrink;
 mod smaller;
 mod terse;
