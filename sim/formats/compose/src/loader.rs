@@ -81,7 +81,10 @@ impl<'a> Loader<'a> {
     ) -> Result<Node, Error> {
         let first = documents[0].0.clone();
         // Output from a pipe belongs to the working directory.
-        let folder = first.parent().filter(|_| first.is_file()).unwrap_or(Path::new("")).to_owned();
+        let folder = match first.parent() {
+            Some(parent) if first.is_file() => parent.to_owned(),
+            _ => PathBuf::new(),
+        };
         let is_default =
             first.file_name().is_some_and(|name| is_listed(DEFAULT_NAMES, &name.to_string_lossy()));
         let is_alone = is_default && documents.iter().all(|(path, _)| *path == first);
@@ -336,7 +339,8 @@ impl<'a> Loader<'a> {
         };
         let base = match &other {
             Some(document) => document.cursor().get("services").get(base_name).node(),
-            None => services.get(base_name).filter(|_| base_name != name),
+            None if base_name == name => None,
+            None => services.get(base_name),
         };
         let base = base.ok_or_else(|| {
             extends.error("there is no such other service", "correct the name; Compose refuses it too")

@@ -41,7 +41,11 @@ fn integer(text: &str) -> Option<String> {
     let prefixed = |(prefix, base)| Some((digits.strip_prefix(prefix)?, base));
     let (digits, base) =
         [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)].into_iter().find_map(prefixed)?;
-    let size = u64::from_str_radix(digits, base).ok().filter(|_| !digits.starts_with('+'))?;
+    // The parser would accept a second sign here.
+    if digits.starts_with('+') {
+        return None;
+    }
+    let size = u64::from_str_radix(digits, base).ok()?;
     match text.starts_with('-') {
         true => 0i64.checked_sub_unsigned(size).map(|number| number.to_string()),
         false => Some(size.to_string()),
@@ -62,7 +66,7 @@ fn float(text: &str) -> Option<String> {
 fn three_numbers(text: &str, separator: char, first_digits: usize) -> Option<[u32; 3]> {
     let number = |(at, part): (usize, &str)| {
         let fits = part.len() <= if at == 0 { first_digits } else { 2 };
-        part.parse().ok().filter(|_| fits && !part.starts_with('+'))
+        if fits && !part.starts_with('+') { part.parse().ok() } else { None }
     };
     text.split(separator).enumerate().map(number).collect::<Option<Vec<u32>>>()?.try_into().ok()
 }
@@ -70,7 +74,10 @@ fn three_numbers(text: &str, separator: char, first_digits: usize) -> Option<[u3
 /// Reads a date, a date with a time after a space, or a date with a `T`, a time and a zone.
 fn time(text: &str) -> Option<String> {
     let (date, rest) = text.split_at(text.find(['T', 't', ' ']).unwrap_or(text.len()));
-    let [year, month, day] = three_numbers(date, '-', 4).filter(|_| date.find('-') == Some(4))?;
+    if date.find('-') != Some(4) {
+        return None;
+    }
+    let [year, month, day] = three_numbers(date, '-', 4)?;
     let (clock, zone) = match rest.chars().next() {
         None => ("0:0:0", "Z"),
         Some(' ') => (rest.trim_start(), "Z"),

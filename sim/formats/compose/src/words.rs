@@ -19,7 +19,7 @@ pub fn words(node: Cursor<'_>, text: &str) -> Result<Vec<(String, usize)>, Error
 type Split = (Vec<(String, usize)>, Option<char>);
 
 /// Splits a command as Compose does, with release 1.0.14 of the Go package shellwords. It knows no comments and no variables, and ends
-/// at an operator. `$(..)` and backticks are not run, but keep their spaces. An error has the problem and its cure.
+/// at an operator. `$(..)` and backticks are not run, but keep their spaces. An error has the problem and its fix.
 fn split(text: &str) -> Result<Split, (&'static str, &'static str)> {
     let mut words = Vec::new();
     let mut word = None::<(String, usize)>;

@@ -26,7 +26,7 @@ impl Error {
         Error { is_of_cache: true, ..Error::new(problem) }
     }
 
-    /// The problem and its cure, if this machine's cache is at fault and not the image.
+    /// The problem and its fix, if this machine's cache is at fault and not the image.
     pub(crate) fn trouble(&self) -> Option<[String; 2]> {
         self.is_of_cache.then(|| [escaped(&self.problem), self.steps.join("; ")])
     }

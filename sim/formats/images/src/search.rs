@@ -123,7 +123,10 @@ impl<'a> Search<'a> {
                 }
             }
         }
-        problem.filter(|_| best.is_none()).map_or(Ok(best), Err)
+        match problem {
+            Some(problem) if best.is_none() => Err(problem),
+            _ => Ok(best),
+        }
     }
 
     /// Chooses the host's platform among those of one image.

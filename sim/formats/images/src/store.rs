@@ -67,7 +67,7 @@ impl Store {
         Store { progress, ..self }
     }
 
-    /// Has a function called with the problem and its cure if the cache cannot be used.
+    /// Has a function called with the problem and its fix if the cache cannot be used.
     #[doc(hidden)]
     #[must_use]
     pub fn on_trouble(self, on_trouble: fn([String; 2])) -> Store {
@@ -163,7 +163,10 @@ impl Store {
             }
         }
         // An older image from the cache must not take the place of one that could not be exported.
-        Ok(cached.filter(|_| search.unusable.is_none()))
+        if search.unusable.is_some() {
+            return Ok(None);
+        }
+        Ok(cached)
     }
 
     fn pulled(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {

@@ -34,17 +34,17 @@ pub fn parse(lists: &[&'static str]) -> Vec<Rule> {
     let mut reason = "";
     let mut matters = false;
     for line in lists.iter().flat_map(|list| list.lines()).filter(|line| !line.starts_with('#')) {
-        match line.split_once(": ").filter(|_| !line.starts_with(' ')) {
-            Some((kind, text)) => {
-                reason = text;
-                matters = kind == "matters";
-            }
-            None => rules.extend(line.split_whitespace().map(|pattern| {
-                let (path, value) =
-                    pattern.split_once('=').map_or((pattern, None), |(path, value)| (path, Some(value)));
-                Rule { keys: path.split('.').collect(), value, reason, matters }
-            })),
+        let is_indented = line.starts_with(' ');
+        if !is_indented && let Some((heading, text)) = line.split_once(": ") {
+            reason = text;
+            matters = heading == "matters";
+            continue;
         }
+        rules.extend(line.split_whitespace().map(|pattern| {
+            let (path, value) =
+                pattern.split_once('=').map_or((pattern, None), |(path, value)| (path, Some(value)));
+            Rule { keys: path.split('.').collect(), value, reason, matters }
+        }));
     }
     rules
 }

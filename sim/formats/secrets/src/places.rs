@@ -70,7 +70,7 @@ fn name_at_end(text: &str) -> &str {
     let text = text.trim_end_matches(',').trim_end_matches(QUOTING);
     let (before, name) = text.split_at(text.trim_end_matches(is_of_name).len());
     // `printf` separates the lines of a file by `\n`.
-    name.strip_prefix('n').filter(|_| before.ends_with('\\')).unwrap_or(name)
+    if before.ends_with('\\') { name.strip_prefix('n').unwrap_or(name) } else { name }
 }
 
 /// The text between the quotes with which `rest` begins.

@@ -111,11 +111,11 @@ impl Catalog {
             let is_server = |purpose| !matches!(purpose, Purpose::Unknown | Purpose::FloatingAddress);
             self.products.iter().filter(move |it| is_server(it.purpose))
         };
-        let script = arguments
-            .iter()
-            .skip(1)
-            .find(|word| !word.starts_with('-'))
-            .filter(|_| program.contains("python"));
+        let script = if program.contains("python") {
+            arguments.iter().skip(1).find(|word| !word.starts_with('-'))
+        } else {
+            None
+        };
         let paths =
             [program].into_iter().chain(arguments.first().into_iter().chain(script).map(String::as_str));
         let named: Vec<&Arc<Product>> =

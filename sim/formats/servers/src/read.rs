@@ -83,8 +83,10 @@ impl Reader {
     fn document(&mut self, path: &Path) -> Result<Node, Error> {
         let place = Place::of(path);
         let mut documents = yaml::documents(&Ledger::default(), &self.text(path)?, &place)?;
-        let only = documents.pop().filter(|_| documents.is_empty());
-        only.ok_or_else(|| place.error("it needs exactly one document with fields", HELP))
+        match documents.pop() {
+            Some(only) if documents.is_empty() => Ok(only),
+            _ => Err(place.error("it needs exactly one document with fields", HELP)),
+        }
     }
 
     /// Reads the product in a folder. Its fields replace those in `base`.

@@ -53,8 +53,9 @@ impl Timing {
     pub fn add(&mut self, product: &Product, told: &Value) -> Result<(), Error> {
         let mut settings = product.settings_with(told);
         settings.insert(PROXIES.to_owned(), self.proxies.into());
-        let timeout = product.timeout.as_ref().filter(|_| told.is_object());
-        if let Some((name, seconds)) = timeout.and_then(|name| Some((name, seconds_in(settings.get(name)?)?)))
+        if told.is_object()
+            && let Some(name) = &product.timeout
+            && let Some(seconds) = settings.get(name).and_then(seconds_in)
         {
             let time = Span(Duration::from_millis((seconds * 1e3).round() as u64));
             self.setting = Some(format!("{name} {time}"));
@@ -131,7 +132,10 @@ impl Product {
     /// Returns a time as a formula that needs no other variables than a deployment's settings, or `None` for a constant.
     pub fn formula_of(&self, name: &str) -> Option<String> {
         let (_, formula, _) = self.formulas.iter().find(|(own, ..)| *own == name)?;
-        let text = formula.0.as_str().filter(|_| seconds_in(&formula.0).is_none())?;
+        if seconds_in(&formula.0).is_some() {
+            return None;
+        }
+        let text = formula.0.as_str()?;
         let is_boundary = |letter: char| !letter.is_alphanumeric() && letter != '_';
         let with_default = |piece: &str| {
             let word = piece.trim_end_matches(is_boundary);

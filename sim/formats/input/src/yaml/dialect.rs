@@ -100,7 +100,9 @@ impl Scan<'_> {
                         }
                         // Other text here means that a quote is missing further up.
                         self.skip_while(|byte| b" \t\r".contains(&byte));
-                        b":#\n\0".contains(&self.byte(0)).then_some(())?;
+                        if !b":#\n\0".contains(&self.byte(0)) {
+                            return None;
+                        }
                     }
                     _ => self.plain(),
                 }
@@ -172,7 +174,9 @@ impl Scan<'_> {
         self.at += 1;
         if byte == b'\n' {
             self.line_start = self.at;
-            (!self.is_at_document_marker() && self.out.len() < limits::TEXT_BYTES).then_some(())?;
+            if self.is_at_document_marker() || self.out.len() >= limits::TEXT_BYTES {
+                return None;
+            }
             self.replace(0, &" ".repeat(self.levels.last().map_or(0, |level| level + 2)));
         }
         Some(())

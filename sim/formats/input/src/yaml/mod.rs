@@ -213,7 +213,10 @@ impl<'a> Cursor<'a> {
     /// Returns a whole number of YAML 1.1 without marking it. A leading zero means octal there.
     pub fn peek_integer(self) -> Option<i64> {
         let Some(Value::Scalar(text, Style::Plain)) = self.value() else { return None };
-        let digits = Some(text.replace('_', "")).filter(|_| !text.starts_with('_'))?;
+        if text.starts_with('_') {
+            return None;
+        }
+        let digits = text.replace('_', "");
         let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8)];
         let prefixed = prefixes
             .iter()

@@ -88,9 +88,9 @@ pub fn locate(edits: &[Edit], texts: &[&str], context: &Context<'_>) -> Located 
             let is_same = |it: &&mut Changed| {
                 (it.file, it.index) == (changed.file, changed.index) && !it.before.is_empty()
             };
-            match all.iter_mut().find(is_same).filter(|_| !changed.before.is_empty()) {
-                Some(earlier) => earlier.after = changed.after,
-                None => all.push(changed),
+            match all.iter_mut().find(is_same) {
+                Some(earlier) if !changed.before.is_empty() => earlier.after = changed.after,
+                _ => all.push(changed),
             }
         }
     }
@@ -328,7 +328,8 @@ impl Edit {
             let mut changes: Vec<Changed> = lines
                 .iter()
                 .filter_map(|line| {
-                    self.imitating(line, &pattern.captures(&line.text).filter(|_| !is_foreign(line))?)
+                    let captures = pattern.captures(&line.text)?;
+                    if is_foreign(line) { None } else { self.imitating(line, &captures) }
                 })
                 .collect();
             // Some options, such as `save`, stand in several lines in a row.

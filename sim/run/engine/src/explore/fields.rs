@@ -125,7 +125,8 @@ fn inner(schema: &Value) -> Option<&Value> {
     let one = |list: &str| {
         let mut parts =
             schema.get(list)?.as_array()?.iter().filter(|part| part.get("type") != Some(&"null".into()));
-        parts.next().filter(|_| parts.next().is_none())
+        let first = parts.next()?;
+        if parts.next().is_some() { None } else { Some(first) }
     };
     one("allOf").or_else(|| one("anyOf"))
 }

@@ -58,8 +58,9 @@ impl Worst {
     /// outage that ends. `None`: it does not count.
     pub fn of(self, run: &Measurement) -> Option<f64> {
         let seen = self.seen(run)?;
-        let outage = run.rto.judged().or(run.clients.no_answer).filter(|_| self == Worst::Rto);
-        Some(if outage.is_some_and(|span| span.censored) { NEVER_MS } else { seen })
+        let outage = run.rto.judged().or(run.clients.no_answer);
+        let never_recovered = self == Worst::Rto && outage.is_some_and(|span| span.censored);
+        Some(if never_recovered { NEVER_MS } else { seen })
     }
 
     /// How much of it was seen until the run ended.

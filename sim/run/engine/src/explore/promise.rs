@@ -67,7 +67,10 @@ fn of_a_run(text: &str, opposite: bool) -> Option<Expectation> {
         let at_least = share.operator() == Operator::AtLeast;
         let condition = text.rsplit_once(" in ")?.0;
         let is_usual = at_least == (share.ratio() >= 0.5);
-        return of_a_run(condition, opposite == at_least).filter(|_| is_usual || opposite);
+        if !is_usual && !opposite {
+            return None;
+        }
+        return of_a_run(condition, opposite == at_least);
     }
     let Expectation { subject, operator, bound, .. } = expectation;
     let name = match &subject {

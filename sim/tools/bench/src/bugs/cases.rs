@@ -48,7 +48,8 @@ pub(super) struct Case {
     folder: String,
     backend: Backend,
     /// The values of `system`, with the bug and without it.
-    systems: [Value; 2],
+    affected: Value,
+    fixed: Value,
     /// Two releases differ in more than one fix, so a finding must break one of these rules, if there are any.
     pub rules: Vec<String>,
     /// A line that the log of a finding must have.
@@ -65,7 +66,8 @@ pub(super) fn of_models() -> Vec<Case> {
         name: format!("{folder}/{quirk}"),
         folder: folder.to_owned(),
         backend: Backend::Kernel,
-        systems: [json!({ folder: settings }), json!({ folder: {} })],
+        affected: json!({ folder: settings }),
+        fixed: json!({ folder: {} }),
         needs: None,
         excludes: None,
         rules: Vec::new(),
@@ -94,16 +96,17 @@ pub(super) fn of_programs(servers: &Path) -> Vec<Case> {
             )
         };
         let needs = match name {
-            "replaced-sentinels-count" => "wiped",
-            "unresolved-primary-is-denied" => "name",
-            _ => "",
+            "replaced-sentinels-count" => Regex::new("wiped").ok(),
+            "unresolved-primary-is-denied" => Regex::new("name").ok(),
+            _ => None,
         };
         Case {
             name: format!("{}/{name}", folder.trim_start_matches("museum/")),
             folder: folder.to_owned(),
             backend: Backend::Binary,
-            systems: [affected, fixed].map(system),
-            needs: Regex::new(needs).ok().filter(|_| !needs.is_empty()),
+            affected: system(affected),
+            fixed: system(fixed),
+            needs,
             excludes: None,
             rules: with_not_whole(vec![rule.to_owned()]),
             log: None,
@@ -161,12 +164,12 @@ pub(super) fn of_folder(bugs: &Path, servers: &Path) -> Result<Vec<Case>, Error>
         let pattern = |text: &Option<String>| {
             text.as_deref().map(Regex::new).transpose().map_err(|why| why.to_string())
         };
-        let releases = [&bug.affected, bug.fixed.as_ref().unwrap_or(&bug.affected)];
+        let system = |release: &str| system_of(servers, [&bug.deployment, &bug.program, release], &bug.patch);
         Ok(Case {
             name: file.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned(),
             backend: Backend::Binary,
-            systems: releases
-                .map(|release| system_of(servers, [&bug.deployment, &bug.program, release], &bug.patch)),
+            affected: system(&bug.affected),
+            fixed: system(bug.fixed.as_ref().unwrap_or(&bug.affected)),
             rules: with_not_whole(bug.rules),
             log: pattern(&bug.sign)?,
             has_fix: bug.fixed.is_some(),
@@ -186,8 +189,16 @@ impl Case {
         self.backend == Backend::Binary
     }
 
-    pub fn subject(&self, is_fixed: bool, gallery: &Path) -> Result<Subject, Error> {
-        let text = json!({ "name": self.name, "system": self.systems[usize::from(is_fixed)] }).to_string();
+    pub fn affected_subject(&self, gallery: &Path) -> Result<Subject, Error> {
+        self.subject(&self.affected, gallery)
+    }
+
+    pub fn fixed_subject(&self, gallery: &Path) -> Result<Subject, Error> {
+        self.subject(&self.fixed, gallery)
+    }
+
+    fn subject(&self, system: &Value, gallery: &Path) -> Result<Subject, Error> {
+        let text = json!({ "name": self.name, "system": system }).to_string();
         let loaded: Loaded = load_at(&text, &gallery.join(&self.folder).join("plain.json"))?;
         self.backend.supports(&loaded.scenario).map_err(Error::BadInput)?;
         Ok(Subject::new(&loaded, self.backend, gallery)?)

@@ -130,7 +130,7 @@ fn shows(
     if !has_rule || !has_line && finding.is_of_sweep() {
         return Ok(false);
     }
-    let fixed = case.has_fix.then(|| case.subject(true, bench.gallery)).transpose()?;
+    let fixed = case.has_fix.then(|| case.fixed_subject(bench.gallery)).transpose()?;
     let is_fixed = |finding: &Finding| {
         fixed.iter().all(|it| {
             finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
@@ -156,7 +156,7 @@ fn finds(
     terms: &Terms,
     out: &mut impl Write,
 ) -> Result<bool, Error> {
-    let affected = case.subject(false, bench.gallery)?;
+    let affected = case.affected_subject(bench.gallery)?;
     firedrill_engine::backends::binary::drop_snapshots();
     let mut search = Search::new(&affected, seed, None, strategy);
     let mut used = Duration::ZERO;
@@ -174,15 +174,22 @@ fn finds(
             Ok(())
         })?;
         used += began.elapsed() + lab.programs_cpu();
-        let Some(new) = search.findings.get_mut(known).filter(|_| used <= terms.budget) else { continue };
+        if used > terms.budget {
+            break;
+        }
+        let Some(new) = search.findings.get_mut(known) else { continue };
         let is_this_bug = shows(bench, case, (&affected, new), (has_line, terms))?;
         if is_this_bug {
             found = Some(new.title());
         }
-        let heading =
-            if is_this_bug { "shown by:".to_owned() } else { format!("not this bug: {}", new.title()) };
-        let details = new.details().into_iter().filter(|_| case.is_real()).map(|line| format!("  {line}"));
-        lines.extend([heading].into_iter().filter(|_| case.is_real() || !is_this_bug).chain(details));
+        if !is_this_bug {
+            lines.push(format!("not this bug: {}", new.title()));
+        } else if case.is_real() {
+            lines.push("shown by:".to_owned());
+        }
+        if case.is_real() {
+            lines.extend(new.details().iter().map(|line| format!("  {line}")));
+        }
     }
     let result = firedrill_reports::text::printable(found.as_deref().unwrap_or("not found"));
     writeln!(

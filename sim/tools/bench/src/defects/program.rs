@@ -61,7 +61,10 @@ impl Program {
 }
 
 fn on_path(name: &Path) -> Option<PathBuf> {
-    let folders = std::env::var_os("PATH").filter(|_| name.components().count() == 1)?;
+    if name.components().count() != 1 {
+        return None;
+    }
+    let folders = std::env::var_os("PATH")?;
     std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 

@@ -55,7 +55,11 @@ pub(super) fn measure<W: Write>(
         measure_system(&loaded.scenario, (Bar::None, Bar::None), against, table)?;
         measure_mechanisms(&loaded.scenario, Bar::None, table)?;
     }
-    for name in systems::NAMES.into_iter().filter(|_| bench.scenarios.is_empty()) {
+    // The user's scenarios replace the built-in systems.
+    if !bench.scenarios.is_empty() {
+        return Ok(());
+    }
+    for name in systems::NAMES {
         match systems::scenario(bench, name) {
             redis if name == "redis" => {
                 let redis = redis?;
