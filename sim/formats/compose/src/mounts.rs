@@ -18,6 +18,24 @@ struct Reader<'a> {
     root: Cursor<'a>,
 }
 
+/// The lists of a project that define what its services mount.
+#[derive(Clone, Copy, PartialEq)]
+enum Section {
+    Volumes,
+    Configs,
+    Secrets,
+}
+
+impl Section {
+    fn key(self) -> &'static str {
+        match self {
+            Section::Volumes => "volumes",
+            Section::Configs => "configs",
+            Section::Secrets => "secrets",
+        }
+    }
+}
+
 pub(crate) fn read(
     ledger: &Ledger,
     loader: &Loader<'_>,
@@ -32,7 +50,8 @@ pub(crate) fn read(
                 "tmpfs" => Some(tmpfs(item)?),
                 "volumes" if item.is_map() => reader.long(item)?,
                 "volumes" => Some(reader.short(item)?),
-                _ => Some(reader.file(key, item)?),
+                "configs" => Some(reader.file(Section::Configs, item)?),
+                _ => Some(reader.file(Section::Secrets, item)?),
             };
             // A later file replaces the mount with the same target.
             mounts.extend(mount.map(|mount| (mount.target.clone(), mount)));
@@ -124,7 +143,7 @@ impl<'a> Reader<'a> {
         if key.is_empty() {
             return Ok(Source::Anonymous { no_copy });
         }
-        let definition = self.definition(item, "volumes", key)?;
+        let definition = self.definition(item, Section::Volumes, key)?;
         let options = definition.get("driver_opts");
         let is_bind =
             options.get("o").text().is_some_and(|all| all.split(',').any(|option| option.ends_with("bind")));
@@ -142,11 +161,11 @@ impl<'a> Reader<'a> {
         Ok(Source::Volume { name: text(definition.get("name")).unwrap_or_else(|| key.to_owned()), no_copy })
     }
 
-    /// Reads the use of a config or a secret. `kind` is the key of the list.
-    fn file(&self, kind: &str, item: Cursor<'_>) -> Result<Mount, Error> {
+    /// Reads the use of a config or a secret.
+    fn file(&self, section: Section, item: Cursor<'_>) -> Result<Mount, Error> {
         let key = item.text().or_else(|| item.get("source").text()).unwrap_or_default();
-        let definition = self.definition(item, kind, key)?;
-        let is_secret = kind == "secrets";
+        let definition = self.definition(item, section, key)?;
+        let is_secret = section == Section::Secrets;
         let target = Path::new(if is_secret { "/run/secrets" } else { "/" })
             .join(item.get("target").text().unwrap_or(key));
         if let Some(file) = text(definition.get("file")) {
@@ -188,12 +207,13 @@ impl<'a> Reader<'a> {
         self.ledger.secrets().learn_pair("secret", secret);
     }
 
-    fn definition(&self, item: Cursor<'_>, kind: &str, key: &str) -> Result<Cursor<'a>, Error> {
-        let for_paths = if kind == "volumes" { ", or begin a path with `./`" } else { "" };
-        Some(self.root.get(kind).get(key)).filter(|definition| definition.exists()).ok_or_else(|| {
+    fn definition(&self, item: Cursor<'_>, section: Section, key: &str) -> Result<Cursor<'a>, Error> {
+        let list = section.key();
+        let for_paths = if section == Section::Volumes { ", or begin a path with `./`" } else { "" };
+        Some(self.root.get(list).get(key)).filter(|definition| definition.exists()).ok_or_else(|| {
             item.error(
                 &format!("`{key}` is not defined"),
-                &format!("add it to the project's `{kind}`{for_paths}"),
+                &format!("add it to the project's `{list}`{for_paths}"),
             )
         })
     }
