@@ -13,6 +13,29 @@ const SECONDS_MAX: f64 = 86_400.0;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Formula(pub(crate) Value);
 
+/// The reason why a formula has no value of the expected type. Each variant has the formula.
+#[doc(hidden)]
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub enum FormulaError {
+    #[error("cannot evaluate `{text}`: {cause}")]
+    Evaluation { text: String, cause: minijinja::ErrorKind },
+    #[error("{0} is neither true nor false")]
+    NotCondition(Value),
+    #[error("{0} is not a number of bytes")]
+    NotBytes(Value),
+    #[error("{0} is not a time of at most 24h")]
+    NotTime(Value),
+    #[error("{0} is not a time between 1ms and 24h")]
+    NotPositiveTime(Value),
+}
+
+/// The search gives all reasons for an unusable description as text.
+impl From<FormulaError> for String {
+    fn from(error: FormulaError) -> String {
+        error.to_string()
+    }
+}
+
 /// The variables that formulas can name.
 pub struct Scope {
     environment: Environment<'static>,
@@ -43,7 +66,7 @@ impl Scope {
         Scope { environment, variables: minijinja::value::Serde(&as_variable(variables)).into() }
     }
 
-    fn text(&self, Formula(formula): &Formula) -> Result<String, String> {
+    fn text(&self, Formula(formula): &Formula) -> Result<String, FormulaError> {
         match (seconds_in(formula), formula) {
             (Some(seconds), _) => Ok(seconds.to_string()),
             (_, Value::String(text)) => {
@@ -51,7 +74,7 @@ impl Scope {
                     self.environment.render_str(&format!("{{{{ {text} }}}}"), self.variables.clone());
                 result
                     .map(|text| text.to_lowercase())
-                    .map_err(|error| format!("cannot evaluate `{text}`: {}", error.kind()))
+                    .map_err(|error| FormulaError::Evaluation { text: text.clone(), cause: error.kind() })
             }
             (_, Value::Null) => Ok(String::new()),
             _ => Ok(formula.to_string()),
@@ -59,41 +82,53 @@ impl Scope {
     }
 
     pub fn holds(&self, formula: &Formula) -> Result<bool, String> {
+        Ok(self.condition(formula)?)
+    }
+
+    /// A formula without a value is false.
+    #[doc(hidden)]
+    pub fn condition(&self, formula: &Formula) -> Result<bool, FormulaError> {
         match self.text(formula)?.as_str() {
             "true" => Ok(true),
             "false" | "" => Ok(false),
-            _ => Err(format!("{} is neither true nor false", formula.0)),
+            _ => Err(FormulaError::NotCondition(formula.0.clone())),
         }
     }
 
     /// Returns a number of bytes, or `None` for a formula without a value.
     #[doc(hidden)]
-    pub fn bytes(&self, formula: &Formula) -> Result<Option<u64>, String> {
+    pub fn bytes(&self, formula: &Formula) -> Result<Option<u64>, FormulaError> {
         let text = self.text(formula)?;
         match text.parse::<f64>() {
             Ok(bytes @ 0.0..) => Ok(Some(bytes as u64)),
             _ if text.is_empty() => Ok(None),
-            _ => Err(format!("{} is not a number of bytes", formula.0)),
+            _ => Err(FormulaError::NotBytes(formula.0.clone())),
         }
     }
 
     /// Unlike a promise, a time of the drills must have a value, and may be zero.
-    pub(crate) fn time(&self, formula: &Formula) -> Result<Span, String> {
+    pub(crate) fn time(&self, formula: &Formula) -> Result<Span, FormulaError> {
         match self.text(formula)?.parse::<f64>() {
             Ok(seconds @ 0.0..=SECONDS_MAX) => {
                 Ok(Span(Duration::from_micros((seconds * 1e6).round() as u64)))
             }
-            _ => Err(format!("{} is not a time of at most 24h", formula.0)),
+            _ => Err(FormulaError::NotTime(formula.0.clone())),
         }
     }
 
     /// Returns `None` for a formula without a value, such as `10 if false`.
     pub fn millis(&self, formula: &Formula) -> Result<Option<u64>, String> {
+        Ok(self.promised_millis(formula)?)
+    }
+
+    /// Works as [`Scope::millis`], with a typed error.
+    #[doc(hidden)]
+    pub fn promised_millis(&self, formula: &Formula) -> Result<Option<u64>, FormulaError> {
         let text = self.text(formula)?;
         match text.parse::<f64>() {
             Ok(seconds @ 0.001..=SECONDS_MAX) => Ok(Some((seconds * 1e3) as u64)),
             _ if text.is_empty() || text == "false" => Ok(None),
-            _ => Err(format!("{} is not a time between 1ms and 24h", formula.0)),
+            _ => Err(FormulaError::NotPositiveTime(formula.0.clone())),
         }
     }
 }

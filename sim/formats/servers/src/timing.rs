@@ -170,7 +170,7 @@ impl Product {
             self.drills.iter().map(|(name, part)| ((*name).to_owned(), part.value.clone())).collect();
         for (name, formula, place) in &self.formulas {
             let value = match CONDITIONS.contains(name) {
-                true => scope.holds(formula).map(Value::from),
+                true => scope.condition(formula).map(Value::from),
                 false if has_times || seconds_in(&formula.0).is_some() => {
                     scope.time(formula).map(|time| json!(time))
                 }

@@ -11,7 +11,7 @@ use firedrill_engine::systems::topology::FirstStart;
 use firedrill_engine::systems::{SystemConfig, servers};
 use firedrill_engine::world::REDIS_WORDS;
 use firedrill_input::{Ledger, Place, yaml};
-use firedrill_servers::formula::{Formula, seconds_in};
+use firedrill_servers::formula::{Formula, FormulaError, seconds_in};
 use firedrill_servers::{Catalog, Job, Product};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -99,8 +99,8 @@ impl Command {
     /// Returns it without the steps whose condition does not hold.
     pub fn applied(
         &self,
-        applies: &dyn Fn(&Option<Formula>) -> Result<bool, String>,
-    ) -> Result<Option<Command>, String> {
+        applies: &dyn Fn(&Option<Formula>) -> Result<bool, FormulaError>,
+    ) -> Result<Option<Command>, FormulaError> {
         if !applies(&self.when)? {
             return Ok(None);
         }

@@ -39,7 +39,7 @@ pub(crate) fn for_containers(mut fields: Fields) -> Fields {
     );
     let can_be_evaluated = |value: &Value| {
         let formula = serde_json::from_value::<Formula>(value.clone()).unwrap_or_default();
-        scope.holds(&formula).is_ok() || scope.millis(&formula).is_ok()
+        scope.condition(&formula).is_ok() || scope.promised_millis(&formula).is_ok()
     };
     fields.retain(|name, value| {
         match value {

@@ -115,14 +115,15 @@ impl Variant {
             &json!({ "data_nodes": self.data.len(), "arbiters": self.arbiters.len(), "real": self.is_real, "latency": latency, "containers": containers, "sharded": self.shards > 1 }),
         );
         let scope = Scope::new(&variables);
-        let needed =
-            |name: &str, formula| scope.millis(formula)?.ok_or_else(|| format!("`{name}` needs a time"));
-        let applies = |when: &Option<Formula>| when.as_ref().map_or(Ok(true), |when| scope.holds(when));
+        let needed = |name: &str, formula| {
+            scope.promised_millis(formula)?.ok_or_else(|| format!("`{name}` needs a time"))
+        };
+        let applies = |when: &Option<Formula>| when.as_ref().map_or(Ok(true), |when| scope.condition(when));
         let has_reads = scenario.workload.kind() != "queue";
-        self.checks_whole = scope.holds(&description.whole)?;
-        self.has_registers = scope.holds(&description.registers)?;
+        self.checks_whole = scope.condition(&description.whole)?;
+        self.has_registers = scope.condition(&description.registers)?;
         self.starts_cheaply =
-            !self.is_real || !self.has_pods() && scope.holds(&description.starts_cheaply)?;
+            !self.is_real || !self.has_pods() && scope.condition(&description.starts_cheaply)?;
         self.settles =
             needed("settles", &description.settles)?.max(if self.checks_whole { FIRST_ROLL_CALL } else { 0 });
         self.first_fault += self.settles;
@@ -132,16 +133,16 @@ impl Variant {
         // A gap lasts from one successful probe to the next, so rarer probes make it longer.
         self.probes_every = scenario.probe.every.micros() / 1_000;
         let blur = self.probes_every.saturating_sub(USUAL_PROBES);
-        let gap = |formula| scope.millis(formula).map(|time| time.map(|time| time + blur));
+        let gap = |formula| scope.promised_millis(formula).map(|time| time.map(|time| time + blur));
         self.failover = gap(&description.failover)?;
         self.switchover = gap(&description.switchover)?;
         self.interrupted_switchover = gap(&description.interrupted_switchover)?;
-        self.replicates_within = scope.millis(&description.replicates_within)?;
-        self.is_durable = scope.holds(&description.durable)?;
-        self.is_ordered = scope.holds(&description.ordered)? && scenario.workload.kind() == "append";
-        self.is_linearizable = scope.holds(&description.linearizable)? && has_reads;
-        self.converges = scope.holds(&description.converges)? && has_reads;
-        self.majority_may_fail = scope.holds(&description.majority_may_fail)?;
+        self.replicates_within = scope.promised_millis(&description.replicates_within)?;
+        self.is_durable = scope.condition(&description.durable)?;
+        self.is_ordered = scope.condition(&description.ordered)? && scenario.workload.kind() == "append";
+        self.is_linearizable = scope.condition(&description.linearizable)? && has_reads;
+        self.converges = scope.condition(&description.converges)? && has_reads;
+        self.majority_may_fail = scope.condition(&description.majority_may_fail)?;
         let of_programs = [(Kind::DiskError, self.is_real), (Kind::Upgrade, has_upgrade)];
         for kind in Kind::USUAL
             .iter()
