@@ -75,50 +75,71 @@ fn name_of(words: &str) -> String {
     Vec::from_iter(words.split('{').map(keeps_names)).join("{")
 }
 
+/// Returns the label of a command without the reason for its failure, which follows in parentheses.
+fn without_reason<'a>(label: &'a str, reason: Option<&String>) -> &'a str {
+    // Passwords may be hidden in only one of the two texts, so only the reason's beginning is sure to be in the label.
+    let Some(beginning) = reason.and_then(|why| why.split(':').next()) else { return label };
+    label.split_once(&format!(" ({beginning}")).map_or(label, |(words, _)| words)
+}
+
 impl Coverage {
     pub fn of(plan: &Plan, ran: &Ran) -> Coverage {
+        let mut own = Coverage {
+            classes: Classes::of(plan, ran),
+            digests: u64::from(ran.measurement.extra.contains_key("digests")),
+            judged: ran.judged.iter().map(|symptom| (symptom.clone(), 1)).collect(),
+            ..Coverage::default()
+        };
+        // A trial mostly repeats its history, whose lines would soon look common.
+        if !matches!(plan.purpose, Purpose::Trial { .. }) {
+            own.count_log_lines(plan, ran);
+        }
+        own.count_faults(plan, ran);
+        own
+    }
+
+    fn count_log_lines(&mut self, plan: &Plan, ran: &Ran) {
         let records = &ran.outcome.records;
-        let origin = &ran.origin;
-        let digests = u64::from(ran.measurement.extra.contains_key("digests"));
-        let mut own = Coverage { classes: Classes::of(plan, ran), digests, ..Coverage::default() };
-        own.judged = ran.judged.iter().map(|symptom| (symptom.clone(), 1)).collect();
-        for seen in records.observations.iter().filter(|_| !matches!(plan.purpose, Purpose::Trial { .. })) {
+        for seen in &records.observations {
             let Fact::Note(line) = &seen.fact else { continue };
-            let is_server = matches!(
-                records.topology.nodes[usize::from(seen.node.0)].class,
-                NodeClass::Data | NodeClass::Arbiter
-            );
-            if is_server && !line.starts_with(FAILOVER_BLOCKED) && !line.contains(char::is_control) {
-                let entry = own
-                    .templates
-                    .entry(template(line))
-                    .or_insert(Template { runs: 1, ..Template::default() });
-                if entry.way.is_none() && ran.can_grow(plan) {
-                    let at = (seen.instant.at.0 / 1_000).checked_sub(*origin).filter(|at| {
-                        plan.is_short_until(*at) && (plan.finale.is_empty() || *at <= plan.storm_ends())
-                    });
-                    entry.way = at.map(|at| (plan.until(at), at));
-                }
+            let class = records.topology.nodes[usize::from(seen.node.0)].class;
+            let is_server = matches!(class, NodeClass::Data | NodeClass::Arbiter);
+            if !is_server || line.starts_with(FAILOVER_BLOCKED) || line.contains(char::is_control) {
+                continue;
+            }
+            let entry =
+                self.templates.entry(template(line)).or_insert(Template { runs: 1, ..Template::default() });
+            if entry.way.is_none()
+                && ran.can_grow(plan)
+                && let Some(at) = (seen.instant.at.0 / 1_000).checked_sub(ran.origin)
+                && plan.is_short_until(at)
+                && (plan.finale.is_empty() || at <= plan.storm_ends())
+            {
+                entry.way = Some((plan.until(at), at));
             }
         }
-        let faults = (0..).zip(&records.journal.faults);
-        for (at, fault) in faults.filter(|(_, it)| it.began.at.0 / 1_000 >= origin + plan.inherited) {
-            let reason = records.journal.without_effect.get(&at);
-            // Passwords may be hidden in only one of the two texts, so only the reason's beginning is sure to be in the label.
-            let beginning = reason.and_then(|why| why.split(':').next()).map(|words| format!(" ({words}"));
-            let count = match fault.command() {
-                Some(words) => {
-                    let words = beginning.and_then(|it| words.split(&it).next()).unwrap_or(words);
-                    let words = plan.source_of(words);
-                    let refusal = reason.filter(|why| !is_silence(why));
-                    own.refusals.extend(refusal.map(|why| (name_of(words), why.clone())));
-                    own.commands.entry(name_of(words))
-                }
-                None => own.faults.entry(fault.kind.clone()),
+    }
+
+    fn count_faults(&mut self, plan: &Plan, ran: &Ran) {
+        let journal = &ran.outcome.records.journal;
+        for (number, fault) in (0..).zip(&journal.faults) {
+            if fault.began.at.0 / 1_000 < ran.origin + plan.inherited {
+                continue;
+            }
+            let effects = u64::from(fault.effects > 0);
+            let Some(label) = fault.command() else {
+                *self.faults.entry(fault.kind.clone()).or_default() += effects;
+                continue;
             };
-            *count.or_default() += u64::from(fault.effects > 0);
+            let reason = journal.without_effect.get(&number);
+            let name = name_of(plan.source_of(without_reason(label, reason)));
+            if let Some(why) = reason
+                && !is_silence(why)
+            {
+                self.refusals.insert(name.clone(), why.clone());
+            }
+            *self.commands.entry(name).or_default() += effects;
         }
-        own
     }
 
     pub fn add(&mut self, other: Coverage, run: u64) {
@@ -153,7 +174,9 @@ impl Coverage {
             (&mut self.commands, other.commands),
             (&mut self.judged, other.judged),
         ] {
-            more.into_iter().for_each(|(name, count)| *counts.entry(name).or_default() += count);
+            for (name, count) in more {
+                *counts.entry(name).or_default() += count;
+            }
         }
     }
 

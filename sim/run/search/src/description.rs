@@ -133,34 +133,13 @@ impl Description {
     pub fn find(loaded: &Loaded, gallery: &Path) -> Result<(Description, Vec<String>), Error> {
         let system = &loaded.scenario.system;
         let catalog = servers::catalog(system).map_err(Error::BadInput)?;
-        // Containers and descriptions can have any of the servers.
-        let needs_operator: Vec<&Value> =
-            catalog.products().iter().flat_map(|it| &it.needs_operator).collect();
-        let mut all = fields(json!({
-            "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
-            "durable": system.needs_real_programs(), "converges": true, "whole": true, "majority_may_fail": true,
-            "needs_operator": needs_operator,
-        }));
-        all.extend(of_containers(system).map_err(Error::BadInput)?);
+        let mut all = defaults(system, &catalog);
         let mut files = Vec::new();
-        if system.runs_containers() {
-            let built_in = servers::products(system, &catalog)
-                .into_iter()
-                .filter_map(|it| Catalog::built_in().by_id(it.id()));
-            for file in built_in.map(|it| it.folder.join(FILE)).filter(|file| gallery::is_file(file)) {
-                let shipped = read_with_includes(&file, Path::new(BUILT_IN), &mut files)?;
-                includes::add(&mut all, includes::for_containers(shipped));
-            }
-        }
+        all.extend(of_containers(system).map_err(Error::BadInput)?);
+        add_files_of_servers(system, &catalog, gallery, &mut all, &mut files)?;
+
+        // The folder of the user's scenario comes last, so that its fields win.
         let own = Path::new(&loaded.path).parent().map(Path::to_owned);
-        // A file beside a description or a model names their settings and paths, which containers do not have.
-        let of_user = servers::products(system, &catalog)
-            .into_iter()
-            .filter(|it| it.is_own && !it.folder.join(DEPLOYMENT).exists())
-            .map(|it| it.folder.join(FILE));
-        for file in of_user.filter(|file| file.is_file()) {
-            all.extend(read_alone(&file, gallery, &mut files)?);
-        }
         let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
         folders.dedup();
         let own = folders.last().filter(|it| !it.starts_with(gallery) && !it.starts_with(BUILT_IN));
@@ -174,6 +153,40 @@ impl Description {
         description.of_user = own.as_deref().map(read).transpose()?.unwrap_or_default().into();
         Ok((description, files.iter().map(|file| file.display().to_string()).collect()))
     }
+}
+
+fn defaults(system: &SystemConfig, catalog: &Catalog) -> Fields {
+    // Containers and descriptions can have any of the servers.
+    let needs_operator: Vec<&Value> = catalog.products().iter().flat_map(|it| &it.needs_operator).collect();
+    fields(json!({
+        "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
+        "durable": system.needs_real_programs(), "converges": true, "whole": true, "majority_may_fail": true,
+        "needs_operator": needs_operator,
+    }))
+}
+
+/// Adds the `search.yaml` from the profile of each server that the system runs.
+fn add_files_of_servers(
+    system: &SystemConfig,
+    catalog: &Catalog,
+    gallery: &Path,
+    all: &mut Fields,
+    files: &mut Vec<PathBuf>,
+) -> Result<(), Error> {
+    let products = servers::products(system, catalog);
+    if system.runs_containers() {
+        let built_in = products.iter().filter_map(|it| Catalog::built_in().by_id(it.id()));
+        for file in built_in.map(|it| it.folder.join(FILE)).filter(|file| gallery::is_file(file)) {
+            let shipped = read_with_includes(&file, Path::new(BUILT_IN), files)?;
+            includes::add(all, includes::for_containers(shipped));
+        }
+    }
+    // A file beside a description or a model names their settings and paths, which containers do not have.
+    let of_user = products.iter().filter(|it| it.is_own && !it.folder.join(DEPLOYMENT).exists());
+    for file in of_user.map(|it| it.folder.join(FILE)).filter(|file| file.is_file()) {
+        all.extend(read_alone(&file, gallery, files)?);
+    }
+    Ok(())
 }
 
 fn fields(value: Value) -> Fields {

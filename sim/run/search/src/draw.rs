@@ -100,18 +100,18 @@ impl Dice {
         let mut parts = words.split('{');
         let mut filled = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            let known = part.split_once('}').filter(|_| depth > 0 && !filled.ends_with('$'));
-            match known.and_then(|(name, rest)| Some((variant.arguments.get(name)?, rest))) {
-                Some((values, rest)) => {
-                    let is_size = values[0].parse::<u64>().is_ok();
-                    let value = if self.is_extreme && is_size {
-                        &values[values.len() - 1]
-                    } else {
-                        self.pick(values)
-                    };
-                    filled.extend([&self.fill_in_within(value, variant, depth - 1), rest]);
-                }
-                None => filled.extend(["{", part]),
+            // `${name}` is a variable of the shell.
+            let may_replace = depth > 0 && !filled.ends_with('$');
+            if may_replace
+                && let Some((name, rest)) = part.split_once('}')
+                && let Some(values) = variant.arguments.get(name)
+            {
+                let is_size = values[0].parse::<u64>().is_ok();
+                let value =
+                    if self.is_extreme && is_size { &values[values.len() - 1] } else { self.pick(values) };
+                filled.extend([&self.fill_in_within(value, variant, depth - 1), rest]);
+            } else {
+                filled.extend(["{", part]);
             }
         }
         filled
@@ -128,12 +128,11 @@ impl Dice {
         let mut fault = untimed::command(&target, &self.fill_in(&command.words, variant));
         fault.unplanned = !command.switchover;
         fault.each = command.each;
-        let at_risk = RuleName::AT_RISK.iter().filter(|_| command.risky);
-        let mut step = Step {
-            breaks: command.breaks.iter().chain(at_risk).copied().collect(),
-            source: command.words.clone(),
-            ..Step::new(fault)
-        };
+        let mut step =
+            Step { breaks: command.breaks.clone(), source: command.words.clone(), ..Step::new(fault) };
+        if command.risky {
+            step.breaks.extend(RuleName::AT_RISK);
+        }
         for next in &command.then {
             let at =
                 step.then.last().map_or(0, |last| last.at) + self.scale(100, variant.detection.max(2_000));
@@ -165,31 +164,16 @@ impl Dice {
             if variant.majority_may_fail && (steps.is_empty() || self.one_in(odds::TARGET_CHANGES)) {
                 target = self.target(variant);
             }
-            let mut step = match () {
-                () if !commands.is_empty() && (kinds.is_empty() || self.one_in(3)) => {
-                    let command = *self.pick(&commands);
-                    self.command(variant, command)
-                }
-                () if kinds.is_empty() => break,
-                () => self.pick(&kinds).step(&target, variant, self),
+            let mut step = if !commands.is_empty() && (kinds.is_empty() || self.one_in(3)) {
+                let command = *self.pick(&commands);
+                self.command(variant, command)
+            } else if kinds.is_empty() {
+                break;
+            } else {
+                self.pick(&kinds).step(&target, variant, self)
             };
-            step.at = match (steps.last(), self.pick(&TIMINGS)) {
-                (None, _) => self.below(500),
-                (Some(last), Timing::SoonAfterItsStart) => last.at + self.scale(1, 1_000),
-                (Some(last), Timing::During) => last.at + self.below((last.end() - last.at).max(500)) / 2,
-                (Some(last), Timing::AfterItsEnd) => {
-                    last.at + last.lasts + self.scale(50, variant.rejoins / 4)
-                }
-            };
-            // A node that is down takes no command and notices no fault, but one that is just starting may go wrong.
-            let is_down = |it: &&Step| {
-                it.stops() && it.target() == step.target() && (it.at..it.at + it.lasts).contains(&step.at)
-            };
-            if let Some(stop) = steps.iter().find(is_down)
-                && (step.stops() || step.is_command() || !self.one_in(3))
-            {
-                step.at = stop.at + stop.lasts + self.scale(5, 1_000);
-            }
+            step.at = self.start_after(steps.last(), variant);
+            self.delay_until_target_is_up(&mut step, &steps);
             if variant.is_real
                 && matches!(
                     step.fault,
@@ -204,6 +188,28 @@ impl Dice {
         steps
     }
 
+    fn start_after(&mut self, previous: Option<&Step>, variant: &Variant) -> u64 {
+        let timing = *self.pick(&TIMINGS);
+        let Some(last) = previous else { return self.below(500) };
+        match timing {
+            Timing::SoonAfterItsStart => last.at + self.scale(1, 1_000),
+            Timing::During => last.at + self.below((last.end() - last.at).max(500)) / 2,
+            Timing::AfterItsEnd => last.at + last.lasts + self.scale(50, variant.rejoins / 4),
+        }
+    }
+
+    /// A node that is down takes no command and notices no fault, but one that is just starting may go wrong.
+    fn delay_until_target_is_up(&mut self, step: &mut Step, earlier: &[Step]) {
+        let keeps_down = |it: &&Step| {
+            it.stops() && it.target() == step.target() && (it.at..it.at + it.lasts).contains(&step.at)
+        };
+        if let Some(stop) = earlier.iter().find(keeps_down)
+            && (step.stops() || step.is_command() || !self.one_in(3))
+        {
+            step.at = stop.at + stop.lasts + self.scale(5, 1_000);
+        }
+    }
+
     /// Calls that touch the disk are listed and tried in turn, and there are too many of these for that.
     fn network_call(&mut self, by: &str) -> AwaitedEvent {
         let (call, most) = *self.pick(&[("connect", 2), ("send", 16), ("send", 16)]);
@@ -213,13 +219,16 @@ impl Dice {
 
     /// Draws the faults of a plain nemesis: one at a time, on any node, and with a calm time of the same length after each.
     pub fn uniform_storm(&mut self, variant: &Variant) -> Vec<Step> {
+        if variant.kinds.is_empty() {
+            return Vec::new();
+        }
         let lasts = 2 * variant.detection + 1_000;
         let step = |turn: u64| {
             let kind = *self.pick(&variant.kinds);
             let node = self.node(variant);
             Step { at: 2 * turn * lasts, lasts, ..kind.step(&node, variant, self) }
         };
-        (0..4).filter(|_| !variant.kinds.is_empty()).map(step).collect()
+        (0..4).map(step).collect()
     }
 }
 

@@ -5,6 +5,7 @@ use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
 use crate::shrink::{Trail, shrink};
 use crate::sweep::{Purpose, Scene};
+use firedrill_checkers::record::{FaultKind, Records};
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -44,52 +45,51 @@ pub struct Finding {
     first_faults: BTreeSet<String>,
 }
 
+/// Returns one line for each fault that began. The others are recorded at the end of the run.
+fn describe_faults(plan: &Plan, records: &Records) -> Vec<String> {
+    let began = Vec::from_iter(records.journal.faults.iter().filter(|fault| fault.began.at < records.end));
+    let mut lines = Vec::new();
+    for (number, fault) in began.iter().enumerate() {
+        let kind = fault.fault_kind();
+        let is_last = number + 1 == began.len();
+        // A scenario starts a server that has exited by a kill without effect.
+        let what = if is_last && !plan.restarted.is_empty() && kind == FaultKind::Crash && fault.effects == 0
+        {
+            format!("{} started once more", plan.restarted.join(", "))
+        } else if let Some(end) = fault.healed
+            && !matches!(kind, FaultKind::Command | FaultKind::Reset)
+        {
+            format!("{}, for {}", fault.label, ms(end.at.as_ms() - fault.began.at.as_ms()))
+        } else {
+            fault.label.clone()
+        };
+        lines.push(format!("at {:.3} s: {what}", fault.began.at.as_ms() / 1e3));
+    }
+    lines
+}
+
 impl Finding {
     pub(crate) fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
         let records = &ran.outcome.records;
-        // Faults that never began are recorded at the end of the run.
-        let faults =
-            records.journal.faults.iter().filter(|fault| fault.began.at < records.end).map(|fault| {
-                let lasted = fault
-                    .healed
-                    .filter(|_| !matches!(fault.kind.as_str(), "command" | "reset"))
-                    .map(|end| end.at.as_ms() - fault.began.at.as_ms());
-                let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
-                format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)
-            });
-        let mut faults = Vec::from_iter(faults);
-        // A scenario starts a server that has exited by a kill without effect.
-        let restart = records.journal.faults.iter().rfind(|it| it.began.at < records.end);
-        if let Some((fault, line)) = restart.zip(faults.last_mut())
-            && !plan.restarted.is_empty()
-            && fault.kind == "crash"
-            && fault.effects == 0
-        {
-            *line = format!(
-                "at {:.3} s: {} started once more",
-                fault.began.at.as_ms() / 1e3,
-                plan.restarted.join(", ")
-            );
-        }
+        let runs_before_shrinking = match plan.purpose {
+            Purpose::Storm if !lab.has_real_programs() => 0,
+            Purpose::Storm => RUNS_BEFORE_SHRINKING,
+            _ => TRIALS_BEFORE_SHRINKING,
+        };
         let flags = firedrill_engine::campaign::backend_flags(lab.subject.backend, &ran.scenario);
         Finding {
             rule: rule.clone(),
             plan: plan.clone(),
             run,
             evidence: rule.evidence(&ran.measurement, records),
-            faults,
+            faults: describe_faults(plan, records),
             scene: Scene::of(plan, ran),
             flags,
             disk_mode: ran.measurement.programs.iter().map(|it| it.disk_mode.clone()).collect(),
             replays: None,
             shows_at: rule.broken_at(&ran.measurement).map(|at| at.saturating_sub(ran.origin)),
             trail: None,
-            is_due_at: run
-                + match plan.purpose {
-                    Purpose::Storm if !lab.has_real_programs() => 0,
-                    Purpose::Storm => RUNS_BEFORE_SHRINKING,
-                    _ => TRIALS_BEFORE_SHRINKING,
-                },
+            is_due_at: run + runs_before_shrinking,
             first_faults: plan.unusual_faults(),
         }
     }
@@ -117,10 +117,12 @@ impl Finding {
     /// The commands and unusual faults that it needs, as far as a search knows after this many runs. A storm that is not shrunk
     /// has most of its commands by chance.
     pub(crate) fn needs(&self, runs: u64) -> BTreeSet<String> {
-        match () {
-            () if runs < self.is_due_at => self.first_faults.clone(),
-            () if self.plan.storm.len() > REPEATED_STEPS_MAX => self.plan.unusual_faults(),
-            () => self.plan.ingredients(),
+        if runs < self.is_due_at {
+            self.first_faults.clone()
+        } else if self.plan.storm.len() > REPEATED_STEPS_MAX {
+            self.plan.unusual_faults()
+        } else {
+            self.plan.ingredients()
         }
     }
 
@@ -162,8 +164,9 @@ mod tests {
             proof: Proof::AnyRun,
         };
         let command = Step { source: "save".to_owned(), ..Step::new(untimed::command("a", "save")) };
-        let [saves, damages] = [command, Step::new(untimed::damage("a", ".log", FileHarm::Truncated))]
-            .map(|step| Plan { storm: vec![step], ..Plan::default() });
+        let damage = Step::new(untimed::damage("a", ".log", FileHarm::Truncated));
+        let saves = Plan { storm: vec![command], ..Plan::default() };
+        let damages = Plan { storm: vec![damage], ..Plan::default() };
         let fields = json!({
             "rule": rule, "plan": saves, "run": 7, "evidence": "", "faults": [], "flags": "", "replays": true,
             "is_due_at": 107, "first_faults": damages.unusual_faults(),

@@ -150,21 +150,11 @@ impl Folder {
         whole.inputs = format!("merged {}", whole.inputs);
         let (folder, _) = Folder::open(out, whole.clone())?;
         for (_, part) in &parts[1..] {
-            whole.runs += part.runs;
-            whole.sweep.runs += part.sweep.runs;
-            whole.sweep.recorded = whole.sweep.recorded.min(part.sweep.recorded);
-            whole.is_unproven |= part.is_unproven;
-            whole.left_out.extend(Vec::from_iter(
-                part.left_out.iter().filter(|it| !whole.left_out.contains(it)).cloned(),
-            ));
-            whole.sweep.is_complete &= part.sweep.is_complete;
-            whole.coverage.add(part.coverage.clone(), part.coverage.last_new);
-            part.inconclusive
-                .iter()
-                .for_each(|(why, runs)| *whole.inconclusive.entry(why.clone()).or_default() += runs);
+            add_counts(&mut whole, part);
         }
         // The parts have run side by side.
         whole.coverage.last_new = whole.runs.min(whole.coverage.last_new * parts.len() as u64);
+
         let mut all: Vec<_> = parts
             .iter()
             .flat_map(|(path, part)| part.findings.iter().enumerate().map(move |it| (path, it)))
@@ -174,23 +164,47 @@ impl Folder {
         });
         for (path, (from, finding)) in all {
             if !whole.findings.iter().any(|known| known.explains(&finding.rule, &finding.plan, u64::MAX)) {
-                let to = whole.findings.len();
-                for ending in ["capsule", "json"] {
-                    write(file(out, to, ending), &read(&file(path, from, ending))?)?;
-                }
-                let old = replay(path, from, finding);
-                let new = replay(out, to, finding);
-                let page = page::with_replay(&read(&file(path, from, "html"))?, &new);
-                write(file(out, to, "html"), &page::with_timeline(&page, &timeline(from), &timeline(to)))?;
-                // Earlier releases wrote no timeline.
-                if let Ok(watched) = read(&path.join(timeline(from))) {
-                    write(out.join(timeline(to)), &watched.replace(&escape(&old), &escape(&new)))?;
-                }
+                copy_finding(finding, (path, from), (out, whole.findings.len()))?;
                 whole.findings.push(finding.clone());
             }
         }
-        folder.save(&whole).map(|()| whole)
+        folder.save(&whole)?;
+        Ok(whole)
     }
+}
+
+fn add_counts(whole: &mut Search, part: &Search) {
+    whole.runs += part.runs;
+    whole.sweep.runs += part.sweep.runs;
+    whole.sweep.recorded = whole.sweep.recorded.min(part.sweep.recorded);
+    whole.sweep.is_complete &= part.sweep.is_complete;
+    whole.is_unproven |= part.is_unproven;
+    let further = Vec::from_iter(part.left_out.iter().filter(|it| !whole.left_out.contains(it)).cloned());
+    whole.left_out.extend(further);
+    whole.coverage.add(part.coverage.clone(), part.coverage.last_new);
+    for (why, runs) in &part.inconclusive {
+        *whole.inconclusive.entry(why.clone()).or_default() += runs;
+    }
+}
+
+/// Copies the files of a finding from one folder and index to another, and corrects the command and the link on its pages.
+fn copy_finding(
+    finding: &Finding,
+    (path, from): (&Path, usize),
+    (out, to): (&Path, usize),
+) -> Result<(), Error> {
+    for ending in ["capsule", "json"] {
+        write(file(out, to, ending), &read(&file(path, from, ending))?)?;
+    }
+    let old = replay(path, from, finding);
+    let new = replay(out, to, finding);
+    let page = page::with_replay(&read(&file(path, from, "html"))?, &new);
+    write(file(out, to, "html"), &page::with_timeline(&page, &timeline(from), &timeline(to)))?;
+    // Earlier releases wrote no timeline.
+    if let Ok(watched) = read(&path.join(timeline(from))) {
+        write(out.join(timeline(to)), &watched.replace(&escape(&old), &escape(&new)))?;
+    }
+    Ok(())
 }
 
 fn in_order(folders: &[PathBuf]) -> Result<Vec<(&PathBuf, Search)>, Error> {

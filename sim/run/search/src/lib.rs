@@ -36,6 +36,7 @@ mod repairs;
 mod routines;
 mod rule_name;
 mod rules;
+mod scenario;
 mod search;
 mod setting;
 mod shrink;

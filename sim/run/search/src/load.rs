@@ -59,8 +59,12 @@ impl Dice {
 
     /// Operations that are under way at a fault are the ones that get lost or repeated.
     pub fn burst(&mut self, variant: &Variant, storm: &[Step]) -> Option<Setting> {
-        let at = variant.first_fault + (!storm.is_empty() && self.one_in(8)).then(|| self.pick(storm))?.at;
-        let [from, to] = [at.saturating_sub(300), at + 500].map(span);
+        if storm.is_empty() || !self.one_in(8) {
+            return None;
+        }
+        let at = variant.first_fault + self.pick(storm).at;
+        let from = span(at.saturating_sub(300));
+        let to = span(at + 500);
         let rate = variant.load("rate");
         let label = format!("a burst of operations from {from} to {to}, and {} afterwards", rate.as_str()?);
         Some(load(

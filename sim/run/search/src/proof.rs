@@ -33,6 +33,27 @@ fn stays_down(plan: &Plan, ran: &Ran) -> bool {
         && count(Life::Exited) > 0
 }
 
+/// Returns the plan whose run would prove a broken rule. It is the same plan if this run is proof enough.
+fn plan_for_proof(plan: &Plan, ran: &Ran, rule: &Rule) -> Plan {
+    let records = &ran.outcome.records;
+    let mut next = plan.in_full();
+    if rule.name == RuleName::NoRestart {
+        // A finale at a fixed time also meets a system in which a member is still down, and nothing is promised for that.
+        if ran.finale_began.is_none_or(|began| has_exited_before(records, began)) {
+            next.finale.clear();
+        }
+        next.restarted.extend(exited(records).into_iter().filter(|it| !plan.restarted.contains(it)));
+        // Most servers that have exited do start again, and a short run shows that.
+        if next.restarted != plan.restarted || stays_down(plan, ran) {
+            return next;
+        }
+    }
+    if rule.proof != Proof::AnyRun {
+        next.is_patient = true;
+    }
+    next
+}
+
 impl Lab<'_> {
     /// Follows up the first rule that a run has broken, if that is `wanted`.
     pub(crate) fn prove(
@@ -75,27 +96,16 @@ impl Lab<'_> {
         repeated: Option<&Rule>,
     ) -> Result<Proven, Stopped> {
         let Some(rule) = ran.broken.first().cloned() else { return Ok(Ok(None)) };
-        let mut next = plan.in_full();
-        if rule.name == RuleName::NoRestart {
-            // A finale at a fixed time also meets a system in which a member is still down, and nothing is promised for that.
-            if ran.finale_began.is_none_or(|began| has_exited_before(&ran.outcome.records, began)) {
-                next.finale.clear();
-            }
-            next.restarted
-                .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
-        }
-        // Most servers that have exited do start again, and a short run shows that.
+        let next = plan_for_proof(plan, &ran, &rule);
         let tries_restart = next.restarted != plan.restarted;
-        next.is_patient |= rule.proof != Proof::AnyRun
-            && !tries_restart
-            && !(rule.name == RuleName::NoRestart && stays_down(plan, &ran));
         if !wanted(&rule) && !tries_restart {
             return Ok(Ok(None));
         }
         let repeats = if repeated.is_some_and(|it| it.is_like(&rule)) { PATIENT_REPEATS } else { REPEATS };
         if rule.proof == Proof::SeveralSeeds && !self.repeats(plan, &rule, repeats)? {
             return Ok(Ok(None));
-        } else if next == *plan {
+        }
+        if next == *plan {
             return Ok(Ok(Some(Shown { plan: next, rule, ran })));
         }
         let proven = match self.run(&next)? {

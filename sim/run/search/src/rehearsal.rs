@@ -19,11 +19,15 @@ impl Subject {
         let mut subject = Subject::described(loaded, backend, gallery)?;
         let library = subject.use_built_in_client();
         let mut ran = subject.rehearse();
-        if let Some((library, why)) = library.zip(
-            ran.as_ref().err().filter(|why| !matches!(why, Doubt::NoDigest { .. })).map(Doubt::to_string),
-        ) {
+        if let Some(library) = library
+            && let Err(why) = &ran
+            && !matches!(why, Doubt::NoDigest { .. })
+        {
+            let why = why.to_string();
             subject.left_out.push(format!("the built-in client: {}", why.lines().next().unwrap_or_default()));
-            subject.base.pointer_mut(CLIENT).into_iter().for_each(|client| *client = library.clone());
+            if let Some(client) = subject.base.pointer_mut(CLIENT) {
+                *client = library;
+            }
             ran = subject.rehearse();
         }
         if let Err(Doubt::NotWholeAtStart { flaw }) = &ran {

@@ -17,10 +17,12 @@ impl Dice {
     pub fn interrupted_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
         let mut steps = Vec::new();
         let mut at = self.below(500);
-        let count = match () {
-            () if !variant.majority_may_fail => 1,
-            () if self.is_frugal => 1 + self.below(3),
-            () => 3 + self.below(5),
+        let count = if !variant.majority_may_fail {
+            1
+        } else if self.is_frugal {
+            1 + self.below(3)
+        } else {
+            3 + self.below(5)
         };
         let safe = variant.commands.iter().filter(|it| !it.risky);
         for command in self.shuffled(safe).into_iter().take(count as usize) {
@@ -56,7 +58,8 @@ impl Dice {
         let next = self.below(procedure.then.len() as u64) as usize;
         let mut faults = Vec::new();
         let mut at = procedure.then[next].at;
-        for _ in 0..if variant.majority_may_fail && variant.starts_cheaply { 1 + self.below(3) } else { 1 } {
+        let count = if variant.majority_may_fail && variant.starts_cheaply { 1 + self.below(3) } else { 1 };
+        for _ in 0..count {
             let target = if variant.majority_may_fail { self.target(variant) } else { self.node(variant) };
             let kinds = [HostCrash, Crash, Crash, Reset, Reset, Cut, Pause];
             let fault = Step { at, ..self.fault_among(&kinds, &target, variant)? };
@@ -77,7 +80,13 @@ impl Dice {
     ) -> Vec<&'a Command> {
         let all = Vec::from_iter(variant.commands.iter().filter(|it| is_fit(it)));
         let wanted = self.scale(most / 4, if self.is_frugal { most / 2 } else { most });
-        all.iter().copied().filter(|_| self.below(all.len() as u64) < wanted).collect()
+        let mut chosen = Vec::new();
+        for command in &all {
+            if self.below(all.len() as u64) < wanted {
+                chosen.push(*command);
+            }
+        }
+        chosen
     }
 
     /// One node gets many commands in turn.
@@ -118,7 +127,8 @@ impl Dice {
             2 * variant.commands.iter().filter(|it| it.is_built_in()).count() > variant.commands.len();
         let mut steps = Vec::new();
         let mut at = 0;
-        for _ in 0..if are_cheap { 1 + self.below(4) } else { 1 } {
+        let pauses = if are_cheap { 1 + self.below(4) } else { 1 };
+        for _ in 0..pauses {
             let target = if self.one_in(3) { self.replica(variant) } else { self.primary(variant) };
             steps.push(Step { at, lasts: 200, ..self.fault_among(&[Pause], &target, variant)? });
             let is_for_it = |it: &Command| {

@@ -5,16 +5,19 @@ use crate::rule_name::RuleName;
 use crate::step::span;
 use crate::template::{message_of, template};
 use crate::variant::Variant;
+use Proof::{AnyRun, PatientRun, SeveralSeeds};
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::programs::{Crash, Digest};
-use firedrill_checkers::record::{Fact, Life, Mark, NodeClass, Observation, Records, Sentence};
+use firedrill_checkers::record::{Fact, FaultKind, Life, Mark, NodeClass, Observation, Records, Sentence};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
 const COMPLAINS_WITHIN_MICROS: u64 = 50_000;
+pub(crate) const NO_LOST_WRITES: &str = "rpo.writes == 0";
+pub(crate) const LINEARIZABLE: &str = "linearizable";
 pub(crate) const DIGESTS: &str = "digests <= 1";
 
 /// The symptoms of the rules that stand for a promise.
@@ -58,55 +61,127 @@ pub(crate) struct Rule {
     pub proof: Proof,
 }
 
+/// Collects the rules of a plan, without those that one of its steps excuses.
+struct Rules<'a> {
+    plan: &'a Plan,
+    variant: &'a Variant,
+    all: Vec<Rule>,
+}
+
 /// Returns the rules of a plan, causes before their usual consequences.
-#[rustfmt::skip]
 pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
-    use {Proof::*, RuleName::*, symptoms::*};
-    let mut rules = Vec::new();
-    let mut add = |applies: bool, proof, name, expect: &str, symptom: &str| {
-        rules.extend((applies && !plan.excuses(name)).then(|| Rule { name, symptom: symptom.into(), expect: expect.into(), proof }));
-    };
-    let Variant { is_real, is_durable, is_linearizable, converges, has_primary, .. } = *variant;
-    // Kubernetes leaves the containers of a replaced pod down.
-    let keeps_nodes = !variant.has_pods();
-    add(is_real, AnyRun, Assertion, &format!("log /^{FAILED_ASSERTION}/ == 0"), "an assertion fails");
-    add(is_real, AnyRun, Crash, "crashes == 0", CRASH);
-    add(keeps_nodes, PatientRun, NoRestart, "nodes_down == 0", "a server cannot start again");
-    add(is_durable, PatientRun, SplitBrain, "split_brain.grade <= 3", "two primaries acknowledge different writes");
-    add(is_durable, PatientRun, LostWrites, "rpo.writes == 0", LOSS);
-    add(variant.is_ordered && plan.loses_only_unsynced_data(), PatientRun, LostWrites, "rpo.holes == 0", HOLES);
-    add(is_linearizable, AnyRun, Linearizability, "linearizable", NOT_LINEARIZABLE);
-    // If a manual failover fails, the rule for that says so.
-    add(plan.kind_of_finale() != Some(Finale::ManualFailover), PatientRun, NoRecovery, "stuck == 0", NO_RECOVERY);
-    // The metric `converged` also demands that every member runs.
-    let must_return = !plan.excuses(NotWhole);
-    add(converges && must_return, PatientRun, Divergence, "converged", COPIES_DIFFER);
-    add(variant.checks_whole, PatientRun, NotWhole, "whole", NOT_WHOLE);
-    add(converges && variant.base["probe"]["digest"].is_string(), PatientRun, Divergence, DIGESTS, DIGESTS_DIFFER);
-    if let Some(age) = variant.replicates_within.map(span) {
-        add(true, PatientRun, LostWrites, &format!("rpo.before_faults <= {age}"), OLD_LOSS);
-    }
-    for own in &variant.rules {
-        let proof = if own.several_seeds { SeveralSeeds } else { PatientRun };
-        add(own.after.is_none() || own.after == plan.occasion(), proof, Expectation, &own.expect, &own.symptom);
-    }
-    let may_stay_broken = plan.storm.iter().any(|step| step.breaks.contains(&NotWhole));
-    // A restart of servers that have exited is the last fault, so the metrics below would describe that.
-    let Some(gap) = plan.allowed_gap(variant).filter(|_| !may_stay_broken && plan.restarted.is_empty()) else { return rules };
-    let in_time = &format!("last_fault.write_gap <= {}", span(gap));
-    match plan.kind_of_finale() {
-        Some(Finale::Switchover) => {
-            add(true, SeveralSeeds, Switchover, in_time, SLOW_SWITCHOVER);
-            add(has_primary, SeveralSeeds, Switchover, "last_fault.failovers >= 1", "an accepted switchover does not take place");
+    let mut rules = Rules { plan, variant, all: Vec::new() };
+    rules.add_for_processes();
+    rules.add_for_safety();
+    rules.add_for_recovery();
+    rules.add_from_description();
+    rules.add_for_finale();
+    rules.all
+}
+
+impl Rules<'_> {
+    fn add(&mut self, proof: Proof, name: RuleName, expect: &str, symptom: &str) {
+        if !self.plan.excuses(name) {
+            self.all.push(Rule { name, symptom: symptom.into(), expect: expect.into(), proof });
         }
-        Some(Finale::Failure) => {
-            add(true, SeveralSeeds, Failover, in_time, NO_TAKEOVER);
-            add(has_primary, SeveralSeeds, Failover, "last_fault.failovers <= 1", "one failure causes several failovers");
-        }
-        Some(Finale::ManualFailover) => add(true, SeveralSeeds, Failover, in_time, "a replica that an operator promotes takes no writes"),
-        _ => add(true, SeveralSeeds, Switchover, in_time, SLOW_INTERRUPTION),
     }
-    rules
+
+    fn add_for_processes(&mut self) {
+        if self.variant.is_real {
+            self.add(
+                AnyRun,
+                RuleName::Assertion,
+                &format!("log /^{FAILED_ASSERTION}/ == 0"),
+                "an assertion fails",
+            );
+            self.add(AnyRun, RuleName::Crash, "crashes == 0", symptoms::CRASH);
+        }
+        // Kubernetes leaves the containers of a replaced pod down.
+        if !self.variant.has_pods() {
+            self.add(PatientRun, RuleName::NoRestart, "nodes_down == 0", "a server cannot start again");
+        }
+    }
+
+    fn add_for_safety(&mut self) {
+        if self.variant.is_durable {
+            let symptom = "two primaries acknowledge different writes";
+            self.add(PatientRun, RuleName::SplitBrain, "split_brain.grade <= 3", symptom);
+            self.add(PatientRun, RuleName::LostWrites, NO_LOST_WRITES, symptoms::LOSS);
+        }
+        if self.variant.is_ordered && self.plan.loses_only_unsynced_data() {
+            self.add(PatientRun, RuleName::LostWrites, "rpo.holes == 0", symptoms::HOLES);
+        }
+        if self.variant.is_linearizable {
+            self.add(AnyRun, RuleName::Linearizability, LINEARIZABLE, symptoms::NOT_LINEARIZABLE);
+        }
+    }
+
+    fn add_for_recovery(&mut self) {
+        let variant = self.variant;
+        // If a manual failover fails, the rule for that says so.
+        if self.plan.kind_of_finale() != Some(Finale::ManualFailover) {
+            self.add(PatientRun, RuleName::NoRecovery, "stuck == 0", symptoms::NO_RECOVERY);
+        }
+        // The metric `converged` also demands that every member runs.
+        if variant.converges && !self.plan.excuses(RuleName::NotWhole) {
+            self.add(PatientRun, RuleName::Divergence, "converged", symptoms::COPIES_DIFFER);
+        }
+        if variant.checks_whole {
+            self.add(PatientRun, RuleName::NotWhole, "whole", symptoms::NOT_WHOLE);
+        }
+        if variant.converges && variant.base["probe"]["digest"].is_string() {
+            self.add(PatientRun, RuleName::Divergence, DIGESTS, symptoms::DIGESTS_DIFFER);
+        }
+        if let Some(age) = variant.replicates_within.map(span) {
+            self.add(
+                PatientRun,
+                RuleName::LostWrites,
+                &format!("rpo.before_faults <= {age}"),
+                symptoms::OLD_LOSS,
+            );
+        }
+    }
+
+    fn add_from_description(&mut self) {
+        for own in &self.variant.rules {
+            if own.after.is_none() || own.after == self.plan.occasion() {
+                let proof = if own.several_seeds { SeveralSeeds } else { PatientRun };
+                self.add(proof, RuleName::Expectation, &own.expect, &own.symptom);
+            }
+        }
+    }
+
+    fn add_for_finale(&mut self) {
+        let plan = self.plan;
+        let may_stay_broken = plan.storm.iter().any(|step| step.breaks.contains(&RuleName::NotWhole));
+        // A restart of servers that have exited is the last fault, so the metrics below would describe that.
+        if may_stay_broken || !plan.restarted.is_empty() {
+            return;
+        }
+        let Some(gap) = plan.allowed_gap(self.variant) else { return };
+        let in_time = &format!("last_fault.write_gap <= {}", span(gap));
+        match plan.kind_of_finale() {
+            Some(Finale::Switchover) => {
+                self.add(SeveralSeeds, RuleName::Switchover, in_time, symptoms::SLOW_SWITCHOVER);
+                if self.variant.has_primary {
+                    let symptom = "an accepted switchover does not take place";
+                    self.add(SeveralSeeds, RuleName::Switchover, "last_fault.failovers >= 1", symptom);
+                }
+            }
+            Some(Finale::Failure) => {
+                self.add(SeveralSeeds, RuleName::Failover, in_time, symptoms::NO_TAKEOVER);
+                if self.variant.has_primary {
+                    let symptom = "one failure causes several failovers";
+                    self.add(SeveralSeeds, RuleName::Failover, "last_fault.failovers <= 1", symptom);
+                }
+            }
+            Some(Finale::ManualFailover) => {
+                let symptom = "a replica that an operator promotes takes no writes";
+                self.add(SeveralSeeds, RuleName::Failover, in_time, symptom);
+            }
+            _ => self.add(SeveralSeeds, RuleName::Switchover, in_time, symptoms::SLOW_INTERRUPTION),
+        }
+    }
 }
 
 /// Says how far the failover came during the last fault, because failovers that stop at different steps have different causes.
@@ -132,7 +207,9 @@ fn follows_disk_error(seen: &Observation, plan: &Plan, records: &Records) -> boo
     let mut earlier =
         records.journal.faults.iter().filter(|it| it.began.at <= seen.instant.at && it.effects > 0);
     plan.spoils_files()
-        && earlier.any(|it| matches!(it.kind.as_str(), "disk" | "damage") && it.targets.contains(&seen.node))
+        && earlier.any(|it| {
+            matches!(it.fault_kind(), FaultKind::Disk | FaultKind::Damage) && it.targets.contains(&seen.node)
+        })
 }
 
 fn telling_line(crash: &Crash) -> Option<&String> {
@@ -196,9 +273,9 @@ fn with_read_error(disagreement: &str, records: &Records) -> String {
         Fact::Note(line) => Some(line.strip_prefix(member)?.strip_prefix(':')?.split_once(": ")?.1),
         _ => None,
     });
-    match error.filter(|_| Sentence::SilentMember.matches(disagreement)) {
-        Some(error) => format!("{disagreement}: {error}"),
-        None => disagreement.to_owned(),
+    match error {
+        Some(error) if Sentence::SilentMember.matches(disagreement) => format!("{disagreement}: {error}"),
+        _ => disagreement.to_owned(),
     }
 }
 
@@ -229,9 +306,10 @@ impl Rule {
         match self.name {
             RuleName::Assertion => {
                 let message = records.observations.iter().find_map(|seen| match &seen.fact {
-                    Fact::Note(line) => line
-                        .strip_prefix(FAILED_ASSERTION)
-                        .filter(|_| !follows_disk_error(seen, plan, records)),
+                    Fact::Note(line) => {
+                        let message = line.strip_prefix(FAILED_ASSERTION)?;
+                        if follows_disk_error(seen, plan, records) { None } else { Some(message) }
+                    }
                     _ => None,
                 })?;
                 self.symptom += &format!(": {message}");
@@ -245,11 +323,12 @@ impl Rule {
             RuleName::NotWhole => {
                 let flaw = run.whole.as_ref()?.flaws.first()?;
                 let what = flaw.what.split(" (").next().unwrap_or_default();
-                let of_member = what.strip_prefix(&flaw.member).filter(|_| !flaw.member.is_empty());
-                self.symptom += &format!(
-                    ": {}",
-                    template(&of_member.map_or(what.to_owned(), |rest| format!("a member{rest}")))
-                );
+                // The same problem of another member is the same symptom.
+                let anonymous = match what.strip_prefix(&flaw.member) {
+                    Some(rest) if !flaw.member.is_empty() => format!("a member{rest}"),
+                    _ => what.to_owned(),
+                };
+                self.symptom += &format!(": {}", template(&anonymous));
                 // Only their errors tell apart the services that do not start.
                 self.add_complaint(crashes(run).rfind(|it| it.node == flaw.member), records);
             }
@@ -267,7 +346,10 @@ impl Rule {
 
     /// The millisecond at which a server has crashed. No later step can be a cause of that.
     pub fn broken_at(&self, run: &Measurement) -> Option<u64> {
-        crash_by_bug(run).filter(|_| self.name == RuleName::Crash).map(|crash| crash.at.0 / 1_000)
+        if self.name != RuleName::Crash {
+            return None;
+        }
+        crash_by_bug(run).map(|crash| crash.at.0 / 1_000)
     }
 
     /// Describes the evidence. A crash takes several lines.

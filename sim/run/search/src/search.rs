@@ -124,14 +124,17 @@ impl Search {
             .map_or(runs, |part| runs.saturating_sub(part.number as u64 - 1).div_ceil(part.of as u64));
         // A search is often continued to complete its findings.
         let mut shrinks_all = true;
-        while self.shrink_findings(lab, shrinks_all, keep)?
-            && self.runs < runs
-            && !self.is_complete()
-            && self.advance(lab, runs - self.runs, keep)?
-        {
+        loop {
+            let has_stopped = !self.shrink_findings(lab, shrinks_all, keep)?;
+            if has_stopped || self.runs >= runs || self.is_complete() {
+                return Ok(());
+            }
+            let has_stopped = !self.advance(lab, runs - self.runs, keep)?;
+            if has_stopped {
+                return Ok(());
+            }
             shrinks_all = self.runs >= runs || self.is_complete() || lab.is_late();
         }
-        Ok(())
     }
 
     /// Whether it has nothing left to try. Only a sweep that runs alone gets that far.
@@ -170,14 +173,28 @@ impl Search {
                 continue;
             }
             let shown = self.take(lab.subject, tried)?;
-            let storm = shown.iter().filter(|it| it.plan.is_first_start()).flat_map(|it| &it.plan.storm);
-            self.sweep
-                .failed_first_starts
-                .extend(storm.filter(|it| it.wider.is_some()).map(|it| it.target().to_owned()).take(1));
-            self.findings.extend(shown.as_ref().map(|shown| Finding::new(shown, self.runs, lab)));
+            if let Some(shown) = &shown {
+                self.add_finding(shown, lab);
+            }
             keep(self, shown.as_ref().map(|shown| (self.findings.len() - 1, shown)))?;
         }
         Ok(true)
+    }
+
+    fn add_finding(&mut self, shown: &Shown, lab: &Lab<'_>) {
+        if shown.plan.is_first_start()
+            && let Some(crash) = shown.plan.storm.iter().find(|it| it.wider.is_some())
+        {
+            self.sweep.failed_first_starts.insert(crash.target().to_owned());
+        }
+        self.findings.push(Finding::new(shown, self.runs, lab));
+    }
+
+    /// Records a part of the search that is left out, unless it is known already.
+    pub(crate) fn leave_out(&mut self, what: String) {
+        if !self.left_out.contains(&what) {
+            self.left_out.push(what);
+        }
     }
 
     fn try_plan(&self, lab: &Lab<'_>, plan: &Plan) -> Result<Tried, Stopped> {
@@ -220,7 +237,7 @@ impl Search {
     fn skip_needless_trial(&mut self) -> bool {
         let Some(node) = self.failed_first_start(&self.pending[0]) else { return false };
         let what = format!("further crash states of the first start of {node}, which has a finding");
-        self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        self.leave_out(what);
         self.coverage.classes.give_up(&self.pending.remove(0).purpose);
         true
     }
@@ -244,12 +261,7 @@ impl Search {
             return Err(subject.does_not_work(why));
         }
         let plan = self.pending.remove(0);
-        for setting in plan.settings.iter().filter(|it| it.patch.get("load").is_none()) {
-            self.coverage.settings.entry(setting.label.clone()).or_default()[usize::from(tried.is_err())] +=
-                1;
-        }
-        self.runs += u64::from(plan.purpose == Purpose::Storm || self.strategy == Strategy::Crashes);
-        self.sweep.runs += u64::from(plan.purpose != Purpose::Storm);
+        self.count_run(&plan, tried.is_ok());
         let has_failed = is_known || matches!(tried, Ok(Some(_)));
         if tried.is_err() && matches!(plan.purpose, Purpose::Trial { .. }) {
             coverage.classes = Default::default();
@@ -260,16 +272,38 @@ impl Search {
         match tried {
             Ok(shown) => Ok(shown.filter(|new| !self.has_just_found(&new.rule))),
             Err(why) => {
-                let has_room = |why: &&str| {
-                    self.inconclusive.len() < REASONS_MAX
-                        || self.inconclusive.contains_key(*why)
-                        || is_early_crash(why)
-                };
-                let why = why.lines().next().filter(has_room).unwrap_or("other reasons");
-                *self.inconclusive.entry(why.to_owned()).or_default() += 1;
+                self.count_inconclusive(&why);
                 Ok(None)
             }
         }
+    }
+
+    fn count_run(&mut self, plan: &Plan, is_conclusive: bool) {
+        for setting in plan.settings.iter().filter(|it| it.patch.get("load").is_none()) {
+            let [worked, failed] = self.coverage.settings.entry(setting.label.clone()).or_default();
+            if is_conclusive {
+                *worked += 1;
+            } else {
+                *failed += 1;
+            }
+        }
+        if plan.purpose == Purpose::Storm || self.strategy == Strategy::Crashes {
+            self.runs += 1;
+        }
+        if plan.purpose != Purpose::Storm {
+            self.sweep.runs += 1;
+        }
+    }
+
+    /// Keeps only a few different reasons. An early crash is always kept, because it decides the result of the search.
+    fn count_inconclusive(&mut self, why: &str) {
+        let has_room = |why: &&str| {
+            self.inconclusive.len() < REASONS_MAX
+                || self.inconclusive.contains_key(*why)
+                || is_early_crash(why)
+        };
+        let why = why.lines().next().filter(has_room).unwrap_or("other reasons");
+        *self.inconclusive.entry(why.to_owned()).or_default() += 1;
     }
 
     /// Returns false if the lab has stopped.

@@ -13,6 +13,7 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::backends::binary::ASSERTIONS;
 use firedrill_engine::gallery;
 use firedrill_engine::scenario::{self, LoadError, Loaded, Scenario};
+use firedrill_engine::systems::SystemConfig;
 use firedrill_engine::world::REDIS_WORDS;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -214,15 +215,16 @@ impl Subject {
             let mut possible = Vec::new();
             for value in values {
                 let setting = Setting::new(system, name, value);
-                let is_unused = system == "programs"
+                let is_unused = matches!(scenario.system, SystemConfig::Programs(_))
                     && !value.is_object()
                     && self.base["system"][system]["settings"][name].is_null();
                 let plan = Plan { settings: vec![setting.clone()], ..Plan::default() };
-                match if is_unused {
+                let checked = if is_unused {
                     Err("the description has no such setting".to_owned())
                 } else {
                     self.check(&plan)
-                } {
+                };
+                match checked {
                     Ok(()) => possible.push(setting),
                     Err(why) => self.left_out.push(format!("the setting `{}`: {why}", setting.label)),
                 }

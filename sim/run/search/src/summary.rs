@@ -43,8 +43,11 @@ impl Finding {
         let at = earlier.len();
         lines.extend(self.scene.iter().flat_map(|scene| scene.lines()));
         let is_same = |it: &Finding| it.replays.is_some() && it.explains(&self.rule, &self.plan, u64::MAX);
-        let same = earlier.iter().position(is_same).filter(|_| self.replays.is_some());
-        lines.extend(same.map(|at| format!("probably the same bug as finding {}", at + 1)));
+        if self.replays.is_some()
+            && let Some(same) = earlier.iter().position(is_same)
+        {
+            lines.push(format!("probably the same bug as finding {}", same + 1));
+        }
         lines.extend(self.caveat().map(str::to_owned));
         lines.push(format!("read it    {}", file(folder, at, "html").display()));
         lines.push(format!("replay it  {}", replay(folder, at, self)));
@@ -100,17 +103,15 @@ impl Search {
             count(tried),
             count(judged)
         );
-        line.extend(
-            (inconclusive > 0).then(|| format!(" The runs of {} more proved nothing.", count(inconclusive))),
-        );
-        line.extend(cut_off.then_some(" Further states exceeded the limits of the sweep."));
-        Some(
-            line + if self.sweep.is_complete {
-                " The sweep is complete."
-            } else {
-                " The sweep is not complete."
-            },
-        )
+        if inconclusive > 0 {
+            line += &format!(" The runs of {} more proved nothing.", count(inconclusive));
+        }
+        if cut_off {
+            line += " Further states exceeded the limits of the sweep.";
+        }
+        line +=
+            if self.sweep.is_complete { " The sweep is complete." } else { " The sweep is not complete." };
+        Some(line)
     }
 
     fn has_early_crash(&self) -> bool {
@@ -139,12 +140,13 @@ impl Search {
                 None => checked.push(words.clone()),
             }
         }
-        let mut lines =
-            Vec::from_iter((!checked.is_empty()).then(|| format!("Checked: {}.", checked.join(", "))));
-        lines.extend(
-            (!unchecked.is_empty())
-                .then(|| format!("Promised, but checked by no run: {}.", unchecked.join(", "))),
-        );
+        let mut lines = Vec::new();
+        if !checked.is_empty() {
+            lines.push(format!("Checked: {}.", checked.join(", ")));
+        }
+        if !unchecked.is_empty() {
+            lines.push(format!("Promised, but checked by no run: {}.", unchecked.join(", ")));
+        }
         let is_promised = |symptom: &str| self.symptoms.iter().any(|it| it == symptom);
         match runs(LOSS) {
             _ if self.symptoms.is_empty() || is_promised(LOSS) || is_promised(OLD_LOSS) => {}
@@ -165,12 +167,11 @@ impl Search {
                 None => unanswered += 1,
             }
         }
-        lines.extend((unanswered > 0).then(|| {
-            format!(
+        if unanswered > 0 {
+            lines.push(format!(
                 "{} never got an answer, which a fault can cause. `--format json` lists all commands with their successes.",
-                plural(unanswered, "command")
-            )
-        }));
+                plural(unanswered, "command")));
+        }
         lines
     }
 

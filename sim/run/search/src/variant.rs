@@ -5,8 +5,9 @@ use crate::kinds::Kind;
 use crate::rule_name::RuleName;
 use crate::step::Step;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::scenario::{LoadError, Scenario, load_begins, load_text, merge, view_of};
-use firedrill_servers::formula::{Formula, Scope};
+use firedrill_engine::scenario::{LoadError, Scenario, Workload, load_begins, load_text, merge, view_of};
+use firedrill_engine::systems::SystemConfig;
+use firedrill_servers::formula::{Formula, FormulaError, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -63,6 +64,11 @@ pub(crate) fn checked(scenario: &Value) -> Result<Scenario, String> {
     })
 }
 
+/// A part of a description without a condition always applies.
+fn applies(scope: &Scope, when: Option<&Formula>) -> Result<bool, FormulaError> {
+    when.map_or(Ok(true), |when| scope.condition(when))
+}
+
 impl Variant {
     pub fn new(mut base: Value, backend: Backend, description: &Description) -> Result<Variant, String> {
         base["duration"] = json!("10m");
@@ -86,7 +92,7 @@ impl Variant {
             data: names(data),
             arbiters: names(arbiters),
             // The services of a model stand for an operator's tools, and those of Kubernetes for its control plane.
-            services: if matches!(scenario.system.name(), "programs" | "compose") {
+            services: if matches!(scenario.system, SystemConfig::Programs(_) | SystemConfig::Compose(_)) {
                 names(view.services())
             } else {
                 Vec::new()
@@ -97,39 +103,65 @@ impl Variant {
             background: description.background.clone(),
             ..Variant::default()
         };
-        variant.evaluate(description, &scenario)?;
+        let scope = variant.scope(&scenario);
+        variant.evaluate_traits(description, &scope)?;
+        variant.evaluate_times(description, &scope, &scenario)?;
+        variant.evaluate_promises(description, &scope, &scenario)?;
+        variant.choose_kinds(description, &scope, &scenario)?;
+        variant.choose_commands(description, &scope)?;
+        for rule in &description.rules {
+            if applies(&scope, rule.when.as_ref())? {
+                variant.rules.push(rule.clone());
+            }
+        }
         variant.add_vocabulary(description);
         variant.kinds.retain(|kind| !kind.needs_names() || !view.host_names().is_empty());
         Ok(variant)
     }
 
-    fn evaluate(&mut self, description: &Description, scenario: &Scenario) -> Result<(), String> {
+    /// Returns the variables of the description's formulas: the settings of the system, and some facts about it.
+    fn scope(&self, scenario: &Scenario) -> Scope {
         let system = &self.base["system"][scenario.system.name()];
         let mut variables =
             if scenario.system.needs_real_programs() { &system["settings"] } else { system }.clone();
-        let latency = scenario.network.latency.p99;
-        let containers = scenario.system.runs_containers();
-        let has_upgrade = system["upgrade_to"].is_string();
-        merge(
-            &mut variables,
-            &json!({ "data_nodes": self.data.len(), "arbiters": self.arbiters.len(), "real": self.is_real, "latency": latency, "containers": containers, "sharded": self.shards > 1 }),
-        );
-        let scope = Scope::new(&variables);
-        let needed = |name: &str, formula| {
-            scope.promised_millis(formula)?.ok_or_else(|| format!("`{name}` needs a time"))
-        };
-        let applies = |when: &Option<Formula>| when.as_ref().map_or(Ok(true), |when| scope.condition(when));
-        let has_reads = scenario.workload.kind() != "queue";
+        let facts = json!({
+            "data_nodes": self.data.len(),
+            "arbiters": self.arbiters.len(),
+            "real": self.is_real,
+            "latency": scenario.network.latency.p99,
+            "containers": scenario.system.runs_containers(),
+            "sharded": self.shards > 1,
+        });
+        merge(&mut variables, &facts);
+        Scope::new(&variables)
+    }
+
+    fn evaluate_traits(&mut self, description: &Description, scope: &Scope) -> Result<(), FormulaError> {
         self.checks_whole = scope.condition(&description.whole)?;
         self.has_registers = scope.condition(&description.registers)?;
         self.starts_cheaply =
             !self.is_real || !self.has_pods() && scope.condition(&description.starts_cheaply)?;
-        self.settles =
-            needed("settles", &description.settles)?.max(if self.checks_whole { FIRST_ROLL_CALL } else { 0 });
+        Ok(())
+    }
+
+    fn evaluate_times(
+        &mut self,
+        description: &Description,
+        scope: &Scope,
+        scenario: &Scenario,
+    ) -> Result<(), String> {
+        let needed = |name: &str, formula| {
+            scope.promised_millis(formula)?.ok_or_else(|| format!("`{name}` needs a time"))
+        };
+        self.settles = needed("settles", &description.settles)?;
+        if self.checks_whole {
+            self.settles = self.settles.max(FIRST_ROLL_CALL);
+        }
         self.first_fault += self.settles;
         self.detection = needed("detection", &description.detection)?;
         self.rejoins = needed("rejoins", &description.rejoins)?;
         self.recovery = needed("recovery", &description.recovery)?;
+
         // A gap lasts from one successful probe to the next, so rarer probes make it longer.
         self.probes_every = scenario.probe.every.micros() / 1_000;
         let blur = self.probes_every.saturating_sub(USUAL_PROBES);
@@ -138,20 +170,50 @@ impl Variant {
         self.switchover = gap(&description.switchover)?;
         self.interrupted_switchover = gap(&description.interrupted_switchover)?;
         self.replicates_within = scope.promised_millis(&description.replicates_within)?;
+        Ok(())
+    }
+
+    /// A promise counts only if the workload can check it.
+    fn evaluate_promises(
+        &mut self,
+        description: &Description,
+        scope: &Scope,
+        scenario: &Scenario,
+    ) -> Result<(), FormulaError> {
+        let has_reads = !matches!(scenario.workload, Workload::Queue(_));
+        let has_lists = matches!(scenario.workload, Workload::Append(_));
         self.is_durable = scope.condition(&description.durable)?;
-        self.is_ordered = scope.condition(&description.ordered)? && scenario.workload.kind() == "append";
+        self.is_ordered = scope.condition(&description.ordered)? && has_lists;
         self.is_linearizable = scope.condition(&description.linearizable)? && has_reads;
         self.converges = scope.condition(&description.converges)? && has_reads;
         self.majority_may_fail = scope.condition(&description.majority_may_fail)?;
-        let of_programs = [(Kind::DiskError, self.is_real), (Kind::Upgrade, has_upgrade)];
-        for kind in Kind::USUAL
-            .iter()
-            .chain(of_programs.iter().filter(|(_, applies)| *applies).map(|(kind, _)| kind))
-            .filter(|kind| !description.faults.contains_key(kind))
-            .chain(description.faults.keys())
-        {
-            self.kinds.extend(applies(&description.faults.get(kind).cloned())?.then_some(kind));
+        Ok(())
+    }
+
+    /// Every kind that suits the system is allowed, unless the description has a condition for it.
+    fn choose_kinds(
+        &mut self,
+        description: &Description,
+        scope: &Scope,
+        scenario: &Scenario,
+    ) -> Result<(), FormulaError> {
+        self.kinds = Kind::USUAL.to_vec();
+        if self.is_real {
+            self.kinds.push(Kind::DiskError);
         }
+        if self.base["system"][scenario.system.name()]["upgrade_to"].is_string() {
+            self.kinds.push(Kind::Upgrade);
+        }
+        self.kinds.retain(|kind| !description.faults.contains_key(kind));
+        for (kind, condition) in &description.faults {
+            if scope.condition(condition)? {
+                self.kinds.push(*kind);
+            }
+        }
+        Ok(())
+    }
+
+    fn choose_commands(&mut self, description: &Description, scope: &Scope) -> Result<(), String> {
         for command in &description.commands {
             if (command.switchover || command.failover) && !command.then.is_empty() {
                 return Err(format!(
@@ -159,11 +221,12 @@ impl Variant {
                     command.words
                 ));
             }
+            let Some(command) = command.applied(&|when| applies(scope, when.as_ref()))? else { continue };
+            if command.is_built_in() && !self.is_real {
+                continue;
+            }
             let list = if command.failover { &mut self.manual_failovers } else { &mut self.commands };
-            list.extend(command.applied(&applies)?.filter(|it| self.is_real || !it.is_built_in()));
-        }
-        for rule in &description.rules {
-            self.rules.extend(applies(&rule.when)?.then(|| rule.clone()));
+            list.push(command);
         }
         Ok(())
     }

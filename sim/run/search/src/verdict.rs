@@ -4,12 +4,12 @@ use crate::description::Description;
 use crate::plan::{COMMAND_LASTS, Plan};
 use crate::repairs;
 use crate::rule_name::RuleName;
-use crate::rules::{DIGESTS, Proof, Rule, exited};
+use crate::rules::{DIGESTS, LINEARIZABLE, NO_LOST_WRITES, Proof, Rule, exited};
 use crate::sweep::Purpose;
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::{Records, Sentence};
+use firedrill_checkers::record::{FaultKind, Records, Sentence};
 use std::fmt;
 
 /// The reason why a run proves nothing.
@@ -64,7 +64,8 @@ pub(crate) fn finale_began(plan: &Plan, variant: &Variant, records: &Records) ->
 /// A procedure that has failed half way leaves a configuration for which nothing is promised.
 fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
     let faults = records.journal.faults.iter();
-    let failed = faults.filter(|it| it.kind == "command" && it.effects < it.targets.len().max(1) as u64);
+    let failed = faults
+        .filter(|it| it.fault_kind() == FaultKind::Command && it.effects < it.targets.len().max(1) as u64);
     let mut failed = failed.filter_map(|it| it.command());
     let parts = plan.storm.iter().flat_map(|step| {
         step.then.iter().chain((step.is_sent_to_each() && !step.then.is_empty()).then_some(step))
@@ -75,7 +76,7 @@ fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
 /// Whether a strike may have cut a command of a procedure short. It must then have stopped a node that had just got a command.
 fn has_struck_procedure(plan: &Plan, records: &Records) -> bool {
     let (commands, faults): (Vec<_>, Vec<_>) =
-        records.journal.faults.iter().partition(|it| it.kind == "command");
+        records.journal.faults.iter().partition(|it| it.fault_kind() == FaultKind::Command);
     let mut pairs = commands.iter().flat_map(|command| faults.iter().map(move |fault| (command, fault)));
     plan.strikes_within_procedure()
         && pairs.any(|(command, fault)| {
@@ -94,25 +95,29 @@ pub(crate) fn is_early_crash(reason: &str) -> bool {
 
 /// Returns the reason if the system did not work even before its first fault.
 fn bad_start(run: &Measurement, records: &Records) -> Option<Doubt> {
-    let has_written = records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok());
-    let flaw = run.whole.iter().flat_map(|it| &it.flaws_at_start).next();
-    let problem = run.problems().first().cloned();
-    problem
-        .or((!has_written).then(|| "no write ever succeeded".to_owned()))
-        .map(Doubt::Other)
-        .or(flaw.map(|flaw| Doubt::NotWholeAtStart { flaw: flaw.what.clone() }))
+    if let Some(problem) = run.problems().first() {
+        return Some(Doubt::Other(problem.clone()));
+    }
+    if !records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok()) {
+        return Some(Doubt::Other("no write ever succeeded".to_owned()));
+    }
+    let flaw = run.whole.as_ref()?.flaws_at_start.first()?;
+    Some(Doubt::NotWholeAtStart { flaw: flaw.what.clone() })
 }
 
 /// Returns the reason if a promise about the data could not be checked.
 fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Option<Doubt> {
     let checks = |expect: &str| rules.iter().any(|rule| rule.expect == expect);
-    let is_undecided = checks("rpo.writes == 0") && run.rpo.writes.is_none()
-        || checks("linearizable") && matches!(run.linearizable, Linearizability::Unknown { .. });
-    let failed = records.digests.iter().find(|it| !it.is_ok && checks(DIGESTS));
-    let of_writes = is_undecided.then(|| "lost writes or linearizability could not be checked".to_owned());
-    of_writes
-        .map(Doubt::Other)
-        .or(failed.map(|it| Doubt::NoDigest { node: it.node.clone(), error: it.text.clone() }))
+    let is_undecided = checks(NO_LOST_WRITES) && run.rpo.writes.is_none()
+        || checks(LINEARIZABLE) && matches!(run.linearizable, Linearizability::Unknown { .. });
+    if is_undecided {
+        return Some(Doubt::Other("lost writes or linearizability could not be checked".to_owned()));
+    }
+    if !checks(DIGESTS) {
+        return None;
+    }
+    let failed = records.digests.iter().find(|it| !it.is_ok)?;
+    Some(Doubt::NoDigest { node: failed.node.clone(), error: failed.text.clone() })
 }
 
 /// The error says why the run proves nothing.

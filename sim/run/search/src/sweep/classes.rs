@@ -7,7 +7,7 @@ use crate::dice::Dice;
 use crate::lab::Ran;
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
-use firedrill_checkers::record::{self, Life, NodeClass};
+use firedrill_checkers::record::{self, FaultKind, Life, NodeClass};
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::campaign::Part;
 use serde::{Deserialize, Serialize};
@@ -101,8 +101,11 @@ fn states_by_class<'a>(
     let prefix = if plan.is_first_start() { "new " } else { "" };
     let end = steps.last().map_or(0, micros);
     for (node, info) in records.topology.nodes.iter().enumerate() {
-        let mut faults =
-            records.journal.faults.iter().filter(|it| it.kind != "command" && it.began.at.0 < end);
+        let mut faults = records
+            .journal
+            .faults
+            .iter()
+            .filter(|it| it.fault_kind() != FaultKind::Command && it.began.at.0 < end);
         let may_fail = match plan.purpose {
             Purpose::Trial { .. } => {
                 plan.storm.iter().any(|it| it.wider.is_some() && it.target() == info.name)
@@ -162,8 +165,12 @@ impl Classes {
         for (call, _) in calls.iter().zip(steps).filter(|(_, step)| states::matters(step)) {
             *own.calls.entry(call.to_string()).or_default() += 1;
         }
-        own.plans.extend((!own.by_name.is_empty()).then_some((digest, repeated)));
-        if let (Purpose::Trial { class, .. }, true) = (&plan.purpose, ran.has_met_triggers) {
+        if !own.by_name.is_empty() {
+            own.plans.insert(digest, repeated);
+        }
+        if let Purpose::Trial { class, .. } = &plan.purpose
+            && ran.has_met_triggers
+        {
             let is_judged = ran.finale_began.is_some();
             own.by_name.entry(class.clone()).or_default().progress =
                 if is_judged { Progress::Judged } else { Progress::Restarted };
@@ -187,7 +194,10 @@ impl Classes {
                     .max(if has_failed { Progress::Judged } else { Progress::Inconclusive });
                 let known = self.by_name.entry(class.clone()).or_default();
                 known.progress = known.progress.max(progress);
-                known.way.take_if(|_| progress != Progress::Restarted);
+                // After a glance, the same state still needs its verdict.
+                if progress != Progress::Restarted {
+                    known.way = None;
+                }
                 // Each trial has a recovery, which would soon look like the most common work of all.
                 found.by_name.retain(|name, _| !self.by_name.contains_key(name));
                 found.calls.retain(|call, _| !self.calls.contains_key(call));

@@ -83,17 +83,22 @@ impl Search {
     /// Returns the member of a trial, if its first start has a finding already. An unsafe set-up such as `initdb` would otherwise give
     /// one for each file that it creates.
     pub(crate) fn failed_first_start<'a>(&self, plan: &'a Plan) -> Option<&'a str> {
-        let is_trial = plan.is_first_start() && matches!(plan.purpose, Purpose::Trial { .. });
-        let node = plan.storm.iter().find(|it| is_trial && it.wider.is_some())?.target();
+        if !plan.is_first_start() || !matches!(plan.purpose, Purpose::Trial { .. }) {
+            return None;
+        }
+        let node = plan.storm.iter().find(|it| it.wider.is_some())?.target();
         self.sweep.failed_first_starts.contains(node).then_some(node)
     }
 
     /// Books the end of a history. The error says why its states cannot be tried, or cannot be judged.
     pub(crate) fn take_history(&mut self, subject: &Subject, purpose: &Purpose, error: Option<&String>) {
         let Purpose::History { name, is_first_start } = purpose else { return };
-        let Some(why) = error else { return self.sweep.recorded += 1 };
+        let Some(why) = error else {
+            self.sweep.recorded += 1;
+            return;
+        };
         let what = format!("the verdicts on {name}: {}", why.lines().next().unwrap_or_default());
-        self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        self.leave_out(what);
         // Entry points write most of their files then, so a sweep of containers proves little without it.
         let has_containers = subject.variant(&[]).is_ok_and(|it| it.has_containers());
         self.is_unproven |= *is_first_start && has_containers && self.strategy == Strategy::Crashes;

@@ -128,8 +128,10 @@ impl Classes {
             };
             class.trials += 1;
             let plan = way.trial(subject, &self.plans[&way.plan], (name, class.traits.crash, depth), dice);
-            class.way =
-                plan.as_ref().filter(|it| it.is_glance() && !it.excuses(RuleName::NotWhole)).map(|_| way);
+            // A glance leaves the state for a later trial with a verdict, if it can get one.
+            if plan.as_ref().is_some_and(|it| it.is_glance() && !it.excuses(RuleName::NotWhole)) {
+                class.way = Some(way);
+            }
             plans.extend(plan);
         }
         plans.compact_sort_by_key(|plan| {

@@ -5,7 +5,7 @@ use super::trial::strike_of;
 use crate::lab::Ran;
 use crate::plan::Plan;
 use crate::rules::last_complaint;
-use firedrill_checkers::record::{Life, Sentence, SimTime};
+use firedrill_checkers::record::{FaultKind, Life, Sentence, SimTime};
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_reports::text::plural;
 use serde::{Deserialize, Serialize};
@@ -62,7 +62,8 @@ impl Scene {
             let is_separator = |letter: char| !letter.is_alphanumeric() && !"._-".contains(letter);
             error.iter().flat_map(|line| line.split(is_separator)).any(|word| Some(word) == name)
         };
-        let lost = last.other_unsynced.as_ref().filter(|_| fault.kind == "host_crash" && !last.is_unsynced);
+        let has_lost_other_file = fault.fault_kind() == FaultKind::HostCrash && !last.is_unsynced;
+        let lost = if has_lost_other_file { last.other_unsynced.as_ref() } else { None };
         let file = earlier
             .clone()
             .take(SEARCHED_CALLS)
@@ -83,7 +84,8 @@ impl Scene {
 
     /// Returns no cause if the member has started without an error.
     pub fn cause(&self) -> Option<String> {
-        let call = self.last_calls.last().filter(|_| self.error.is_some())?;
+        self.error.as_ref()?;
+        let call = self.last_calls.last()?;
         Some(format!(
             "{} crashed just after the call “{} {}”, and then failed on the files that this had left.",
             self.node, call.call, call.path

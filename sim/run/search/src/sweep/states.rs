@@ -88,15 +88,17 @@ pub(super) fn calls_of(steps: &[DurableStep]) -> Vec<Rc<str>> {
 
 /// The last part of a path's folder that is no number. A program may name the same folder by a relative and by an absolute path.
 pub(super) fn folder_of(path: &str) -> &str {
-    path.rsplit(['/', ' '])
-        .skip(1)
-        .find(|part| part.contains(char::is_alphabetic))
-        .filter(|_| path.contains('/'))
-        .unwrap_or_default()
+    if !path.contains('/') {
+        return "";
+    }
+    path.rsplit(['/', ' ']).skip(1).find(|part| part.contains(char::is_alphabetic)).unwrap_or_default()
 }
 
 fn kinship(step: &DurableStep) -> Kinship {
-    match step.other_unsynced.as_deref().filter(|_| step.call != Syscall::Write) {
+    if step.call == Syscall::Write {
+        return Kinship::None;
+    }
+    match step.other_unsynced.as_deref() {
         Some(other) if path_template(other) == path_template(&step.path) => Kinship::SameKind,
         Some(other) if ["", folder_of(other)].contains(&folder_of(&step.path)) => Kinship::SameFolder,
         _ => Kinship::None,
@@ -190,7 +192,12 @@ pub(super) fn of_node<'a>(
             let step = &steps[at];
             let call = &*calls[at];
             let next = own.get(turn + 1).map_or("", |next| &calls[*next]);
-            (before, repeats) = if call == last { (before, REPEATS_MAX.min(repeats + 1)) } else { (last, 1) };
+            if call == last {
+                repeats = REPEATS_MAX.min(repeats + 1);
+            } else {
+                before = last;
+                repeats = 1;
+            }
             last = call;
             let common = Traits { call, ..career.traits_at(micros(step)) };
             // A sync changes nothing that a restarted process could see.

@@ -77,7 +77,9 @@ pub(super) fn strike_of<'a>(
     records: &'a Records,
     calls: &[DurableStep],
 ) -> Option<(usize, &'a FaultRecord)> {
-    let (event, waits) = step.trigger.as_ref().filter(|_| step.wider.is_some())?;
+    // Only the crashes of the sweep have a wider trigger.
+    step.wider.as_ref()?;
+    let (event, waits) = step.trigger.as_ref()?;
     let node = records.topology.nodes.iter().position(|it| event.node() == Some(&it.name))?;
     let watched = (origin + step.at) * 1_000 + step.micros..(origin + step.at + waits) * 1_000;
     let follows_call =
@@ -178,10 +180,12 @@ impl Way {
         // Without a whole system, a verdict could only wait in vain. A kubelet restarts a container later than a glance ends.
         let is_glance =
             (depth == Depth::Glance || earlier.excuses(RuleName::NotWhole)) && !variant.has_pods();
-        let lingers = match () {
-            () if !variant.data.contains(&self.node) && variant.has_containers() => SERVICE_IS_WATCHED,
-            () if is_glance => GLANCE_LASTS,
-            () => 0,
+        let lingers = if !variant.data.contains(&self.node) && variant.has_containers() {
+            SERVICE_IS_WATCHED
+        } else if is_glance {
+            GLANCE_LASTS
+        } else {
+            0
         };
         let purpose = Purpose::Trial { class: class.to_owned(), trunk: self.trunk, is_glance };
         let mut plan = Plan { lingers, inherited: at, purpose, ..earlier.until(at) };
