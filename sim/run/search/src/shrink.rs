@@ -52,48 +52,90 @@ pub(crate) fn shrink(
     trail: &mut Trail,
     best: &mut Option<Shown>,
 ) -> Result<(), Stopped> {
-    let Trail { first, shows_at, glances, proofs } = trail;
-    let may_hide =
-        |it: &Rule| it.is_like(rule) || matches!(it.name, RuleName::NoRecovery | RuleName::NotWhole);
-    let mut proven = first.clone();
-    // A proof takes long runs or several seeds, so at first only the smallest plan gets one.
-    let mut suspects = |plan: Plan| {
-        let glance = match glances.get(&plan.digest()) {
-            Some(known) => *known,
-            None => match lab.run(&plan)? {
-                Ok(ran) if ran.first_breaks(rule) => {
-                    if rule.proof == Proof::AnyRun {
-                        *best = Some(Shown { plan: plan.clone(), rule: ran.broken[0].clone(), ran });
-                    }
-                    Glance::Shows
-                }
-                Ok(ran) if ran.broken.iter().any(|it| may_hide(it) || it.name == RuleName::NoRestart) => {
-                    Glance::MayHide
-                }
-                _ => Glance::Hopeless,
-            },
-        };
-        glances.insert(plan.digest(), glance);
-        if glance == Glance::Shows && rule.proof == Proof::AnyRun {
-            proven = plan.clone();
-        }
-        Ok((glance == Glance::Shows).then_some(plan))
-    };
     let patience = if lab.has_real_programs() { FUTILE_STEPS_MAX } else { usize::MAX };
-    let hasty = Plan { is_patient: false, ..first.clone() };
-    let smallest = Reduction::new(hasty, &mut suspects, patience).finish(*shows_at)?;
+    let short = Plan { is_patient: false, ..trail.first.clone() };
+    let shows_at = trail.shows_at;
+    let mut shrinking = Shrinking { lab, rule, proven: trail.first.clone(), trail, best };
+
+    // A proof takes long runs or several seeds, so at first only the smallest plan gets one.
+    let smallest = Reduction::new(short, &mut |plan| shrinking.screen(plan), patience).finish(shows_at)?;
+    let proven = shrinking.proven.clone();
     let is_same = Plan { is_patient: proven.is_patient, ..smallest.clone() } == proven;
-    let mut proves = |plan: Plan| {
+    let is_done = if is_same { !proven.is_patient } else { shrinking.prove(smallest)?.is_some() };
+    if is_done {
+        return Ok(());
+    }
+
+    // Short runs were not enough, so the reduction starts again with a proof for every change.
+    Reduction::new(proven, &mut |plan| shrinking.prove(plan), patience).finish(None)?;
+    Ok(())
+}
+
+/// Tries smaller plans, and looks each one up in the progress of the shrinking before it makes a run.
+struct Shrinking<'a> {
+    lab: &'a Lab<'a>,
+    rule: &'a Rule,
+    trail: &'a mut Trail,
+    best: &'a mut Option<Shown>,
+    /// The smallest plan that is known to show the finding without a further proof.
+    proven: Plan,
+}
+
+/// Whether a run that breaks `broken` may still show `wanted` when it gets more time.
+fn may_hide(broken: &Rule, wanted: &Rule) -> bool {
+    broken.is_like(wanted) || matches!(broken.name, RuleName::NoRecovery | RuleName::NotWhole)
+}
+
+impl Shrinking<'_> {
+    /// Returns the plan if one short run of it breaks the rule.
+    fn screen(&mut self, plan: Plan) -> Result<Option<Plan>, Stopped> {
+        let glance = match self.trail.glances.get(&plan.digest()) {
+            Some(known) => *known,
+            None => self.run_once(&plan)?,
+        };
+        self.trail.glances.insert(plan.digest(), glance);
+        if glance != Glance::Shows {
+            return Ok(None);
+        }
+        if self.rule.proof == Proof::AnyRun {
+            self.proven = plan.clone();
+        }
+        Ok(Some(plan))
+    }
+
+    fn run_once(&mut self, plan: &Plan) -> Result<Glance, Stopped> {
+        let Ok(ran) = self.lab.run(plan)? else { return Ok(Glance::Hopeless) };
+        if ran.first_breaks(self.rule) {
+            if self.rule.proof == Proof::AnyRun {
+                *self.best = Some(Shown { plan: plan.clone(), rule: ran.broken[0].clone(), ran });
+            }
+            Ok(Glance::Shows)
+        } else if ran.broken.iter().any(|it| may_hide(it, self.rule) || it.name == RuleName::NoRestart) {
+            Ok(Glance::MayHide)
+        } else {
+            Ok(Glance::Hopeless)
+        }
+    }
+
+    /// Returns the plan of the run that proves the finding, which may be more patient than this one.
+    fn prove(&mut self, plan: Plan) -> Result<Option<Plan>, Stopped> {
         let plan = Plan { is_patient: false, restarted: Vec::new(), ..plan };
         let key = plan.digest();
-        if glances.get(&key) != Some(&Glance::Hopeless) && !proofs.contains_key(&key) {
-            let shown = lab.examine(&plan, &may_hide)?.filter(|it| it.rule.is_like(rule));
-            proofs.insert(key, shown.map(|shown| best.insert(shown).plan.clone()));
+        if let Some(known) = self.trail.proofs.get(&key) {
+            return Ok(known.clone());
         }
-        Ok(proofs.get(&key).cloned().flatten())
-    };
-    let is_done = is_same && !proven.is_patient || !is_same && proves(smallest)?.is_some();
-    if is_done { Ok(()) } else { Reduction::new(proven, &mut proves, patience).finish(None).map(drop) }
+        if self.trail.glances.get(&key) == Some(&Glance::Hopeless) {
+            return Ok(None);
+        }
+        let shown =
+            self.lab.examine(&plan, &|it| may_hide(it, self.rule))?.filter(|it| it.rule.is_like(self.rule));
+        let proven = shown.as_ref().map(|it| it.plan.clone());
+        if shown.is_some() {
+            *self.best = shown;
+        }
+        self.trail.proofs.insert(key, proven.clone());
+        Ok(proven)
+    }
 }
 
 /// Makes a plan smaller, one change at a time.

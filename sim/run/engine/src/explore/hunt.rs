@@ -143,7 +143,7 @@ impl Hunt<'_> {
         self.search_by(lab, &move |scenario, random| mutated(scenario, freedom, random))
     }
 
-    /// The same among runs that differ only in their seeds, and in when faults begin and how long they last.
+    /// Works as `search`, among runs that differ only in their seeds, and in when faults begin and how long they last.
     pub fn search_timing(&self, lab: &Lab<'_>) -> Vec<Found> {
         self.search_by(lab, &retimed)
     }
@@ -234,7 +234,7 @@ impl Hunt<'_> {
         Some(recovered.map_or(ended, |value| Found { scenario, value, ..run.clone() }))
     }
 
-    /// The same for some runs of one seed.
+    /// Works as `made` for several runs of one seed, which share the time before their first difference.
     fn made_together(&self, lab: &Lab<'_>, runs: &[Found]) -> Vec<Option<Found>> {
         let same = beginning(&runs[0].scenario);
         if !runs.iter().all(|run| beginning(&run.scenario) == same) {
@@ -255,7 +255,7 @@ impl Hunt<'_> {
         self.bands_with_scenarios(lab, worst).into_iter().map(|(band, _)| band).collect()
     }
 
-    /// The same, each with the scenario in which its lengths were tried.
+    /// Works as `bands`, and returns each band with the scenario in which its lengths were tried.
     pub fn bands_with_scenarios(&self, lab: &Lab<'_>, worst: &mut Found) -> Vec<(Band, Scenario)> {
         let faults = 0..worst.scenario.faults.len();
         let band = |fault| {
@@ -287,12 +287,10 @@ impl Hunt<'_> {
             let longer: Vec<Duration> = around(near).into_iter().filter(|length| *length > last).collect();
             tried.extend(self.lengths(lab, worst, (fault, field), &longer, worse));
         }
+        // Bisect both edges of the dangerous range.
         for _ in 0..EDGE_STEPS {
-            let Some((first, last)) = dangerous(&tried, near, dangerous_from(worse)) else { break };
-            let below = first.checked_sub(1).map(|at| (tried[at].length.0 + tried[first].length.0) / 2);
-            let above = tried.get(last + 1).map(|next| (tried[last].length.0 + next.length.0) / 2);
-            let edges: Vec<Duration> = [below, above].into_iter().flatten().collect();
-            let found = self.lengths(lab, worst, (fault, field), &edges, worse);
+            let Some(range) = dangerous(&tried, near, dangerous_from(worse)) else { break };
+            let found = self.lengths(lab, worst, (fault, field), &just_outside(&tried, range), worse);
             if found.is_empty() {
                 break;
             }
@@ -311,7 +309,19 @@ impl Hunt<'_> {
         })
     }
 
-    /// Runs with other lengths of a fault; those that are not valid are left out.
+    /// Returns as many seeds as the remaining runs allow for each length, beginning with that of the worst run.
+    fn seeds_for_lengths(&self, lab: &Lab<'_>, worst: &Found, lengths: u64) -> Vec<u64> {
+        let left = self.runs_max.saturating_sub(lab.runs());
+        // The edges need some runs too.
+        let mut each = left / (lengths + 2 * EDGE_STEPS as u64);
+        if left >= lengths {
+            each = each.max(1);
+        }
+        let others = self.scenarios[worst.from].1.iter().copied().filter(|seed| *seed != worst.seed);
+        std::iter::once(worst.seed).chain(others).take(each.min(RUNS_AROUND) as usize).collect()
+    }
+
+    /// Makes runs with other lengths of a fault, and skips the lengths that are not valid. A run that is worse than `worse` replaces it.
     fn lengths(
         &self,
         lab: &Lab<'_>,
@@ -325,13 +335,7 @@ impl Hunt<'_> {
             Some((length, with_field(&worst.scenario, fault, field, json!(length.to_string()))?))
         };
         let scenarios: Vec<(Span, Scenario)> = lengths.iter().filter_map(with).collect();
-        // The edges need some runs too.
-        let left = self.runs_max.saturating_sub(lab.runs());
-        let lengths = scenarios.len() as u64;
-        let each = (left / (lengths + 2 * EDGE_STEPS as u64)).max(u64::from(left >= lengths));
-        let others = self.scenarios[worst.from].1.iter().copied().filter(|seed| *seed != worst.seed);
-        let seeds = std::iter::once(worst.seed).chain(others);
-        let seeds: Vec<u64> = seeds.take(each.min(RUNS_AROUND) as usize).collect();
+        let seeds = self.seeds_for_lengths(lab, worst, scenarios.len() as u64);
         if scenarios.is_empty() || seeds.is_empty() || (self.time_over)() >= 1.0 || lab.is_interrupted() {
             return Vec::new();
         }
@@ -368,7 +372,14 @@ impl Hunt<'_> {
     }
 }
 
-/// A length that people can read: to a tenth of a second from five seconds on, below that to 10 ms.
+/// Returns the lengths halfway between each end of a range and its harmless neighbour.
+fn just_outside(tried: &[Tried], (first, last): (usize, usize)) -> Vec<Duration> {
+    let below = first.checked_sub(1).map(|at| (tried[at].length.0 + tried[first].length.0) / 2);
+    let above = tried.get(last + 1).map(|next| (tried[last].length.0 + next.length.0) / 2);
+    [below, above].into_iter().flatten().collect()
+}
+
+/// Rounds down to a length that people can read: to a tenth of a second from five seconds on, below that to 10 ms.
 fn readable(length: Duration) -> Span {
     let millis = length.as_millis() as u64;
     let unit = match millis {
@@ -424,7 +435,7 @@ fn dangerous(tried: &[Tried], now: Duration, limit: f64) -> Option<(usize, usize
     Some((first, last))
 }
 
-/// Without what only judges would look at: the search measures one figure.
+/// Turns off the checks that cost time, because a hunt measures only one figure.
 fn lean(scenario: &Scenario) -> Scenario {
     Scenario { linearizability_budget: 0, caught_by: Vec::new(), remedy: None, ..scenario.clone() }
 }

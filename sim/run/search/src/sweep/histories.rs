@@ -278,6 +278,9 @@ impl Dice {
         let slow = Step { lasts, ..Step::new(untimed::disk(node, DiskHarm::Slow(SYNC_DELAY))) };
         // On a slow disk, a chore that blocks its client falls behind the tour, and so misses most commands. It gets one such round.
         let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (chore.is_built_in() || round == ROUNDS - 1);
-        is_slow.then_some(slow).into_iter().chain(steps).collect()
+        if is_slow {
+            steps.insert(0, slow);
+        }
+        steps
     }
 }

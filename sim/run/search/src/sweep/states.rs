@@ -161,6 +161,36 @@ impl Career {
     }
 }
 
+/// The steps of one process in one life of its node.
+struct Process<'a> {
+    /// The last call of the process whose work it continues, or an empty text.
+    previous_call: &'a str,
+    steps: Vec<usize>,
+}
+
+fn processes_of<'a>(
+    steps: &[DurableStep],
+    calls: &'a [Rc<str>],
+    node: usize,
+    career: &Career,
+) -> Vec<Process<'a>> {
+    let mut processes = BTreeMap::new();
+    let mut previous = None;
+    for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
+        let start = career.last_start(micros(step));
+        // Each command of a start script is a process of its own, and continues the work of the one before it.
+        let previous_call = match previous {
+            Some((life, call)) if life == start && career.traits_at(micros(step)).is_starting => call,
+            _ => "",
+        };
+        previous = Some((start, &*calls[at]));
+        let process =
+            processes.entry((start, step.pid)).or_insert(Process { previous_call, steps: Vec::new() });
+        process.steps.push(at);
+    }
+    processes.into_values().collect()
+}
+
 /// Returns the states of one node, each with the index of the step after which the node crashes.
 pub(super) fn of_node<'a>(
     steps: &[DurableStep],
@@ -169,24 +199,10 @@ pub(super) fn of_node<'a>(
     records: &Records,
 ) -> Vec<(usize, Traits<&'a str>)> {
     let career = Career::of(records, node);
-    let mut processes = BTreeMap::new();
-    let mut previous = None;
-    for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
-        let start = career.last_start(micros(step));
-        // Each command of a start script is a process of its own, and continues the work of the one before it.
-        let earlier = previous
-            .replace((start, &*calls[at]))
-            .filter(|(own, _)| *own == start && career.traits_at(micros(step)).is_starting);
-        processes
-            .entry((start, step.pid))
-            .or_insert((earlier.map_or("", |(_, call)| call), Vec::new()))
-            .1
-            .push(at);
-    }
     let mut states = Vec::new();
-    for (earlier, own) in processes.values() {
+    for Process { previous_call, steps: own } in processes_of(steps, calls, node, &career) {
         let mut before = "";
-        let mut last = *earlier;
+        let mut last = previous_call;
         let mut repeats = 0;
         for (turn, &at) in own.iter().enumerate() {
             let step = &steps[at];

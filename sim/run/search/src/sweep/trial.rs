@@ -84,14 +84,9 @@ pub(super) fn strike_of<'a>(
     let watched = (origin + step.at) * 1_000 + step.micros..(origin + step.at + waits) * 1_000;
     let follows_call =
         |at: u64| watched.contains(&at) && calls.iter().rev().any(|it| it.node == node && micros(it) == at);
-    Some((
-        node,
-        records
-            .journal
-            .faults
-            .iter()
-            .find(|it| it.kind == step.fault.kind() && it.effects > 0 && follows_call(it.began.at.0))?,
-    ))
+    let is_its_fault =
+        |it: &&FaultRecord| it.kind == step.fault.kind() && it.effects > 0 && follows_call(it.began.at.0);
+    Some((node, records.journal.faults.iter().find(is_its_fault)?))
 }
 
 pub(crate) fn has_struck(plan: &Plan, origin: u64, records: &Records, calls: &[DurableStep]) -> bool {
@@ -108,27 +103,35 @@ pub(crate) fn is_suspect(plan: &Plan, ran: &Ran) -> bool {
     plan.is_glance() && ran.broken.is_empty() && crashes.any(|it| it.at.0 >= since)
 }
 
+/// Goes back from the last step through the calls of its kind, up to a pause between them. Returns the millisecond of the first of these
+/// calls, and their number.
+fn calls_since_pause(steps: &[DurableStep], calls: &[Rc<str>]) -> (u64, u32) {
+    let index = steps.len() - 1;
+    let last = &steps[index];
+    let mut first = last.slice_began.as_micros() as u64 / 1_000;
+    let mut count = 1;
+    for (other, call) in steps[..index].iter().zip(calls).rev() {
+        if micros(other) / 1_000 + QUIET < first || count > WIDER_CALLS_MAX {
+            break;
+        }
+        if other.node == last.node && *call == calls[index] {
+            first = micros(other) / 1_000;
+            count += 1;
+        }
+    }
+    (first, count)
+}
+
 impl Way {
     /// Leads to the last of these steps. `calls` has their kinds.
     pub fn to(steps: &[DurableStep], calls: &[Rc<str>], (plan, digest): (&Plan, u64), ran: &Ran) -> Way {
         let records = &ran.outcome.records;
-        let index = steps.len() - 1;
-        let step = &steps[index];
-        let earlier = steps[..index].iter().rev();
+        let (step, earlier) = steps.split_last().expect("a crash state follows a step");
         let from = step.slice_began.as_micros() as u64;
-        let in_slice = earlier.clone().take_while(|it| it.slice_began.as_micros() as u64 >= from);
+        let in_slice = earlier.iter().rev().take_while(|it| it.slice_began.as_micros() as u64 >= from);
         let equal =
             in_slice.filter(|it| (it.node, it.call, &it.path) == (step.node, step.call, &step.path)).count();
-        let mut first = from / 1_000;
-        let mut nth = 1;
-        for (other, call) in earlier.zip(calls[..index].iter().rev()) {
-            if micros(other) / 1_000 + QUIET < first || nth > WIDER_CALLS_MAX {
-                break;
-            } else if other.node == step.node && *call == calls[index] {
-                first = micros(other) / 1_000;
-                nth += 1;
-            }
-        }
+        let (first, nth) = calls_since_pause(steps, calls);
         Way {
             plan: digest,
             trunk: if let Purpose::Trial { trunk, .. } = plan.purpose { trunk } else { digest },
@@ -248,14 +251,18 @@ impl Way {
             return recent;
         }
         // The role that a command has named may belong to another node by now.
-        let is_single = |it: &&mut Step| !it.is_sent_to_each() && it.then.is_empty();
-        let suits_any_node = |step: &&mut Step| {
-            variant.commands.iter().any(|it| it.words == step.source && it.target == "data")
-        };
-        recent.iter_mut().filter(is_single).filter(suits_any_node).for_each(|step| step.send_to(&self.node));
-        let has_other_work = depth == Depth::Ordeal && variant.starts_cheaply;
-        let other_work =
-            has_other_work.then(|| dice.maintenance_of(&self.node, variant, 48, Command::is_harmless));
-        other_work.into_iter().flatten().chain(recent).collect()
+        let suits_any_node =
+            |step: &Step| variant.commands.iter().any(|it| it.words == step.source && it.target == "data");
+        for step in &mut recent {
+            if !step.is_sent_to_each() && step.then.is_empty() && suits_any_node(step) {
+                step.send_to(&self.node);
+            }
+        }
+        let mut work = Vec::new();
+        if depth == Depth::Ordeal && variant.starts_cheaply {
+            work = dice.maintenance_of(&self.node, variant, 48, Command::is_harmless);
+        }
+        work.extend(recent);
+        work
     }
 }
