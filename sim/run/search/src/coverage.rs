@@ -1,12 +1,12 @@
 //! Remembers which kinds of log lines the runs have reached, and aims further faults at the rare ones.
 
-use crate::dice::Dice;
 use crate::event::AwaitedEvent;
 use crate::kinds::Kind;
-use crate::lab::Ran;
+use crate::lab::JudgedRun;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::setting::Setting;
-use crate::step::Step;
+use crate::step::PlanStep;
 use crate::subject::Subject;
 use crate::sweep::{Classes, Purpose};
 use crate::template::{pattern, template};
@@ -59,9 +59,11 @@ pub(crate) struct Coverage {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Template {
     runs: u64,
-    pub strikes: u64,
-    /// The storm that reaches the line soonest, and the time that this takes.
-    way: Option<(Plan, u64)>,
+    #[serde(rename = "strikes")]
+    pub times_aimed_at: u64,
+    /// The schedule that reaches the line soonest, and the time that this takes.
+    #[serde(rename = "way")]
+    shortest_plan: Option<(Plan, u64)>,
 }
 
 /// Masks the numbers in a command. Its arguments have names such as `{v3}`, which stay.
@@ -83,7 +85,7 @@ fn without_reason<'a>(label: &'a str, reason: Option<&String>) -> &'a str {
 }
 
 impl Coverage {
-    pub fn of(plan: &Plan, ran: &Ran) -> Coverage {
+    pub fn of(plan: &Plan, ran: &JudgedRun) -> Coverage {
         let mut own = Coverage {
             classes: Classes::of(plan, ran),
             digests: u64::from(ran.measurement.extra.contains_key("digests")),
@@ -98,7 +100,7 @@ impl Coverage {
         own
     }
 
-    fn count_log_lines(&mut self, plan: &Plan, ran: &Ran) {
+    fn count_log_lines(&mut self, plan: &Plan, ran: &JudgedRun) {
         let records = &ran.outcome.records;
         for seen in &records.observations {
             let Fact::Note(line) = &seen.fact else { continue };
@@ -109,18 +111,18 @@ impl Coverage {
             }
             let entry =
                 self.templates.entry(template(line)).or_insert(Template { runs: 1, ..Template::default() });
-            if entry.way.is_none()
+            if entry.shortest_plan.is_none()
                 && ran.can_grow(plan)
                 && let Some(at) = (seen.instant.at.0 / 1_000).checked_sub(ran.origin)
                 && plan.is_short_until(at)
-                && (plan.finale.is_empty() || at <= plan.storm_ends())
+                && (plan.last_event.is_empty() || at <= plan.schedule_ends())
             {
-                entry.way = Some((plan.until(at), at));
+                entry.shortest_plan = Some((plan.until(at), at));
             }
         }
     }
 
-    fn count_faults(&mut self, plan: &Plan, ran: &Ran) {
+    fn count_faults(&mut self, plan: &Plan, ran: &JudgedRun) {
         let journal = &ran.outcome.records.journal;
         for (number, fault) in (0..).zip(&journal.faults) {
             if fault.began.at.0 / 1_000 < ran.origin + plan.inherited {
@@ -152,8 +154,9 @@ impl Coverage {
             }
             let known = self.templates.entry(text).or_default();
             known.runs += new.runs;
-            known.strikes += new.strikes;
-            known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
+            known.times_aimed_at += new.times_aimed_at;
+            known.shortest_plan =
+                known.shortest_plan.take().into_iter().chain(new.shortest_plan).min_by_key(|(_, at)| *at);
         }
         for (call, mut points) in other.durable_steps {
             let known = self.durable_steps.entry(call).or_default();
@@ -181,37 +184,41 @@ impl Coverage {
     }
 
     /// A release may refuse a setting. Its runs fail together with those of innocent settings, so it is only drawn less and less often.
-    pub fn is_worth_trying(&self, setting: &Setting, dice: &mut Dice) -> bool {
+    pub fn is_worth_trying(&self, setting: &Setting, rng: &mut PlanRng) -> bool {
         let [worked, failed] = self.settings.get(&setting.label).copied().unwrap_or_default();
-        dice.one_in(1 + failed / 4) || worked > 0
+        rng.one_in(1 + failed / 4) || worked > 0
     }
 
     /// Repeats a run up to a rare line, and injects the next kind of fault there. The seed stays, so the line comes again.
-    pub fn strike(&mut self, subject: &Subject, dice: &mut Dice) -> Option<Plan> {
-        let reachable = self.templates.iter_mut().filter(|(_, it)| it.way.is_some());
+    pub fn aim_at_rare_line(&mut self, subject: &Subject, rng: &mut PlanRng) -> Option<Plan> {
+        let reachable = self.templates.iter_mut().filter(|(_, it)| it.shortest_plan.is_some());
         let (text, rare) = reachable.min_by_key(|(_, it)| {
-            (it.strikes + 1) * (u64::from(it.runs.max(1).ilog2()) + 1) * 16 + dice.below(16)
+            (it.times_aimed_at + 1) * (u64::from(it.runs.max(1).ilog2()) + 1) * 16 + rng.below(16)
         })?;
-        let (mut plan, at) = rare.way.clone()?;
+        let (mut plan, at) = rare.shortest_plan.clone()?;
         let variant = subject.variant(&plan.settings).ok()?;
-        dice.follow(plan.seed);
+        rng.follow(plan.seed);
         let kinds: Vec<&Kind> =
             Kind::CLEAN.iter().filter(|it| variant.kinds.contains(it)).chain(&variant.kinds).collect();
-        let kind = kinds.get((rare.strikes as usize).checked_rem(kinds.len())?)?;
-        rare.strikes += 1;
+        let kind = kinds.get((rare.times_aimed_at as usize).checked_rem(kinds.len())?)?;
+        rare.times_aimed_at += 1;
         plan.inherited = 0;
-        plan.storm.retain(|step| step.at <= at);
-        let target = match plan.storm.iter().find(|step| !step.is_command()) {
+        plan.schedule.retain(|step| step.at <= at);
+        let target = match plan.schedule.iter().find(|step| !step.is_command()) {
             // A role may belong to a second node by now.
             Some(earlier) if !variant.majority_may_fail => {
                 Some(earlier.target()).filter(|it| variant.nodes().any(|name| name == it))?
             }
-            _ if variant.has_primary && variant.majority_may_fail && dice.one_in(3) => "primary",
+            _ if variant.has_primary && variant.majority_may_fail && rng.one_in(3) => "primary",
             _ => "cause",
         };
         let trigger = Some((AwaitedEvent::log_line(pattern(text)), variant.detection + 1_000));
-        plan.storm.push(Step { at: at.saturating_sub(1), trigger, ..kind.step(target, &variant, dice) });
-        plan.finale = if dice.one_in(2) { dice.finale(&variant) } else { Vec::new() };
+        plan.schedule.push(PlanStep {
+            at: at.saturating_sub(1),
+            trigger,
+            ..kind.step(target, &variant, rng)
+        });
+        plan.last_event = if rng.one_in(2) { rng.last_event(&variant) } else { Vec::new() };
         Some(plan)
     }
 }

@@ -1,12 +1,12 @@
-//! Draws the targets and the commands of a plan, and its random storms. Each storm repeats only a few kinds of faults and commands.
+//! Draws the targets and the commands of a plan, and its random schedules. Each schedule repeats only a few kinds of faults and commands.
 //! A mix of everything lets one fault undo what another has prepared (Groce et al., Swarm Testing, ISSTA 2012).
 
 use crate::description::Command;
-use crate::dice::Dice;
 use crate::event::AwaitedEvent;
 use crate::kinds::Kind;
+use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
-use crate::step::Step;
+use crate::step::PlanStep;
 use crate::untimed;
 use crate::variant::Variant;
 use firedrill_engine::faults::Fault;
@@ -14,7 +14,7 @@ use std::ops::Range;
 
 /// Each choice is made in one of this many cases.
 mod odds {
-    pub const STORM_HAS_NO_COMMANDS: u64 = 4;
+    pub const SCHEDULE_HAS_NO_COMMANDS: u64 = 4;
     pub const TARGET_CHANGES: u64 = 2;
     pub const GROUP_IS_ARBITERS: u64 = 2;
     pub const FAULT_AWAITS_SYSTEM_CALL: u64 = 8;
@@ -47,7 +47,7 @@ enum Timing {
 
 const TIMINGS: [Timing; 3] = [Timing::SoonAfterItsStart, Timing::During, Timing::AfterItsEnd];
 
-/// The most kinds of faults and commands that one storm uses.
+/// The most kinds of faults and commands that one schedule uses.
 const KINDS_MAX: u64 = 5;
 const COMMANDS_MAX: u64 = 8;
 /// Further steps of the same few kinds would only repeat each other.
@@ -55,7 +55,7 @@ const STEPS_PER_KIND_MAX: u64 = 6;
 /// The longest wait of a fault for its system call.
 const TRIGGER_WAIT_MS: u64 = 2_000;
 
-impl Dice {
+impl PlanRng {
     /// Most steps of a plan concern one shard, so that they can build on each other.
     fn in_shard(&mut self, role: &str, variant: &Variant) -> String {
         match variant.shards {
@@ -66,7 +66,7 @@ impl Dice {
             shards if self.one_in(odds::TARGET_IS_IN_ANY_SHARD) => {
                 format!("{role}:{}", self.below(shards.into()))
             }
-            shards => format!("{role}:{}", self.favourite % u64::from(shards)),
+            shards => format!("{role}:{}", self.fixed_choice % u64::from(shards)),
         }
     }
 
@@ -117,7 +117,7 @@ impl Dice {
         filled
     }
 
-    pub fn command(&mut self, variant: &Variant, command: &Command) -> Step {
+    pub fn command(&mut self, variant: &Variant, command: &Command) -> PlanStep {
         let target = match command.target.as_str() {
             "data" if !command.each && variant.shards > 1 && self.one_in(2) => self.primary(variant),
             "data" if !command.each && variant.shards > 1 => self.replica(variant),
@@ -128,15 +128,18 @@ impl Dice {
         let mut fault = untimed::command(&target, &self.fill_in(&command.words, variant));
         fault.unplanned = !command.switchover;
         fault.each = command.each;
-        let mut step =
-            Step { breaks: command.breaks.clone(), source: command.words.clone(), ..Step::new(fault) };
+        let mut step = PlanStep {
+            breaks: command.breaks.clone(),
+            source: command.words.clone(),
+            ..PlanStep::new(fault)
+        };
         if command.risky {
             step.breaks.extend(RuleName::AT_RISK);
         }
         for next in &command.then {
             let at =
                 step.then.last().map_or(0, |last| last.at) + self.scale(100, variant.detection.max(2_000));
-            let next = Step { at, ..self.command(variant, next) };
+            let next = PlanStep { at, ..self.command(variant, next) };
             step.breaks.extend(&next.breaks);
             step.then.push(next);
         }
@@ -149,16 +152,16 @@ impl Dice {
         (0..count).map(|_| self.pick(items)).collect()
     }
 
-    pub fn random_storm(&mut self, variant: &Variant, length: Range<u64>) -> Vec<Step> {
+    pub fn random_schedule(&mut self, variant: &Variant, length: Range<u64>) -> Vec<PlanStep> {
         let weighted: Vec<Kind> = variant.kinds.iter().flat_map(|kind| vec![*kind; kind.weight()]).collect();
         let kinds = self.some(&weighted, KINDS_MAX);
-        let commands = if self.one_in(odds::STORM_HAS_NO_COMMANDS) {
+        let commands = if self.one_in(odds::SCHEDULE_HAS_NO_COMMANDS) {
             Vec::new()
         } else {
             self.some(&variant.commands, COMMANDS_MAX)
         };
         let mut target = self.node(variant);
-        let mut steps = Vec::<Step>::new();
+        let mut steps = Vec::<PlanStep>::new();
         let most = STEPS_PER_KIND_MAX * (kinds.len() + commands.len()) as u64;
         for _ in 0..self.scale(length.start, length.end).min(most) {
             if variant.majority_may_fail && (steps.is_empty() || self.one_in(odds::TARGET_CHANGES)) {
@@ -188,7 +191,7 @@ impl Dice {
         steps
     }
 
-    fn start_after(&mut self, previous: Option<&Step>, variant: &Variant) -> u64 {
+    fn start_after(&mut self, previous: Option<&PlanStep>, variant: &Variant) -> u64 {
         let timing = *self.pick(&TIMINGS);
         let Some(last) = previous else { return self.below(500) };
         match timing {
@@ -199,8 +202,8 @@ impl Dice {
     }
 
     /// A node that is down takes no command and notices no fault, but one that is just starting may go wrong.
-    fn delay_until_target_is_up(&mut self, step: &mut Step, earlier: &[Step]) {
-        let keeps_down = |it: &&Step| {
+    fn delay_until_target_is_up(&mut self, step: &mut PlanStep, earlier: &[PlanStep]) {
+        let keeps_down = |it: &&PlanStep| {
             it.stops() && it.target() == step.target() && (it.at..it.at + it.lasts).contains(&step.at)
         };
         if let Some(stop) = earlier.iter().find(keeps_down)
@@ -218,7 +221,7 @@ impl Dice {
     }
 
     /// Draws the faults of a plain nemesis: one at a time, on any node, and with a calm time of the same length after each.
-    pub fn uniform_storm(&mut self, variant: &Variant) -> Vec<Step> {
+    pub fn uniform_schedule(&mut self, variant: &Variant) -> Vec<PlanStep> {
         if variant.kinds.is_empty() {
             return Vec::new();
         }
@@ -226,7 +229,7 @@ impl Dice {
         let step = |turn: u64| {
             let kind = *self.pick(&variant.kinds);
             let node = self.node(variant);
-            Step { at: 2 * turn * lasts, lasts, ..kind.step(&node, variant, self) }
+            PlanStep { at: 2 * turn * lasts, lasts, ..kind.step(&node, variant, self) }
         };
         (0..4).map(step).collect()
     }
@@ -243,9 +246,9 @@ mod tests {
             [argument("size", ["1", "{large}"]), argument("large", ["8", "9"]), argument("verb", ["a", "b"])];
         let variant = Variant { arguments: arguments.into(), ..Variant::default() };
         let fill = |number| {
-            let mut dice = Dice::new(1, 0, number);
-            dice.is_extreme = true;
-            dice.fill_in("{verb} {size}", &variant)
+            let mut rng = PlanRng::new(1, 0, number);
+            rng.is_extreme = true;
+            rng.fill_in("{verb} {size}", &variant)
         };
         assert_eq!(
             std::collections::BTreeSet::from_iter((0..20).map(fill)),
@@ -261,7 +264,7 @@ mod tests {
             ..Variant::default()
         };
         assert_eq!(
-            Dice::new(1, 0, 0).fill_in("{put} ${size} {tag}a {\"size\": {size}}", &variant),
+            PlanRng::new(1, 0, 0).fill_in("{put} ${size} {tag}a {\"size\": {size}}", &variant),
             "set 7 ${size} {tag}a {\"size\": 7}"
         );
     }

@@ -3,8 +3,8 @@
 use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
-use crate::shrink::{Trail, shrink};
-use crate::sweep::{Purpose, Scene};
+use crate::shrink::{ShrinkProgress, shrink};
+use crate::sweep::{CrashSite, Purpose};
 use firedrill_checkers::record::{FaultKind, Records};
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
@@ -22,8 +22,8 @@ pub struct Finding {
     pub(crate) run: u64,
     pub(crate) evidence: String,
     pub faults: Vec<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) scene: Option<Scene>,
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "scene")]
+    pub(crate) crash_site: Option<CrashSite>,
     /// The flags that its replay needs.
     pub(crate) flags: String,
     /// The disk mode of its real programs.
@@ -31,12 +31,12 @@ pub struct Finding {
     pub(crate) disk_mode: String,
     /// Whether the shrunk run had the same digest in a replay. It is `None` until shrinking is complete.
     pub(crate) replays: Option<bool>,
-    /// The time of the storm at which its server has crashed.
+    /// The time of the schedule at which its server has crashed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shows_at: Option<u64>,
     /// The state of a shrinking that was stopped.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) trail: Option<Trail>,
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "trail")]
+    pub(crate) shrink_progress: Option<ShrinkProgress>,
     /// From this number of runs on, the search relies on its shrunk plan. An earlier shrinking must not change the search.
     #[serde(default)]
     pub(crate) is_due_at: u64,
@@ -72,8 +72,8 @@ impl Finding {
     pub(crate) fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
         let records = &ran.outcome.records;
         let runs_before_shrinking = match plan.purpose {
-            Purpose::Storm if !lab.has_real_programs() => 0,
-            Purpose::Storm => RUNS_BEFORE_SHRINKING,
+            Purpose::Schedule if !lab.has_real_programs() => 0,
+            Purpose::Schedule => RUNS_BEFORE_SHRINKING,
             _ => TRIALS_BEFORE_SHRINKING,
         };
         let flags = firedrill_engine::campaign::backend_flags(lab.subject.backend, &ran.scenario);
@@ -83,12 +83,12 @@ impl Finding {
             run,
             evidence: rule.evidence(&ran.measurement, records),
             faults: describe_faults(plan, records),
-            scene: Scene::of(plan, ran),
+            crash_site: CrashSite::of(plan, ran),
             flags,
             disk_mode: ran.measurement.programs.iter().map(|it| it.disk_mode.clone()).collect(),
             replays: None,
             shows_at: rule.broken_at(&ran.measurement).map(|at| at.saturating_sub(ran.origin)),
-            trail: None,
+            shrink_progress: None,
             is_due_at: run + runs_before_shrinking,
             first_faults: plan.unusual_faults(),
         }
@@ -110,16 +110,16 @@ impl Finding {
     /// Returns the same finding with only the faults and settings that it needs.
     pub fn shrunk(&self, lab: &Lab<'_>) -> Result<Finding, Stopped> {
         let mut best = None;
-        shrink(lab, &self.rule, &mut Trail::of(self), &mut best)?;
+        shrink(lab, &self.rule, &mut ShrinkProgress::of(self), &mut best)?;
         Ok(self.shown_by(best.as_ref(), lab))
     }
 
-    /// The commands and unusual faults that it needs, as far as a search knows after this many runs. A storm that is not shrunk
+    /// The commands and unusual faults that it needs, as far as a search knows after this many runs. A schedule that is not shrunk
     /// has most of its commands by chance.
     pub(crate) fn needs(&self, runs: u64) -> BTreeSet<String> {
         if runs < self.is_due_at {
             self.first_faults.clone()
-        } else if self.plan.storm.len() > REPEATED_STEPS_MAX {
+        } else if self.plan.schedule.len() > REPEATED_STEPS_MAX {
             self.plan.unusual_faults()
         } else {
             self.plan.ingredients()
@@ -133,7 +133,7 @@ impl Finding {
 
     /// Whether it crashes a member at a call to its disk.
     pub fn is_of_sweep(&self) -> bool {
-        self.scene.is_some()
+        self.crash_site.is_some()
     }
 
     pub fn title(&self) -> String {
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
     use crate::rule_name::RuleName;
     use crate::rules::Proof;
-    use crate::step::Step;
+    use crate::step::PlanStep;
     use crate::untimed;
     use firedrill_engine::world::FileHarm;
     use serde_json::json;
@@ -163,10 +163,10 @@ mod tests {
             expect: String::new(),
             proof: Proof::AnyRun,
         };
-        let command = Step { source: "save".to_owned(), ..Step::new(untimed::command("a", "save")) };
-        let damage = Step::new(untimed::damage("a", ".log", FileHarm::Truncated));
-        let saves = Plan { storm: vec![command], ..Plan::default() };
-        let damages = Plan { storm: vec![damage], ..Plan::default() };
+        let command = PlanStep { source: "save".to_owned(), ..PlanStep::new(untimed::command("a", "save")) };
+        let damage = PlanStep::new(untimed::damage("a", ".log", FileHarm::Truncated));
+        let saves = Plan { schedule: vec![command], ..Plan::default() };
+        let damages = Plan { schedule: vec![damage], ..Plan::default() };
         let fields = json!({
             "rule": rule, "plan": saves, "run": 7, "evidence": "", "faults": [], "flags": "", "replays": true,
             "is_due_at": 107, "first_faults": damages.unusual_faults(),

@@ -144,16 +144,16 @@ impl Folder {
     /// Joins all parts of a search. Of the findings in one group, the one with the fewest faults is kept.
     pub fn merge(folders: &[PathBuf], out: &Path) -> Result<Search, Error> {
         let parts = in_order(folders)?;
-        let mut whole = parts[0].1.clone();
-        whole.part = None;
-        whole.findings = Vec::new();
-        whole.inputs = format!("merged {}", whole.inputs);
-        let (folder, _) = Folder::open(out, whole.clone())?;
+        let mut merged = parts[0].1.clone();
+        merged.part = None;
+        merged.findings = Vec::new();
+        merged.inputs = format!("merged {}", merged.inputs);
+        let (folder, _) = Folder::open(out, merged.clone())?;
         for (_, part) in &parts[1..] {
-            add_counts(&mut whole, part);
+            add_counts(&mut merged, part);
         }
         // The parts have run side by side.
-        whole.coverage.last_new = whole.runs.min(whole.coverage.last_new * parts.len() as u64);
+        merged.coverage.last_new = merged.runs.min(merged.coverage.last_new * parts.len() as u64);
 
         let mut all: Vec<_> = parts
             .iter()
@@ -163,27 +163,27 @@ impl Folder {
             (finding.replays != Some(true), finding.plan.ingredients().len(), finding.faults.len())
         });
         for (path, (from, finding)) in all {
-            if !whole.findings.iter().any(|known| known.explains(&finding.rule, &finding.plan, u64::MAX)) {
-                copy_finding(finding, (path, from), (out, whole.findings.len()))?;
-                whole.findings.push(finding.clone());
+            if !merged.findings.iter().any(|known| known.explains(&finding.rule, &finding.plan, u64::MAX)) {
+                copy_finding(finding, (path, from), (out, merged.findings.len()))?;
+                merged.findings.push(finding.clone());
             }
         }
-        folder.save(&whole)?;
-        Ok(whole)
+        folder.save(&merged)?;
+        Ok(merged)
     }
 }
 
-fn add_counts(whole: &mut Search, part: &Search) {
-    whole.runs += part.runs;
-    whole.sweep.runs += part.sweep.runs;
-    whole.sweep.recorded = whole.sweep.recorded.min(part.sweep.recorded);
-    whole.sweep.is_complete &= part.sweep.is_complete;
-    whole.is_unproven |= part.is_unproven;
-    let further = Vec::from_iter(part.left_out.iter().filter(|it| !whole.left_out.contains(it)).cloned());
-    whole.left_out.extend(further);
-    whole.coverage.add(part.coverage.clone(), part.coverage.last_new);
+fn add_counts(merged: &mut Search, part: &Search) {
+    merged.runs += part.runs;
+    merged.sweep.runs += part.sweep.runs;
+    merged.sweep.recorded = merged.sweep.recorded.min(part.sweep.recorded);
+    merged.sweep.is_complete &= part.sweep.is_complete;
+    merged.is_unproven |= part.is_unproven;
+    let further = Vec::from_iter(part.left_out.iter().filter(|it| !merged.left_out.contains(it)).cloned());
+    merged.left_out.extend(further);
+    merged.coverage.add(part.coverage.clone(), part.coverage.last_new);
     for (why, runs) in &part.inconclusive {
-        *whole.inconclusive.entry(why.clone()).or_default() += runs;
+        *merged.inconclusive.entry(why.clone()).or_default() += runs;
     }
 }
 

@@ -5,9 +5,9 @@ use crate::repairs;
 use crate::rule_name::RuleName;
 use crate::rules::{self, Rule};
 use crate::subject::Subject;
-use crate::sweep::{GLANCE_LASTS, Purpose};
+use crate::sweep::{Purpose, RESTART_CHECK_LASTS};
 use crate::variant::Variant;
-use crate::verdict::{self, Doubt, Verdict};
+use crate::verdict::{self, Inconclusive, Verdict};
 use firedrill_checkers::measure::Measurement;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::backends::binary::{DurableStep, Reuse};
@@ -31,15 +31,15 @@ pub struct Lab<'a> {
     runner: Runner,
 }
 
-pub(crate) struct Ran {
+pub(crate) struct JudgedRun {
     pub variant: Variant,
     pub scenario: Scenario,
     pub outcome: Outcome,
     pub measurement: Measurement,
-    /// The time at which the storm began, in milliseconds.
+    /// The time at which the schedule began, in milliseconds.
     pub origin: u64,
-    pub finale_began: Option<u64>,
-    /// Whether no fault of the storm has waited in vain.
+    pub last_event_began: Option<u64>,
+    /// Whether no fault of the schedule has waited in vain.
     pub has_met_triggers: bool,
     pub durable_steps: Vec<DurableStep>,
     /// The symptoms of the rules for which it had evidence.
@@ -48,15 +48,15 @@ pub(crate) struct Ran {
     pub broken: Vec<Rule>,
 }
 
-impl Ran {
-    /// Whether its storm is worth a further fault. A broken rule would only break again, and after a damaged file the data has
+impl JudgedRun {
+    /// Whether its schedule is worth a further fault. A broken rule would only break again, and after a damaged file the data has
     /// one copy less.
     pub fn can_grow(&self, plan: &Plan) -> bool {
-        self.broken.is_empty() && plan.storm.iter().all(|it| !it.damages_file())
+        self.broken.is_empty() && plan.schedule.iter().all(|it| !it.damages_file())
     }
 
-    /// Whether all its servers have kept running and it breaks no rule, except perhaps that it is not whole.
-    pub fn has_only_flaws(&self) -> bool {
+    /// Whether all its servers have kept running and it breaks no rule, except perhaps that it is not healthy.
+    pub fn fails_at_most_recovery_check(&self) -> bool {
         self.broken.iter().all(|it| it.name == RuleName::NotWhole)
     }
 
@@ -74,7 +74,7 @@ impl Ran {
 pub struct Shown {
     pub(crate) plan: Plan,
     pub(crate) rule: Rule,
-    pub(crate) ran: Ran,
+    pub(crate) ran: JudgedRun,
 }
 
 impl Shown {
@@ -132,7 +132,7 @@ impl<'a> Lab<'a> {
     }
 
     /// The inner error says why the run proves nothing.
-    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, Doubt>, Stopped> {
+    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<JudgedRun, Inconclusive>, Stopped> {
         self.unless_stopped(|| self.run_and_judge(plan))
     }
 
@@ -148,18 +148,18 @@ impl<'a> Lab<'a> {
         Ok(replay.trace.hex() == ran.outcome.trace.hex())
     }
 
-    fn run_and_judge(&self, plan: &Plan) -> Result<Ran, Doubt> {
+    fn run_and_judge(&self, plan: &Plan) -> Result<JudgedRun, Inconclusive> {
         let variant = self.subject.variant(&plan.settings)?;
         if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
             return Err(format!("these settings do not allow `{}`", step.source).into());
         }
         let origin = variant.first_fault;
 
-        // The finale may never begin, and other rules apply then. The scenario must measure both sets.
-        let with_finale = rules::of(plan, &variant);
-        let without_finale = rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant);
-        let further = without_finale.iter().filter(|rule| !with_finale.contains(rule));
-        let expect = Vec::from_iter(with_finale.iter().chain(further).map(|rule| rule.expect.as_str()));
+        // The last event may never begin, and other rules apply then. The scenario must measure both sets.
+        let with_last_event = rules::of(plan, &variant);
+        let without_last_event = rules::of(&Plan { last_event: Vec::new(), ..plan.clone() }, &variant);
+        let further = without_last_event.iter().filter(|rule| !with_last_event.contains(rule));
+        let expect = Vec::from_iter(with_last_event.iter().chain(further).map(|rule| rule.expect.as_str()));
         let scenario = plan.scenario(&variant, &expect)?;
 
         let snapshots = snapshots_for(plan, origin);
@@ -167,25 +167,27 @@ impl<'a> Lab<'a> {
         let MeasuredRun { outcome, measurement, durable_steps } = self.runner.run(request);
 
         let records = &outcome.records;
-        let finale_began = verdict::finale_began(plan, &variant, records);
-        let rules = if finale_began.is_some() { with_finale } else { without_finale };
+        let last_event_began = verdict::last_event_began(plan, &variant, records);
+        let rules = if last_event_began.is_some() { with_last_event } else { without_last_event };
         let Verdict { judged, broken } =
             verdict::of(plan, rules, &self.subject.description, (&measurement, records))?;
         let has_met_triggers = match plan.purpose {
-            Purpose::Trial { .. } => crate::sweep::has_struck(plan, origin, records, &durable_steps),
+            Purpose::Trial { .. } => {
+                crate::sweep::has_crashed_as_planned(plan, origin, records, &durable_steps)
+            }
             _ => {
                 let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
-                let not_due = if finale_began.is_some() { 0 } else { plan.faults_of_finale() };
+                let not_due = if last_event_began.is_some() { 0 } else { plan.faults_of_last_event() };
                 began >= scenario.faults.len().saturating_sub(not_due)
             }
         };
-        Ok(Ran {
+        Ok(JudgedRun {
             variant,
             scenario,
             outcome,
             measurement,
             origin,
-            finale_began,
+            last_event_began,
             has_met_triggers,
             durable_steps,
             judged,
@@ -194,13 +196,13 @@ impl<'a> Lab<'a> {
     }
 }
 
-/// The trials of a history continue from its snapshots. `origin` is the millisecond at which the storm begins.
+/// The trials of a history continue from its snapshots. `origin` is the millisecond at which the schedule begins.
 fn snapshots_for(plan: &Plan, origin: u64) -> SnapshotUse {
     let reuse = match plan.purpose {
-        Purpose::Storm => Reuse::Unknown,
+        Purpose::Schedule => Reuse::Unknown,
         Purpose::History { .. } => Reuse::Trunk,
         Purpose::Trial { .. } => Reuse::Twig,
     };
-    let until = plan.is_glance().then(|| Span::millis(origin + plan.inherited + GLANCE_LASTS));
+    let until = plan.is_restart_check().then(|| Span::millis(origin + plan.inherited + RESTART_CHECK_LASTS));
     SnapshotUse::Shared { reuse, until }
 }

@@ -2,20 +2,18 @@
 //! promise of compatibility does not cover it.
 //!
 //! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `mix` decides what kind of `plan`
-//! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw` and `finale`. Others extend an earlier plan at a log line
+//! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw` and `last_event`. Others extend an earlier plan at a log line
 //! (`coverage`) or in a crash state (`sweep`). The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the `rules`. A bad
 //! `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each `finding`, and its [`Folder`] keeps the results.
 
 #![forbid(unsafe_code)]
 
-mod barrage;
+mod baseline;
 mod coverage;
 mod description;
-mod dice;
 mod draw;
 mod event;
 mod faults;
-mod finale;
 mod finding;
 mod folder;
 #[cfg(test)]
@@ -24,6 +22,7 @@ mod includes;
 mod kinds;
 mod kubernetes;
 mod lab;
+mod last_event;
 mod load;
 mod mix;
 mod page;
@@ -31,8 +30,9 @@ mod patterns;
 mod plan;
 mod promises;
 mod proof;
-mod rehearsal;
+mod rapid_faults;
 mod repairs;
+mod rng;
 mod routines;
 mod rule_name;
 mod rules;

@@ -1,13 +1,13 @@
 //! Draws the settings of a start, and the load of a run.
 
-use crate::dice::Dice;
+use crate::rng::PlanRng;
 use crate::setting::Setting;
-use crate::step::{Step, span};
+use crate::step::{PlanStep, span};
 use crate::variant::Variant;
 use serde_json::{Value, json};
 
 /// Each setting has a random stream of its own, from this number on.
-const FIRST_PURPOSE: u16 = 100;
+const FIRST_STREAM: u16 = 100;
 const QUIET: &str = "a load that leaves the servers idle for seconds";
 
 fn load(label: &str, changes: Value) -> Setting {
@@ -21,17 +21,17 @@ pub(crate) fn settings_of_start(all: &[Vec<Setting>], seed: u64, start: u64) -> 
         let mut left = Vec::from_iter(0..=values.len());
         let round = start / left.len() as u64;
         let turn = start % left.len() as u64;
-        let mut dice = Dice::new(seed, purpose, round);
-        let chosen = (0..=turn).map(|_| left.swap_remove(dice.below(left.len() as u64) as usize)).last()?;
+        let mut rng = PlanRng::new(seed, purpose, round);
+        let chosen = (0..=turn).map(|_| left.swap_remove(rng.below(left.len() as u64) as usize)).last()?;
         values.get(chosen).cloned()
     };
-    all.iter().zip(FIRST_PURPOSE..).filter_map(value).collect()
+    all.iter().zip(FIRST_STREAM..).filter_map(value).collect()
 }
 
-impl Dice {
+impl PlanRng {
     /// Most runs have a light load, because further runs are worth more than further operations. A write also overwrites or
-    /// flushes much of the state that a command has left, so storms with many commands are mostly idle.
-    pub fn load(&mut self, variant: &Variant, storm: &[Step]) -> Vec<Setting> {
+    /// flushes much of the state that a command has left, so schedules with many commands are mostly idle.
+    pub fn load(&mut self, variant: &Variant, schedule: &[PlanStep]) -> Vec<Setting> {
         let mut settings = Vec::new();
         let has_registers = variant.has_registers && self.one_in(2);
         if has_registers {
@@ -39,8 +39,8 @@ impl Dice {
                 json!({ "kind": "register", "keys": 24, "reads": "30%", "cas": "25%", "removes": "25%" });
             settings.push(load("overwrites, removals and compare-and-set", changes));
         }
-        let commands = storm.iter().filter(|it| it.is_command()).count();
-        let prefers_quiet = variant.detects_slowly() || 3 * commands > storm.len();
+        let commands = schedule.iter().filter(|it| it.is_command()).count();
+        let prefers_quiet = variant.detects_slowly() || 3 * commands > schedule.len();
         match self.below(8) {
             turn if turn < if prefers_quiet { 6 } else { 3 } => {
                 let patch = json!({ "load": { "rate": "0.5/s" }, "probe": { "every": "2s" } });
@@ -58,11 +58,11 @@ impl Dice {
     }
 
     /// Operations that are under way at a fault are the ones that get lost or repeated.
-    pub fn burst(&mut self, variant: &Variant, storm: &[Step]) -> Option<Setting> {
-        if storm.is_empty() || !self.one_in(8) {
+    pub fn burst(&mut self, variant: &Variant, schedule: &[PlanStep]) -> Option<Setting> {
+        if schedule.is_empty() || !self.one_in(8) {
             return None;
         }
-        let at = variant.first_fault + self.pick(storm).at;
+        let at = variant.first_fault + self.pick(schedule).at;
         let from = span(at.saturating_sub(300));
         let to = span(at + 500);
         let rate = variant.load("rate");

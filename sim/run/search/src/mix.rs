@@ -1,10 +1,10 @@
 //! Decides what kind of plan comes next, and which plans share their settings and their load.
 
-use crate::dice::Dice;
-use crate::finale::count_of_lone_finales;
 use crate::lab::SEED_STEP;
+use crate::last_event::count_of_lone_events;
 use crate::load::settings_of_start;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::search::{Search, Strategy};
 use crate::setting::{STRICT_DISK, Setting};
 use crate::subject::Subject;
@@ -26,61 +26,65 @@ mod stream {
     pub const TURN: u16 = 3;
 }
 
-/// Counts the runs that have only a finale, if this is one of them. There are few such plans, so most starts need only one.
-fn turn_of_lone_finale(number: u64, is_frugal: bool) -> Option<u64> {
-    let per_start = if is_frugal { 3 } else { 1 };
+/// Counts the runs that have only a last event, if this is one of them. There are few such plans, so most starts need only one.
+fn turn_of_lone_event(number: u64, keeps_schedule_short: bool) -> Option<u64> {
+    let per_start = if keeps_schedule_short { 3 } else { 1 };
     (number % RUNS_PER_START < per_start)
         .then_some(number / RUNS_PER_START * per_start + number % RUNS_PER_START)
 }
 
 impl Search {
     pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Plan {
-        let mut dice = self.dice_for_plan(subject, number);
-        let lone_turn = turn_of_lone_finale(number, dice.is_frugal);
+        let mut rng = self.rng_for_plan(subject, number);
+        let lone_turn = turn_of_lone_event(number, rng.keeps_schedule_short);
 
         // The first runs have reached only the lines of a calm system.
         let may_aim = self.strategy == Strategy::Guided
             && number >= RUNS_PER_START
             && lone_turn.is_none()
-            && !dice.is_survey;
-        let is_turn_to_aim = dice.below(20) == 5;
+            && !rng.sends_all_commands;
+        let is_turn_to_aim = rng.below(20) == 5;
         if may_aim
             && is_turn_to_aim
-            && let Some(plan) = self.coverage.strike(subject, &mut dice)
+            && let Some(plan) = self.coverage.aim_at_rare_line(subject, &mut rng)
         {
             return plan;
         }
 
-        let mut of_load = Dice::new(self.seed, stream::LOAD, self.across_parts(number / RUNS_PER_LOAD));
+        let mut of_load = PlanRng::new(self.seed, stream::LOAD, self.across_parts(number / RUNS_PER_LOAD));
         let start = self.across_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
         let seed = 1 + start + SEED_STEP * of_load.below(1 << 20);
         let mut plan = Plan { seed, settings: self.draw_settings(subject, number), ..Plan::default() };
-        dice.follow(seed);
+        rng.follow(seed);
 
         // The run reports settings that contradict each other.
         let Ok(mut variant) = subject.variant(&plan.settings) else { return plan };
         if self.strategy == Strategy::Uniform {
             variant.commands.clear();
             variant.manual_failovers.clear();
-            return Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan };
+            return Plan {
+                schedule: rng.uniform_schedule(&variant),
+                last_event: rng.last_event(&variant),
+                ..plan
+            };
         }
 
         // A system with few events would otherwise get the same one twice with the same settings.
         if let Some(turn) = lone_turn
-            && number % RUNS_PER_START < count_of_lone_finales(&variant)
+            && number % RUNS_PER_START < count_of_lone_events(&variant)
         {
-            plan.finale = dice.lone_finale(&variant, turn);
+            plan.last_event = rng.lone_event(&variant, turn);
         }
-        if plan.finale.is_empty() {
-            plan.finale = if dice.one_in(5) { Vec::new() } else { dice.finale(&variant) };
-            plan.storm = dice.storm(&variant);
+        if plan.last_event.is_empty() {
+            plan.last_event = if rng.one_in(5) { Vec::new() } else { rng.last_event(&variant) };
+            plan.schedule = rng.schedule(&variant);
         }
-        plan.lingers = if dice.one_in(6) { dice.scale(1_000, variant.rejoins) } else { 0 };
+        plan.lingers = if rng.one_in(6) { rng.scale(1_000, variant.rejoins) } else { 0 };
         if subject.draws_load {
-            plan.settings.extend(of_load.load(&variant, &plan.storm));
+            plan.settings.extend(of_load.load(&variant, &plan.schedule));
             // A burst ends with the rate that was just drawn.
             if let Ok(variant) = subject.variant(&plan.settings) {
-                plan.settings.extend(dice.burst(&variant, &plan.storm));
+                plan.settings.extend(rng.burst(&variant, &plan.schedule));
             }
         }
         plan
@@ -91,27 +95,27 @@ impl Search {
         self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1)
     }
 
-    fn dice_for_plan(&self, subject: &Subject, number: u64) -> Dice {
-        let mut dice = Dice::new(self.seed, stream::PLAN, self.across_parts(number));
-        dice.is_frugal = number < EARLY_RUNS && !subject.starts_cheaply;
-        dice.turn = Some(Dice::new(self.seed, stream::TURN, 0).favourite + self.across_parts(number));
+    fn rng_for_plan(&self, subject: &Subject, number: u64) -> PlanRng {
+        let mut rng = PlanRng::new(self.seed, stream::PLAN, self.across_parts(number));
+        rng.keeps_schedule_short = number < EARLY_RUNS && !subject.starts_cheaply;
+        rng.turn = Some(PlanRng::new(self.seed, stream::TURN, 0).fixed_choice + self.across_parts(number));
         // A bug may need one command together with several settings, so one run of every start sends all commands.
-        dice.is_survey = subject.starts_cheaply && number % RUNS_PER_START == 1;
-        dice
+        rng.sends_all_commands = subject.starts_cheaply && number % RUNS_PER_START == 1;
+        rng
     }
 
     /// One start in 16 keeps the system's own settings.
     fn draw_settings(&self, subject: &Subject, number: u64) -> Vec<Setting> {
         let start = self.across_parts(number / RUNS_PER_START);
-        let mut dice = Dice::new(self.seed, stream::START, start);
-        if self.strategy == Strategy::Uniform || dice.one_in(16) {
+        let mut rng = PlanRng::new(self.seed, stream::START, start);
+        if self.strategy == Strategy::Uniform || rng.one_in(16) {
             return Vec::new();
         }
         let mut settings = settings_of_start(&subject.settings, self.seed, start);
-        settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut dice));
+        settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut rng));
         // A server that needs more than POSIX promises shows that again and again, and each symptom costs a proof and a shrinking.
         let of_disk = self.findings.iter().filter(|it| it.needs(self.runs).contains(STRICT_DISK)).count();
-        if of_disk > 0 && !dice.one_in(2 * of_disk as u64) {
+        if of_disk > 0 && !rng.one_in(2 * of_disk as u64) {
             settings.retain(|setting| setting.label != STRICT_DISK);
         }
         settings

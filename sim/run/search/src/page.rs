@@ -1,8 +1,8 @@
-//! Tells the story of one finding on a page that can be attached to a bug report.
+//! Describes one finding on a page that can be attached to a bug report.
 
 use crate::finding::Finding;
-use crate::lab::Ran;
-use crate::sweep::Scene;
+use crate::lab::JudgedRun;
+use crate::sweep::CrashSite;
 use crate::template::template;
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, Records, SimTime};
 use firedrill_engine::campaign::{cause_of, violations};
@@ -23,7 +23,7 @@ const LOG_MAX: usize = 400;
 pub(crate) fn of(
     finding: &Finding,
     scenario: &Scenario,
-    ran: &Ran,
+    ran: &JudgedRun,
     replay: &str,
     timeline: &str,
 ) -> [String; 2] {
@@ -42,7 +42,8 @@ pub(crate) fn of(
     let load = &measurement.load;
     let log = log(records);
     let cause = cause_of(scenario, finding.plan.seed, records, measurement, &finding.rule.expect).sentences();
-    let cause = finding.scene.as_ref().and_then(Scene::cause).map_or(cause, |own| vec![printable(&own)]);
+    let cause =
+        finding.crash_site.as_ref().and_then(CrashSite::cause).map_or(cause, |own| vec![printable(&own)]);
     let content = html! {
         p.product { "Firedrill finding" }
         h1.wrap { "Finding: " (printable(&finding.rule.symptom)) }
@@ -51,7 +52,7 @@ pub(crate) fn of(
         pre { @for line in finding.evidence.lines() { (printable(line)) "\n" } }
         p.wrap { b { "Cause: " } (cause.join(" ")) }
         (link(timeline))
-        @if let Some(scene) = &finding.scene { (crash(scene)) }
+        @if let Some(crash_site) = &finding.crash_site { (crash(crash_site)) }
         h2 { "Faults and settings" }
         @if finding.faults.is_empty() { p { "No fault is needed." } }
         ul.wrap {
@@ -76,13 +77,13 @@ pub(crate) fn of(
     [frame::page(&format!("Firedrill: {}", scenario.name), content), watched]
 }
 
-fn crash(scene: &Scene) -> Markup {
+fn crash(crash_site: &CrashSite) -> Markup {
     html! {
         h2 { "The moment of the crash" }
-        p { "These were the last calls of " (scene.node) " to its disk. It crashed directly after the last one." }
-        (moments(scene.last_calls.iter().map(|call| (SimTime((call.at_ms * 1e3) as u64), call.in_words()))))
-        p.wrap { b { "The file that is probably damaged: " } code { (printable(&scene.file)) } }
-        @if let Some(error) = &scene.error { p.wrap { b { "The server's error: " } (printable(error)) } }
+        p { "These were the last calls of " (crash_site.node) " to its disk. It crashed directly after the last one." }
+        (moments(crash_site.last_calls.iter().map(|call| (SimTime((call.at_ms * 1e3) as u64), call.in_words()))))
+        p.wrap { b { "The file that is probably damaged: " } code { (printable(&crash_site.file)) } }
+        @if let Some(error) = &crash_site.error { p.wrap { b { "The server's error: " } (printable(error)) } }
     }
 }
 

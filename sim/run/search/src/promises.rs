@@ -16,7 +16,7 @@ pub(crate) fn of(variant: &Variant) -> Vec<(String, String)> {
         (flag(variant.is_linearizable, "linearizability"), NOT_LINEARIZABLE),
         (flag(variant.converges, "equal copies"), COPIES_DIFFER),
         (flag(variant.base["probe"]["digest"].is_string(), "equal digests of all data"), DIGESTS_DIFFER),
-        (flag(variant.checks_whole, "a whole system at the end"), NOT_WHOLE),
+        (flag(variant.checks_recovery, "a whole system at the end"), NOT_WHOLE),
         (time(Some(variant.recovery), "recovery within"), NO_RECOVERY),
         (time(variant.failover, "a failover within"), NO_TAKEOVER),
         (time(variant.switchover, "a switchover within"), SLOW_SWITCHOVER),

@@ -1,6 +1,6 @@
 //! Repeats a suspicious run until the suspicion is proven or gone.
 
-use crate::lab::{Lab, Ran, SEED_STEP, Shown, Stopped};
+use crate::lab::{JudgedRun, Lab, SEED_STEP, Shown, Stopped};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule, exited, has_exited_before};
@@ -16,7 +16,7 @@ const PATIENT_REPEATS: (u64, u64) = (1, 2);
 pub(crate) type Proven = Result<Option<Shown>, String>;
 
 /// Whether the search has restarted the servers that had exited, and no supervisor has tried that again. More time cannot help them.
-fn stays_down(plan: &Plan, ran: &Ran) -> bool {
+fn stays_down(plan: &Plan, ran: &JudgedRun) -> bool {
     let records = &ran.outcome.records;
     let Some(restart) = records.journal.faults.iter().rfind(|it| it.began.at < records.end) else {
         return false;
@@ -34,13 +34,13 @@ fn stays_down(plan: &Plan, ran: &Ran) -> bool {
 }
 
 /// Returns the plan whose run would prove a broken rule. It is the same plan if this run is proof enough.
-fn plan_for_proof(plan: &Plan, ran: &Ran, rule: &Rule) -> Plan {
+fn plan_for_proof(plan: &Plan, ran: &JudgedRun, rule: &Rule) -> Plan {
     let records = &ran.outcome.records;
     let mut next = plan.in_full();
     if rule.name == RuleName::NoRestart {
-        // A finale at a fixed time also meets a system in which a member is still down, and nothing is promised for that.
-        if ran.finale_began.is_none_or(|began| has_exited_before(records, began)) {
-            next.finale.clear();
+        // A last event at a fixed time also meets a system in which a member is still down, and nothing is promised for that.
+        if ran.last_event_began.is_none_or(|began| has_exited_before(records, began)) {
+            next.last_event.clear();
         }
         next.restarted.extend(exited(records).into_iter().filter(|it| !plan.restarted.contains(it)));
         // Most servers that have exited do start again, and a short run shows that.
@@ -59,7 +59,7 @@ impl Lab<'_> {
     pub(crate) fn prove(
         &self,
         plan: &Plan,
-        ran: Ran,
+        ran: JudgedRun,
         wanted: &dyn Fn(&Rule) -> bool,
     ) -> Result<Proven, Stopped> {
         self.follow_up(plan, ran, wanted, None)
@@ -69,17 +69,17 @@ impl Lab<'_> {
     pub(crate) fn prove_quickly(
         &self,
         plan: &Plan,
-        ran: Ran,
+        ran: JudgedRun,
         wanted: &dyn Fn(&Rule) -> bool,
     ) -> Result<Proven, Stopped> {
         let suspicion = ran.broken.first().filter(|rule| rule.proof != Proof::AnyRun && wanted(rule));
         if let Some(rule) =
-            suspicion.filter(|rule| rule.name != RuleName::NoRestart && plan.purpose == Purpose::Storm)
-            && let Some(settings) = self.subject.hasty_settings(&plan.settings)
+            suspicion.filter(|rule| rule.name != RuleName::NoRestart && plan.purpose == Purpose::Schedule)
+            && let Some(settings) = self.subject.fastest_settings(&plan.settings)
         {
-            let hasty = Plan { settings, ..plan.clone() };
-            if let Some(again) = self.run(&hasty)?.ok().filter(|it| it.first_breaks(rule))
-                && let Ok(Some(shown)) = self.prove(&hasty, again, wanted)?
+            let fast = Plan { settings, ..plan.clone() };
+            if let Some(again) = self.run(&fast)?.ok().filter(|it| it.first_breaks(rule))
+                && let Ok(Some(shown)) = self.prove(&fast, again, wanted)?
             {
                 return Ok(Ok(Some(shown)));
             }
@@ -91,7 +91,7 @@ impl Lab<'_> {
     fn follow_up(
         &self,
         plan: &Plan,
-        ran: Ran,
+        ran: JudgedRun,
         wanted: &dyn Fn(&Rule) -> bool,
         repeated: Option<&Rule>,
     ) -> Result<Proven, Stopped> {
@@ -116,7 +116,7 @@ impl Lab<'_> {
         let certain = ran
             .broken
             .iter()
-            .find(|it| it.proof == Proof::AnyRun && wanted(it) && !plan.is_glance())
+            .find(|it| it.proof == Proof::AnyRun && wanted(it) && !plan.is_restart_check())
             .cloned();
         Ok(match (proven, certain) {
             (Ok(None) | Err(_), Some(rule)) => Ok(Some(Shown { plan: plan.clone(), rule, ran })),

@@ -1,6 +1,6 @@
 //! Turns promises into expectations, and names the symptom of a run that breaks one.
 
-use crate::plan::{Finale, Plan};
+use crate::plan::{LastEvent, Plan};
 use crate::rule_name::RuleName;
 use crate::step::span;
 use crate::template::{message_of, template};
@@ -37,7 +37,7 @@ pub(crate) mod symptoms {
 }
 
 /// A server that exits without one of these words has given up on purpose, as it may while its peers are missing.
-const SIGNS_OF_A_BUG: [&str; 6] =
+const WORDS_OF_A_BUG: [&str; 6] =
     ["panic", "assert", "crashed by signal", "fatal error", "sigsegv", "segmentation fault"];
 
 /// Redis announces all its failures in the same words, and tells them apart in a later line.
@@ -75,7 +75,7 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     rules.add_for_safety();
     rules.add_for_recovery();
     rules.add_from_description();
-    rules.add_for_finale();
+    rules.add_for_last_event();
     rules.all
 }
 
@@ -119,14 +119,14 @@ impl Rules<'_> {
     fn add_for_recovery(&mut self) {
         let variant = self.variant;
         // If a manual failover fails, the rule for that says so.
-        if self.plan.kind_of_finale() != Some(Finale::ManualFailover) {
+        if self.plan.kind_of_last_event() != Some(LastEvent::ManualFailover) {
             self.add(PatientRun, RuleName::NoRecovery, "stuck == 0", symptoms::NO_RECOVERY);
         }
         // The metric `converged` also demands that every member runs.
         if variant.converges && !self.plan.excuses(RuleName::NotWhole) {
             self.add(PatientRun, RuleName::Divergence, "converged", symptoms::COPIES_DIFFER);
         }
-        if variant.checks_whole {
+        if variant.checks_recovery {
             self.add(PatientRun, RuleName::NotWhole, "whole", symptoms::NOT_WHOLE);
         }
         if variant.converges && variant.base["probe"]["digest"].is_string() {
@@ -151,31 +151,31 @@ impl Rules<'_> {
         }
     }
 
-    fn add_for_finale(&mut self) {
+    fn add_for_last_event(&mut self) {
         let plan = self.plan;
-        let may_stay_broken = plan.storm.iter().any(|step| step.breaks.contains(&RuleName::NotWhole));
+        let may_stay_broken = plan.schedule.iter().any(|step| step.breaks.contains(&RuleName::NotWhole));
         // A restart of servers that have exited is the last fault, so the metrics below would describe that.
         if may_stay_broken || !plan.restarted.is_empty() {
             return;
         }
         let Some(gap) = plan.allowed_gap(self.variant) else { return };
         let in_time = &format!("last_fault.write_gap <= {}", span(gap));
-        match plan.kind_of_finale() {
-            Some(Finale::Switchover) => {
+        match plan.kind_of_last_event() {
+            Some(LastEvent::Switchover) => {
                 self.add(SeveralSeeds, RuleName::Switchover, in_time, symptoms::SLOW_SWITCHOVER);
                 if self.variant.has_primary {
                     let symptom = "an accepted switchover does not take place";
                     self.add(SeveralSeeds, RuleName::Switchover, "last_fault.failovers >= 1", symptom);
                 }
             }
-            Some(Finale::Failure) => {
+            Some(LastEvent::Failure) => {
                 self.add(SeveralSeeds, RuleName::Failover, in_time, symptoms::NO_TAKEOVER);
                 if self.variant.has_primary {
                     let symptom = "one failure causes several failovers";
                     self.add(SeveralSeeds, RuleName::Failover, "last_fault.failovers <= 1", symptom);
                 }
             }
-            Some(Finale::ManualFailover) => {
+            Some(LastEvent::ManualFailover) => {
                 let symptom = "a replica that an operator promotes takes no writes";
                 self.add(SeveralSeeds, RuleName::Failover, in_time, symptom);
             }
@@ -214,10 +214,10 @@ fn follows_disk_error(seen: &Observation, plan: &Plan, records: &Records) -> boo
 
 fn telling_line(crash: &Crash) -> Option<&String> {
     let lines = crash.last_lines.iter().filter(|line| !line.contains("antithesis_assert"));
-    let with = |signs: &[&str]| {
-        lines.clone().find(|line| signs.iter().any(|sign| line.to_lowercase().contains(sign)))
+    let with = |words: &[&str]| {
+        lines.clone().find(|line| words.iter().any(|word| line.to_lowercase().contains(word)))
     };
-    with(&DETAILS_OF_A_BUG).or(with(&SIGNS_OF_A_BUG))
+    with(&DETAILS_OF_A_BUG).or(with(&WORDS_OF_A_BUG))
 }
 
 /// Many servers log their orderly end after the error that has caused it. A stack trace can push that error out of the last lines.
@@ -321,16 +321,16 @@ impl Rule {
             }
             RuleName::NoRestart => self.add_complaint(last_refusal(run, records), records),
             RuleName::NotWhole => {
-                let flaw = run.whole.as_ref()?.flaws.first()?;
-                let what = flaw.what.split(" (").next().unwrap_or_default();
+                let problem = run.whole.as_ref()?.flaws.first()?;
+                let what = problem.what.split(" (").next().unwrap_or_default();
                 // The same problem of another member is the same symptom.
-                let anonymous = match what.strip_prefix(&flaw.member) {
-                    Some(rest) if !flaw.member.is_empty() => format!("a member{rest}"),
+                let anonymous = match what.strip_prefix(&problem.member) {
+                    Some(rest) if !problem.member.is_empty() => format!("a member{rest}"),
                     _ => what.to_owned(),
                 };
                 self.symptom += &format!(": {}", template(&anonymous));
                 // Only their errors tell apart the services that do not start.
-                self.add_complaint(crashes(run).rfind(|it| it.node == flaw.member), records);
+                self.add_complaint(crashes(run).rfind(|it| it.node == problem.member), records);
             }
             _ if self.symptom == symptoms::NO_TAKEOVER => self.symptom += missing_step(records),
             _ => {}
@@ -361,7 +361,7 @@ impl Rule {
                 Some(format!("key {key}: {why}"))
             }
             (RuleName::NotWhole, _) => run.whole.as_ref().map(|whole| {
-                whole.flaws.iter().map(|flaw| flaw.what.as_str()).collect::<Vec<_>>().join("\n")
+                whole.flaws.iter().map(|problem| problem.what.as_str()).collect::<Vec<_>>().join("\n")
             }),
             (RuleName::Divergence, _) if self.expect == DIGESTS => {
                 let line = |it: &Digest| {

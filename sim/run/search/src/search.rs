@@ -10,7 +10,7 @@ use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::Plan;
 use crate::proof::Proven;
 use crate::rules::Rule;
-use crate::shrink::{Trail, shrink};
+use crate::shrink::{ShrinkProgress, shrink};
 use crate::subject::Subject;
 use crate::sweep::{Purpose, Sweep, is_suspect};
 use crate::verdict::is_early_crash;
@@ -183,7 +183,7 @@ impl Search {
 
     fn add_finding(&mut self, shown: &Shown, lab: &Lab<'_>) {
         if shown.plan.is_first_start()
-            && let Some(crash) = shown.plan.storm.iter().find(|it| it.wider.is_some())
+            && let Some(crash) = shown.plan.schedule.iter().find(|it| it.wider.is_some())
         {
             self.sweep.failed_first_starts.insert(crash.target().to_owned());
         }
@@ -287,10 +287,10 @@ impl Search {
                 *failed += 1;
             }
         }
-        if plan.purpose == Purpose::Storm || self.strategy == Strategy::Crashes {
+        if plan.purpose == Purpose::Schedule || self.strategy == Strategy::Crashes {
             self.runs += 1;
         }
-        if plan.purpose != Purpose::Storm {
+        if plan.purpose != Purpose::Schedule {
             self.sweep.runs += 1;
         }
     }
@@ -312,9 +312,9 @@ impl Search {
         let is_next = |finding: &Finding| finding.replays.is_none() && (all || runs >= finding.is_due_at);
         while let Some(at) = self.findings.iter().position(is_next) {
             let old = &self.findings[at];
-            let mut trail = old.trail.clone().unwrap_or_else(|| Trail::of(old));
+            let mut shrink_progress = old.shrink_progress.clone().unwrap_or_else(|| ShrinkProgress::of(old));
             let mut best = None;
-            let replays = shrink(lab, &old.rule, &mut trail, &mut best).and_then(|()| {
+            let replays = shrink(lab, &old.rule, &mut shrink_progress, &mut best).and_then(|()| {
                 if best.is_none() {
                     best = lab.show_again(&old.plan, &old.rule)?;
                 }
@@ -323,7 +323,7 @@ impl Search {
             let replays = replays.ok();
             let mut new = old.shown_by(best.as_ref(), lab);
             new.replays = replays;
-            new.trail = replays.is_none().then_some(trail);
+            new.shrink_progress = replays.is_none().then_some(shrink_progress);
             self.findings[at] = new;
             keep(self, best.as_ref().map(|best| (at, best)))?;
             if replays.is_none() {
@@ -355,7 +355,8 @@ mod tests {
                 let asked = AtomicU64::new(0);
                 let must_stop = |_: &Lab<'_>| asked.fetch_add(1, Ordering::Relaxed) >= most + more / 4;
                 search.run(&Lab::new(&subject, 1, &must_stop), 30, &mut |_, _| Ok(())).expect("it works");
-                stopped_shrinkings += search.findings.iter().filter(|it| it.trail.is_some()).count();
+                stopped_shrinkings +=
+                    search.findings.iter().filter(|it| it.shrink_progress.is_some()).count();
                 search = serde_json::from_str(&serde_json::json!(search).to_string()).expect("it loads");
             }
             (serde_json::json!(search), stopped_shrinkings)

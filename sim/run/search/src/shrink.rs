@@ -6,12 +6,12 @@ use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule};
-use crate::step::Step;
+use crate::step::PlanStep;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Some findings need an exact moment, which almost any earlier change spoils. Trying each of a hundred steps would then take an hour.
-/// So a storm of real programs stays as it is when the attempts since the last success have had this many steps together.
+/// So a schedule of real programs stays as it is when the attempts since the last success have had this many steps together.
 const FUTILE_STEPS_MAX: usize = 1_200;
 
 /// Tries a smaller plan, and returns it if it still shows the finding.
@@ -20,28 +20,29 @@ type Attempt<'a> = &'a mut dyn FnMut(Plan) -> Result<Option<Plan>, Stopped>;
 /// The attempts of a shrinking so far, by the digests of their plans. A shrinking that was stopped begins again from its first plan, but
 /// repeats no run. It therefore takes the same way as one that was never stopped.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Trail {
+pub(crate) struct ShrinkProgress {
     first: Plan,
     shows_at: Option<u64>,
-    glances: BTreeMap<u64, Glance>,
+    #[serde(rename = "glances")]
+    screenings: BTreeMap<u64, Screening>,
     /// The plans that were examined, each with the plan that has proven the finding.
     proofs: BTreeMap<u64, Option<Plan>>,
 }
 
 /// The result of one short run with a smaller plan.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-enum Glance {
+enum Screening {
     Shows,
     /// The system was slow, and a patient run may still show the finding.
     MayHide,
     Hopeless,
 }
 
-impl Trail {
-    pub fn of(finding: &Finding) -> Trail {
+impl ShrinkProgress {
+    pub fn of(finding: &Finding) -> ShrinkProgress {
         let first = finding.plan.clone();
         let shows_at = finding.shows_at;
-        Trail { first, shows_at, glances: BTreeMap::new(), proofs: BTreeMap::new() }
+        ShrinkProgress { first, shows_at, screenings: BTreeMap::new(), proofs: BTreeMap::new() }
     }
 }
 
@@ -49,13 +50,13 @@ impl Trail {
 pub(crate) fn shrink(
     lab: &Lab<'_>,
     rule: &Rule,
-    trail: &mut Trail,
+    progress: &mut ShrinkProgress,
     best: &mut Option<Shown>,
 ) -> Result<(), Stopped> {
     let patience = if lab.has_real_programs() { FUTILE_STEPS_MAX } else { usize::MAX };
-    let short = Plan { is_patient: false, ..trail.first.clone() };
-    let shows_at = trail.shows_at;
-    let mut shrinking = Shrinking { lab, rule, proven: trail.first.clone(), trail, best };
+    let short = Plan { is_patient: false, ..progress.first.clone() };
+    let shows_at = progress.shows_at;
+    let mut shrinking = Shrinking { lab, rule, proven: progress.first.clone(), progress, best };
 
     // A proof takes long runs or several seeds, so at first only the smallest plan gets one.
     let smallest = Reduction::new(short, &mut |plan| shrinking.screen(plan), patience).finish(shows_at)?;
@@ -75,7 +76,7 @@ pub(crate) fn shrink(
 struct Shrinking<'a> {
     lab: &'a Lab<'a>,
     rule: &'a Rule,
-    trail: &'a mut Trail,
+    progress: &'a mut ShrinkProgress,
     best: &'a mut Option<Shown>,
     /// The smallest plan that is known to show the finding without a further proof.
     proven: Plan,
@@ -89,12 +90,12 @@ fn may_hide(broken: &Rule, wanted: &Rule) -> bool {
 impl Shrinking<'_> {
     /// Returns the plan if one short run of it breaks the rule.
     fn screen(&mut self, plan: Plan) -> Result<Option<Plan>, Stopped> {
-        let glance = match self.trail.glances.get(&plan.digest()) {
+        let screening = match self.progress.screenings.get(&plan.digest()) {
             Some(known) => *known,
             None => self.run_once(&plan)?,
         };
-        self.trail.glances.insert(plan.digest(), glance);
-        if glance != Glance::Shows {
+        self.progress.screenings.insert(plan.digest(), screening);
+        if screening != Screening::Shows {
             return Ok(None);
         }
         if self.rule.proof == Proof::AnyRun {
@@ -103,17 +104,17 @@ impl Shrinking<'_> {
         Ok(Some(plan))
     }
 
-    fn run_once(&mut self, plan: &Plan) -> Result<Glance, Stopped> {
-        let Ok(ran) = self.lab.run(plan)? else { return Ok(Glance::Hopeless) };
+    fn run_once(&mut self, plan: &Plan) -> Result<Screening, Stopped> {
+        let Ok(ran) = self.lab.run(plan)? else { return Ok(Screening::Hopeless) };
         if ran.first_breaks(self.rule) {
             if self.rule.proof == Proof::AnyRun {
                 *self.best = Some(Shown { plan: plan.clone(), rule: ran.broken[0].clone(), ran });
             }
-            Ok(Glance::Shows)
+            Ok(Screening::Shows)
         } else if ran.broken.iter().any(|it| may_hide(it, self.rule) || it.name == RuleName::NoRestart) {
-            Ok(Glance::MayHide)
+            Ok(Screening::MayHide)
         } else {
-            Ok(Glance::Hopeless)
+            Ok(Screening::Hopeless)
         }
     }
 
@@ -121,10 +122,10 @@ impl Shrinking<'_> {
     fn prove(&mut self, plan: Plan) -> Result<Option<Plan>, Stopped> {
         let plan = Plan { is_patient: false, restarted: Vec::new(), ..plan };
         let key = plan.digest();
-        if let Some(known) = self.trail.proofs.get(&key) {
+        if let Some(known) = self.progress.proofs.get(&key) {
             return Ok(known.clone());
         }
-        if self.trail.glances.get(&key) == Some(&Glance::Hopeless) {
+        if self.progress.screenings.get(&key) == Some(&Screening::Hopeless) {
             return Ok(None);
         }
         let shown =
@@ -133,7 +134,7 @@ impl Shrinking<'_> {
         if shown.is_some() {
             *self.best = shown;
         }
-        self.trail.proofs.insert(key, proven.clone());
+        self.progress.proofs.insert(key, proven.clone());
         Ok(proven)
     }
 }
@@ -152,25 +153,25 @@ impl<'a> Reduction<'a> {
         Reduction { plan, attempt, futile: 0, patience }
     }
 
-    /// `shows_at` is the time of the storm after which no step matters. The changes that make all later runs cheaper come first.
+    /// `shows_at` is the time of the schedule after which no step matters. The changes that make all later runs cheaper come first.
     fn finish(mut self, shows_at: Option<u64>) -> Result<Plan, Stopped> {
-        if let Some(at) = shows_at.filter(|at| self.plan.storm.iter().any(|step| step.at > *at)) {
+        if let Some(at) = shows_at.filter(|at| self.plan.schedule.iter().any(|step| step.at > *at)) {
             self.change(|plan| *plan = plan.until(at))?;
         }
-        self.change(|plan| plan.finale.clear())?;
+        self.change(|plan| plan.last_event.clear())?;
         // The sweep also meets the failures that follow from a crash at any moment.
-        if let Some(crash) = self.plan.storm.iter().rfind(|step| step.wider.is_some()).cloned() {
+        if let Some(crash) = self.plan.schedule.iter().rfind(|step| step.wider.is_some()).cloned() {
             self.change(|plan| {
-                plan.storm = vec![Step { at: 0, micros: 0, trigger: None, wider: None, ..crash }]
+                plan.schedule = vec![PlanStep { at: 0, micros: 0, trigger: None, wider: None, ..crash }]
             })?;
         }
-        self.change(|plan| plan.storm.iter_mut().for_each(Step::widen))?;
+        self.change(|plan| plan.schedule.iter_mut().for_each(PlanStep::widen))?;
         self.change(|plan| plan.settings.retain(|setting| !setting.adds_load()))?;
         loop {
-            let size = |plan: &Plan| plan.storm.len() + plan.settings.len();
+            let size = |plan: &Plan| plan.schedule.len() + plan.settings.len();
             let before = size(&self.plan);
             self.remove_kinds()?;
-            self.remove(|plan| &mut plan.storm, self.patience)?;
+            self.remove(|plan| &mut plan.schedule, self.patience)?;
             // A finding must name the settings that it needs, whatever that costs.
             self.remove(|plan| &mut plan.settings, usize::MAX)?;
             if size(&self.plan) == before {
@@ -178,22 +179,22 @@ impl<'a> Reduction<'a> {
             }
         }
         self.change(|plan| plan.lingers = 0)?;
-        let idle = self.plan.storm.iter().map(|step| step.at).min().unwrap_or(0);
-        self.change(|plan| plan.storm.iter_mut().for_each(|step| step.at -= idle))?;
-        for at in 0..self.plan.storm.len() {
+        let idle = self.plan.schedule.iter().map(|step| step.at).min().unwrap_or(0);
+        self.change(|plan| plan.schedule.iter_mut().for_each(|step| step.at -= idle))?;
+        for at in 0..self.plan.schedule.len() {
             while self.futile < self.patience
-                && self.plan.storm[at].lasts > 1_000
-                && self.change(|plan| plan.storm[at].lasts /= 2)?
+                && self.plan.schedule[at].lasts > 1_000
+                && self.change(|plan| plan.schedule[at].lasts /= 2)?
             {}
         }
         Ok(self.plan)
     }
 
-    /// A long storm repeats a few kinds of steps, and a finding seldom needs all kinds.
+    /// A long schedule repeats a few kinds of steps, and a finding seldom needs all kinds.
     fn remove_kinds(&mut self) -> Result<(), Stopped> {
-        for kind in BTreeSet::from_iter(self.plan.storm.iter().map(|step| step.fault.kind())) {
-            if self.plan.storm.len() > REPEATED_STEPS_MAX && self.futile < self.patience {
-                self.change(|plan| plan.storm.retain(|step| step.fault.kind() != kind))?;
+        for kind in BTreeSet::from_iter(self.plan.schedule.iter().map(|step| step.fault.kind())) {
+            if self.plan.schedule.len() > REPEATED_STEPS_MAX && self.futile < self.patience {
+                self.change(|plan| plan.schedule.retain(|step| step.fault.kind() != kind))?;
             }
         }
         Ok(())
@@ -221,13 +222,13 @@ impl<'a> Reduction<'a> {
         if smaller == self.plan {
             return Ok(false);
         }
-        let steps = smaller.storm.len();
+        let steps = smaller.schedule.len();
         let Some(kept) = (self.attempt)(smaller)? else {
             self.futile += steps;
             return Ok(false);
         };
-        // Fewer settings are no reason to go through a stubborn storm again.
-        if kept.storm != self.plan.storm {
+        // Fewer settings are no reason to go through a stubborn schedule again.
+        if kept.schedule != self.plan.schedule {
             self.futile = 0;
         }
         self.plan = kept;
@@ -242,12 +243,12 @@ mod tests {
     use crate::untimed::on;
     use firedrill_engine::faults::Fault;
 
-    /// Reduces a storm with a step at each of the times 1 to 120, and returns the result and the number of attempts.
+    /// Reduces a schedule with a step at each of the times 1 to 120, and returns the result and the number of attempts.
     fn reduced(shows: impl Fn(&Plan) -> bool, shows_at: Option<u64>) -> (Plan, usize) {
         let faults = [Fault::Crash(on("a")), Fault::Cut(on("a")), Fault::Pause(on("a"))];
-        let step = |at| Step { at, ..Step::new(faults[at as usize % 3].clone()) };
+        let step = |at| PlanStep { at, ..PlanStep::new(faults[at as usize % 3].clone()) };
         let settings = vec![Setting::strict_disk()];
-        let plan = Plan { storm: (1..=120).map(step).collect(), settings, ..Plan::default() };
+        let plan = Plan { schedule: (1..=120).map(step).collect(), settings, ..Plan::default() };
         let mut attempts = 0;
         let mut attempt = |plan: Plan| {
             attempts += 1;
@@ -258,20 +259,20 @@ mod tests {
     }
 
     fn has(plan: &Plan, at: u64) -> bool {
-        plan.storm.iter().any(|step| step.at == at)
+        plan.schedule.iter().any(|step| step.at == at)
     }
 
     #[test]
-    fn a_long_storm_is_reduced_to_the_steps_that_are_needed() {
+    fn a_long_schedule_is_reduced_to_the_steps_that_are_needed() {
         let shows = |plan: &Plan| [5, 40, 77, 110].into_iter().all(|at| has(plan, at));
         let (plan, _) = reduced(shows, None);
-        assert_eq!(Vec::from_iter(plan.storm.iter().map(|step| step.at)), [5, 40, 77, 110]);
+        assert_eq!(Vec::from_iter(plan.schedule.iter().map(|step| step.at)), [5, 40, 77, 110]);
     }
 
     #[test]
-    fn a_storm_that_needs_all_its_early_steps_is_given_up_but_loses_its_end_and_its_settings() {
+    fn a_schedule_that_needs_all_its_early_steps_is_given_up_but_loses_its_end_and_its_settings() {
         let (plan, attempts) = reduced(|plan| (1..=100).all(|at| has(plan, at)), Some(100));
-        assert_eq!((plan.storm.len(), plan.settings.len()), (100, 0));
+        assert_eq!((plan.schedule.len(), plan.settings.len()), (100, 0));
         assert!(attempts < 25, "{attempts}");
     }
 }

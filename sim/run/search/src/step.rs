@@ -9,9 +9,9 @@ use firedrill_secrets::MASK;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// A fault or a command. Its times are milliseconds from the beginning of the storm or of the finale.
+/// A fault or a command. Its times are milliseconds from the beginning of the schedule or of the last event.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Step {
+pub(crate) struct PlanStep {
     /// Its own times are not set. They follow from the other fields when the scenario is written.
     #[serde(flatten, with = "crate::stored")]
     pub fault: Fault,
@@ -33,7 +33,7 @@ pub(crate) struct Step {
     pub breaks: Vec<RuleName>,
     /// The commands that complete a procedure, with times from `at` on. Shrinking must not separate them from it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub then: Vec<Step>,
+    pub then: Vec<PlanStep>,
     /// The kind of fault or the description's command from which it was drawn.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub source: String,
@@ -43,9 +43,9 @@ pub(crate) fn span(millis: u64) -> String {
     format!("{millis}ms")
 }
 
-impl Step {
-    pub fn new(fault: impl Into<Fault>) -> Step {
-        Step {
+impl PlanStep {
+    pub fn new(fault: impl Into<Fault>) -> PlanStep {
+        PlanStep {
             fault: fault.into(),
             at: 0,
             micros: 0,
@@ -59,8 +59,8 @@ impl Step {
         }
     }
 
-    pub fn on_all_nodes(words: &str) -> Step {
-        Step::new(Command { each: true, unplanned: true, ..untimed::command("data", words) })
+    pub fn on_all_nodes(words: &str) -> PlanStep {
+        PlanStep::new(Command { each: true, unplanned: true, ..untimed::command("data", words) })
     }
 
     fn command(&self) -> Option<&Command> {
@@ -160,7 +160,7 @@ impl Step {
 
     pub fn end(&self) -> u64 {
         let own = self.trigger.as_ref().map_or(0, |(_, waits)| *waits) + self.lasts;
-        self.at + self.then.iter().map(Step::end).fold(own, u64::max)
+        self.at + self.then.iter().map(PlanStep::end).fold(own, u64::max)
     }
 
     /// Returns its fault, and those of the rest of its procedure, with times that count from the beginning of the run.

@@ -106,13 +106,15 @@ impl Fields {
 
 #[cfg(test)]
 mod tests {
-    use crate::step::Step;
+    use crate::step::PlanStep;
     use serde_json::json;
 
     #[test]
     fn a_stored_step_that_no_search_can_have_drawn_is_refused() {
         let load = |fault: &str, fields| {
-            serde_json::from_value::<Step>(json!({ "fault": fault, "fields": fields, "at": 0, "lasts": 1 }))
+            serde_json::from_value::<PlanStep>(
+                json!({ "fault": fault, "fields": fields, "at": 0, "lasts": 1 }),
+            )
         };
         assert!(load("pause", json!({ "target": "a" })).is_ok());
         assert!(load("pause", json!({})).is_err());

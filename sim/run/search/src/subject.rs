@@ -2,11 +2,11 @@
 
 use crate::Error;
 use crate::description::{Description, FILE, HELP, OwnRule};
-use crate::dice::Dice;
 use crate::kinds::Kind;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::setting::{STRICT_DISK, Setting};
-use crate::step::{Step, span};
+use crate::step::{PlanStep, span};
 use crate::variant::Variant;
 use firedrill_checkers::expect::{self, Aggregation, Operator};
 use firedrill_engine::backends::Backend;
@@ -126,7 +126,7 @@ impl Subject {
     }
 
     /// Returns settings that differ only where that shortens the promised times, if it at least halves them.
-    pub(crate) fn hasty_settings(&self, settings: &[Setting]) -> Option<Vec<Setting>> {
+    pub(crate) fn fastest_settings(&self, settings: &[Setting]) -> Option<Vec<Setting>> {
         let time = |settings: &[Setting]| self.variant(settings).map_or(u64::MAX, |it| it.recovery);
         let mut best = settings.to_vec();
         for values in &self.settings {
@@ -183,11 +183,11 @@ impl Subject {
                 .push(format!("the crash states of the first start: {FILE} has `first_start: false`"));
         }
         self.left_out.extend(unused_fields(&self.description.of_user, &variant));
-        let mut dice = Dice::new(0, 0, 0);
+        let mut rng = PlanRng::new(0, 0, 0);
         let refusal =
-            |step: Step| Plan { storm: vec![step], ..Plan::default() }.scenario(&variant, &[]).err();
+            |step: PlanStep| Plan { schedule: vec![step], ..Plan::default() }.scenario(&variant, &[]).err();
         for command in variant.commands.iter().chain(&variant.manual_failovers) {
-            if let Some(why) = refusal(dice.command(&variant, command)) {
+            if let Some(why) = refusal(rng.command(&variant, command)) {
                 self.left_out.push(format!("the command `{}`: {why}", command.words));
                 self.description
                     .commands
@@ -195,13 +195,13 @@ impl Subject {
             }
         }
         for words in &variant.background {
-            if let Some(why) = refusal(Step::on_all_nodes(words)) {
+            if let Some(why) = refusal(PlanStep::on_all_nodes(words)) {
                 self.left_out.push(format!("the command `{words}`: {why}"));
                 self.description.background.retain(|it| it != words);
             }
         }
         for kind in &variant.kinds {
-            if let Some(why) = refusal(kind.step(&variant.data[0], &variant, &mut dice)) {
+            if let Some(why) = refusal(kind.step(&variant.data[0], &variant, &mut rng)) {
                 self.left_out.push(format!("the fault `{}`: {why}", kind.name()));
                 self.description.faults.insert(*kind, Default::default());
             }

@@ -41,7 +41,7 @@ impl Finding {
     fn lines(&self, folder: &Path, earlier: &[Finding]) -> Vec<String> {
         let mut lines = self.details();
         let at = earlier.len();
-        lines.extend(self.scene.iter().flat_map(|scene| scene.lines()));
+        lines.extend(self.crash_site.iter().flat_map(|crash_site| crash_site.lines()));
         let is_same = |it: &Finding| it.replays.is_some() && it.explains(&self.rule, &self.plan, u64::MAX);
         if self.replays.is_some()
             && let Some(same) = earlier.iter().position(is_same)
@@ -123,8 +123,8 @@ impl Search {
         2 * self.coverage.last_new > self.runs
     }
 
-    fn struck_templates(&self) -> usize {
-        self.coverage.templates.values().filter(|template| template.strikes > 0).count()
+    fn templates_aimed_at(&self) -> usize {
+        self.coverage.templates.values().filter(|template| template.times_aimed_at > 0).count()
     }
 
     /// A risky command excuses most rules, and only some runs have a failover, so each promise has its own number of runs.
@@ -190,7 +190,7 @@ impl Search {
             templates => format!(
                 "Coverage: {}, with faults aimed at {}. The last new template or step came in run {}, so coverage {}.",
                 plural(templates, "log template"),
-                self.struck_templates(),
+                self.templates_aimed_at(),
                 count(coverage.last_new),
                 if self.is_growing() { "was still growing" } else { "had stopped growing" }
             ),
@@ -242,7 +242,7 @@ impl Search {
             json!({
                 "rule": finding.rule.name, "symptom": finding.rule.symptom, "expect": finding.rule.expect,
                 "evidence": finding.evidence, "run": finding.run, "seed": Seed(finding.plan.seed),
-                "faults": finding.faults, "settings": finding.settings(), "crash": finding.scene,
+                "faults": finding.faults, "settings": finding.settings(), "crash": finding.crash_site,
                 "disk_mode": Some(&finding.disk_mode).filter(|mode| !mode.is_empty()),
                 "shrunk": finding.replays.is_some(), "replayed": finding.replays, "replay": replay(folder, at, finding),
                 "capsule": path("capsule"), "scenario": path("json"), "page": path("html"),
@@ -255,7 +255,7 @@ impl Search {
             "promises": self.promises, "left_out": self.left_out, "inconclusive": self.inconclusive,
             "findings": self.findings.iter().enumerate().map(finding).collect::<Value>(),
             "coverage": {
-                "log_templates": coverage.templates.len(), "aimed_at": self.struck_templates(),
+                "log_templates": coverage.templates.len(), "aimed_at": self.templates_aimed_at(),
                 "last_new_in_run": coverage.last_new, "growing": self.is_growing(),
                 "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests, "judged": coverage.judged,
                 "durable_steps": { "known": known, "tried": tried }, "crash_states": coverage.classes.counts(),

@@ -3,7 +3,7 @@
 use crate::description::{Command, Description, OwnRule};
 use crate::kinds::Kind;
 use crate::rule_name::RuleName;
-use crate::step::Step;
+use crate::step::PlanStep;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, Workload, load_begins, load_text, merge, view_of};
 use firedrill_engine::systems::SystemConfig;
@@ -11,8 +11,8 @@ use firedrill_servers::formula::{Formula, FormulaError, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The first roll call needs a write that is a second old, and a fault that came earlier would be delayed.
-const FIRST_ROLL_CALL: u64 = 2_200;
+/// The first recovery check needs a write that is a second old, and a fault that came earlier would be delayed.
+const FIRST_RECOVERY_CHECK: u64 = 2_200;
 /// The promised times allow for probes that are this many milliseconds apart.
 const USUAL_PROBES: u64 = 500;
 const SLOW_DETECTION: u64 = 10_000;
@@ -44,13 +44,13 @@ pub(crate) struct Variant {
     pub converges: bool,
     pub majority_may_fail: bool,
     pub kinds: Vec<Kind>,
-    pub checks_whole: bool,
+    pub checks_recovery: bool,
     pub has_registers: bool,
     pub starts_cheaply: bool,
     pub checksummed: Vec<String>,
     pub arguments: BTreeMap<String, Vec<String>>,
     pub commands: Vec<Command>,
-    /// These commands need a primary that is lost, so no storm has them.
+    /// These commands need a primary that is lost, so no schedule has them.
     pub manual_failovers: Vec<Command>,
     pub background: Vec<String>,
     pub rules: Vec<OwnRule>,
@@ -137,7 +137,7 @@ impl Variant {
     }
 
     fn evaluate_traits(&mut self, description: &Description, scope: &Scope) -> Result<(), FormulaError> {
-        self.checks_whole = scope.condition(&description.whole)?;
+        self.checks_recovery = scope.condition(&description.whole)?;
         self.has_registers = scope.condition(&description.registers)?;
         self.starts_cheaply =
             !self.is_real || !self.has_pods() && scope.condition(&description.starts_cheaply)?;
@@ -154,8 +154,8 @@ impl Variant {
             scope.promised_millis(formula)?.ok_or_else(|| format!("`{name}` needs a time"))
         };
         self.settles = needed("settles", &description.settles)?;
-        if self.checks_whole {
-            self.settles = self.settles.max(FIRST_ROLL_CALL);
+        if self.checks_recovery {
+            self.settles = self.settles.max(FIRST_RECOVERY_CHECK);
         }
         self.first_fault += self.settles;
         self.detection = needed("detection", &description.detection)?;
@@ -250,7 +250,7 @@ impl Variant {
     }
 
     /// Whether the description allows this step with these settings, which may differ from those for which it was drawn.
-    pub fn allows(&self, step: &Step) -> bool {
+    pub fn allows(&self, step: &PlanStep) -> bool {
         let mut commands = self.commands.iter().chain(&self.manual_failovers);
         match step.source.as_str() {
             "" => true,

@@ -14,26 +14,28 @@ use std::fmt;
 
 /// The reason why a run proves nothing.
 #[derive(Debug)]
-pub(crate) enum Doubt {
-    NotWholeAtStart { flaw: String },
+pub(crate) enum Inconclusive {
+    UnhealthyAtStart { problem: String },
     NoDigest { node: String, error: String },
     Other(String),
 }
 
-impl From<String> for Doubt {
-    fn from(why: String) -> Doubt {
-        Doubt::Other(why)
+impl From<String> for Inconclusive {
+    fn from(why: String) -> Inconclusive {
+        Inconclusive::Other(why)
     }
 }
 
-impl fmt::Display for Doubt {
+impl fmt::Display for Inconclusive {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Doubt::NotWholeAtStart { flaw } => f.write_str(&Sentence::NotWholeAtStart.with(&[flaw])),
-            Doubt::NoDigest { node, error } => {
+            Inconclusive::UnhealthyAtStart { problem } => {
+                f.write_str(&Sentence::NotWholeAtStart.with(&[problem]))
+            }
+            Inconclusive::NoDigest { node, error } => {
                 write!(f, "the command for the digest failed on {node}: {error}")
             }
-            Doubt::Other(why) => f.write_str(why),
+            Inconclusive::Other(why) => f.write_str(why),
         }
     }
 }
@@ -44,21 +46,21 @@ pub(crate) struct Verdict {
     pub broken: Vec<Rule>,
 }
 
-/// A finale waits for a whole system, and so may never begin.
-pub(crate) fn finale_began(plan: &Plan, variant: &Variant, records: &Records) -> Option<u64> {
-    let after = if plan.storm.is_empty() {
+/// A last event waits for a healthy system, and so may never begin.
+pub(crate) fn last_event_began(plan: &Plan, variant: &Variant, records: &Records) -> Option<u64> {
+    let after = if plan.schedule.is_empty() {
         0
     } else {
-        variant.first_fault + plan.storm.iter().map(|it| it.at + it.lasts).max().unwrap_or(0)
+        variant.first_fault + plan.schedule.iter().map(|it| it.at + it.lasts).max().unwrap_or(0)
     };
     let began = records.journal.faults.iter().map(|it| it.began.at).filter(|at| *at < records.end).rev();
-    let last = began.map(|at| at.0 / 1_000).nth(plan.faults_of_finale().checked_sub(1)?)?;
-    let was_whole = records
+    let last = began.map(|at| at.0 / 1_000).nth(plan.faults_of_last_event().checked_sub(1)?)?;
+    let was_healthy = records
         .roll_calls
         .as_ref()
         .and_then(|it| it.spells.last())
         .is_none_or(|(at, _)| at.0 / 1_000 >= after);
-    (last >= after && was_whole).then_some(last)
+    (last >= after && was_healthy).then_some(last)
 }
 
 /// A procedure that has failed half way leaves a configuration for which nothing is promised.
@@ -67,18 +69,18 @@ fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
     let failed = faults
         .filter(|it| it.fault_kind() == FaultKind::Command && it.effects < it.targets.len().max(1) as u64);
     let mut failed = failed.filter_map(|it| it.command());
-    let parts = plan.storm.iter().flat_map(|step| {
+    let parts = plan.schedule.iter().flat_map(|step| {
         step.then.iter().chain((step.is_sent_to_each() && !step.then.is_empty()).then_some(step))
     });
     failed.any(|label| parts.clone().any(|step| step.is_shown_by(label)))
 }
 
-/// Whether a strike may have cut a command of a procedure short. It must then have stopped a node that had just got a command.
-fn has_struck_procedure(plan: &Plan, records: &Records) -> bool {
+/// Whether a triggered fault may have cut a command of a procedure short. It must then have stopped a node that had just got a command.
+fn has_interrupted_procedure(plan: &Plan, records: &Records) -> bool {
     let (commands, faults): (Vec<_>, Vec<_>) =
         records.journal.faults.iter().partition(|it| it.fault_kind() == FaultKind::Command);
     let mut pairs = commands.iter().flat_map(|command| faults.iter().map(move |fault| (command, fault)));
-    plan.strikes_within_procedure()
+    plan.may_interrupt_procedure()
         && pairs.any(|(command, fault)| {
             let after = fault.began.at.0.checked_sub(command.began.at.0);
             after.is_some_and(|micros| micros / 1_000 <= COMMAND_LASTS)
@@ -94,30 +96,30 @@ pub(crate) fn is_early_crash(reason: &str) -> bool {
 }
 
 /// Returns the reason if the system did not work even before its first fault.
-fn bad_start(run: &Measurement, records: &Records) -> Option<Doubt> {
+fn bad_start(run: &Measurement, records: &Records) -> Option<Inconclusive> {
     if let Some(problem) = run.problems().first() {
-        return Some(Doubt::Other(problem.clone()));
+        return Some(Inconclusive::Other(problem.clone()));
     }
     if !records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok()) {
-        return Some(Doubt::Other("no write ever succeeded".to_owned()));
+        return Some(Inconclusive::Other("no write ever succeeded".to_owned()));
     }
-    let flaw = run.whole.as_ref()?.flaws_at_start.first()?;
-    Some(Doubt::NotWholeAtStart { flaw: flaw.what.clone() })
+    let problem = run.whole.as_ref()?.flaws_at_start.first()?;
+    Some(Inconclusive::UnhealthyAtStart { problem: problem.what.clone() })
 }
 
 /// Returns the reason if a promise about the data could not be checked.
-fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Option<Doubt> {
+fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Option<Inconclusive> {
     let checks = |expect: &str| rules.iter().any(|rule| rule.expect == expect);
     let is_undecided = checks(NO_LOST_WRITES) && run.rpo.writes.is_none()
         || checks(LINEARIZABLE) && matches!(run.linearizable, Linearizability::Unknown { .. });
     if is_undecided {
-        return Some(Doubt::Other("lost writes or linearizability could not be checked".to_owned()));
+        return Some(Inconclusive::Other("lost writes or linearizability could not be checked".to_owned()));
     }
     if !checks(DIGESTS) {
         return None;
     }
     let failed = records.digests.iter().find(|it| !it.is_ok)?;
-    Some(Doubt::NoDigest { node: failed.node.clone(), error: failed.text.clone() })
+    Some(Inconclusive::NoDigest { node: failed.node.clone(), error: failed.text.clone() })
 }
 
 /// The error says why the run proves nothing.
@@ -126,7 +128,7 @@ pub(crate) fn of(
     mut rules: Vec<Rule>,
     description: &Description,
     (run, records): (&Measurement, &Records),
-) -> Result<Verdict, Doubt> {
+) -> Result<Verdict, Inconclusive> {
     if let Some(why) = bad_start(run, records) {
         return Err(why);
     }
@@ -135,11 +137,14 @@ pub(crate) fn of(
     {
         return Err("no fault or command of the history had an effect".to_owned().into());
     }
-    // A glance may end while a fault keeps a member down.
-    if plan.is_glance() && exited(records).is_empty() {
+    // A restart check may end while a fault keeps a member down.
+    if plan.is_restart_check() && exited(records).is_empty() {
         rules.retain(|rule| rule.name != RuleName::NoRestart);
     }
-    if plan.is_glance() || has_open_procedure(plan, records) || has_struck_procedure(plan, records) {
+    if plan.is_restart_check()
+        || has_open_procedure(plan, records)
+        || has_interrupted_procedure(plan, records)
+    {
         rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
     }
     // Among many faults some have no effect, which does not excuse the system.
@@ -147,25 +152,25 @@ pub(crate) fn of(
     let is_measured =
         |rule: &&Rule| expect::parse(&rule.expect).is_ok_and(|it| it.subject.read(run).is_some());
     let judged = rules.iter().filter(is_measured).map(|rule| rule.symptom.clone()).collect();
-    let mut doubt = missing_evidence(&rules, run, records);
+    let mut inconclusive = missing_evidence(&rules, run, records);
     let mut broken = Vec::from_iter(rules.into_iter().filter_map(|rule| rule.broken_by(plan, run, records)));
     // A server that waits for its operator does not excuse a crash or a wrong answer.
     if let Some(reason) = repairs::needed(description, plan, records)
         && !broken.is_empty()
     {
         broken.retain(|rule| rule.proof == Proof::AnyRun);
-        doubt = Some(Doubt::Other(reason.to_owned()));
+        inconclusive = Some(Inconclusive::Other(reason.to_owned()));
     }
     // A client without a timeout can hang on a dead connection even if all servers are healthy.
     if !broken.is_empty() && run.programs.as_ref().is_some_and(|it| !it.hanging_clients.is_empty()) {
         broken.retain(|rule| {
             ![RuleName::NoRecovery, RuleName::Divergence, RuleName::NotWhole].contains(&rule.name)
         });
-        doubt.get_or_insert(Doubt::Other(
+        inconclusive.get_or_insert(Inconclusive::Other(
             "a client program has stopped answering, so give it a timeout".to_owned(),
         ));
     }
-    match doubt {
+    match inconclusive {
         Some(why) if broken.is_empty() => Err(why),
         _ => Ok(Verdict { judged, broken }),
     }
@@ -178,7 +183,8 @@ mod tests {
     #[test]
     fn only_a_signal_before_any_fault_is_an_early_crash() {
         let not_whole = |exit| {
-            Doubt::NotWholeAtStart { flaw: format!("db is down: it has ended with {exit}") }.to_string()
+            Inconclusive::UnhealthyAtStart { problem: format!("db is down: it has ended with {exit}") }
+                .to_string()
         };
         assert!(
             is_early_crash("db ended with signal 11 before any fault")

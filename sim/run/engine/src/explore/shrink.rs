@@ -102,13 +102,13 @@ struct Search<'a> {
     seed: u64,
     promise: &'a Promise,
     best: Smallest,
-    way: Symptom,
+    symptom: Symptom,
 }
 
 /// The smallest scenario that still breaks the promise with this seed, as far as the search gets before an interrupt.
 pub fn shrink(lab: &Lab<'_>, scenario: &Scenario, seed: u64, run: &Ran, promise: &Promise) -> Smallest {
     let original = Smallest { scenario: bare(scenario), faults: (0..scenario.faults.len()).collect() };
-    let mut search = Search { lab, seed, promise, best: original, way: Symptom::of(&run.measurement) };
+    let mut search = Search { lab, seed, promise, best: original, symptom: Symptom::of(&run.measurement) };
     search.pin(&run.records);
     search.remove_faults();
     // What makes runs cheaper comes first.
@@ -134,28 +134,30 @@ impl Search<'_> {
             return None;
         }
         let run = self.lab.run(&self.promise.alone(scenario), self.seed, &Detail::default())?.measurement;
-        let way = Symptom::of(&run);
-        if run.never_served || !self.promise.is_broken_by(&run) || (same != Same::Promise && way != self.way)
+        let symptom = Symptom::of(&run);
+        if run.never_served
+            || !self.promise.is_broken_by(&run)
+            || (same != Same::Promise && symptom != self.symptom)
         {
             return None;
         }
         if same == Same::Cause && !scenario.faults.is_empty() {
             let calm = without_faults(self.lab, &self.promise.alone(scenario), self.seed)?;
-            return (!self.promise.is_broken_by(&calm)).then_some(way);
+            return (!self.promise.is_broken_by(&calm)).then_some(symptom);
         }
-        Some(way)
+        Some(symptom)
     }
 
     /// Go on from the first of these that still fails.
     fn try_all(&mut self, smaller: &[Smallest], same: Same) -> Option<usize> {
         // Those behind the first that fails need no run.
         let threads = self.lab.threads.max(1);
-        let (at, way) = smaller.chunks(threads).enumerate().find_map(|(chunk, some)| {
+        let (at, symptom) = smaller.chunks(threads).enumerate().find_map(|(chunk, some)| {
             let fails = self.lab.each(some, |smaller| self.fails(&smaller.scenario, same));
-            fails.into_iter().enumerate().find_map(|(at, way)| Some((chunk * threads + at, way?)))
+            fails.into_iter().enumerate().find_map(|(at, symptom)| Some((chunk * threads + at, symptom?)))
         })?;
         self.best = smaller[at].clone();
-        self.way = way;
+        self.symptom = symptom;
         Some(at)
     }
 
@@ -170,10 +172,10 @@ impl Search<'_> {
 
     /// Write down what the seed drew: else each fault that goes would change what the others draw.
     fn pin(&mut self, records: &Records) {
-        let struck = strikes(&self.best.scenario, records);
+        let injections = strikes(&self.best.scenario, records);
         self.step(Same::Promise, |best| {
             [true, false]
-                .map(|targets| pinned(best, &struck, records, targets))
+                .map(|targets| pinned(best, &injections, records, targets))
                 .into_iter()
                 .flatten()
                 .collect()
@@ -290,32 +292,32 @@ fn bare(scenario: &Scenario) -> Scenario {
     }
 }
 
-/// What a run recorded of each fault of its scenario, in the order in which it struck.
+/// What a run recorded of each fault of its scenario, in the order in which it was injected.
 pub fn strikes<'a>(scenario: &Scenario, records: &'a Records) -> Vec<Vec<&'a FaultRecord>> {
-    let mut struck = vec![Vec::new(); scenario.faults.len()];
+    let mut injections = vec![Vec::new(); scenario.faults.len()];
     for record in &records.journal.faults {
         let at = Duration::from_micros(record.began.at.0);
-        // The nearest in time of its kind that has strikes left.
-        let distance = |fault: &Fault, struck: usize| match fault.at() {
+        // The nearest in time of its kind that has injections left.
+        let distance = |fault: &Fault, injections: usize| match fault.at() {
             At::Event { .. } | At::Trigger(_) => Duration::from_secs(1),
             At::Time(from) | At::Range(from, _) => {
                 let (_, every) = fault.repeats();
-                let due = from.0 + every.map_or(Duration::ZERO, |every| every.0 * struck as u32);
+                let due = from.0 + every.map_or(Duration::ZERO, |every| every.0 * injections as u32);
                 let late = at.saturating_sub(due);
                 let room = if let At::Range(from, to) = fault.at() { to.0 - from.0 } else { Duration::ZERO };
                 if at < due { Duration::MAX } else { late.saturating_sub(room) * 2 }
             }
         };
         let fits = |(number, fault): &(usize, &Fault)| {
-            fault.kind() == record.kind && (struck[*number].len() as u32) < fault.repeats().0.max(1)
+            fault.kind() == record.kind && (injections[*number].len() as u32) < fault.repeats().0.max(1)
         };
         let faults = scenario.faults.iter().enumerate().filter(fits);
-        let nearest = faults.min_by_key(|(number, fault)| distance(fault, struck[*number].len()));
+        let nearest = faults.min_by_key(|(number, fault)| distance(fault, injections[*number].len()));
         if let Some((number, _)) = nearest {
-            struck[number].push(record);
+            injections[number].push(record);
         }
     }
-    struck
+    injections
 }
 
 /// Words for targets that the seed draws from.
@@ -324,13 +326,13 @@ const DRAWN: [&str; 4] = ["replica", "arbiter", "anybody", "same"];
 /// The scenario with the times, lengths and, if wanted, targets that the seed drew.
 fn pinned(
     scenario: &Scenario,
-    struck: &[Vec<&FaultRecord>],
+    injections: &[Vec<&FaultRecord>],
     records: &Records,
     targets: bool,
 ) -> Option<Scenario> {
     let mut pinned = scenario.clone();
-    for (fault, struck) in struck.iter().enumerate() {
-        let Some(first) = struck.first() else { continue };
+    for (fault, injections) in injections.iter().enumerate() {
+        let Some(first) = injections.first() else { continue };
         let began = first.began.at.0;
         if let At::Range(..) = scenario.faults[fault].at() {
             let at = Span(Duration::from_micros(began)).to_string();
@@ -347,7 +349,7 @@ fn pinned(
         }
         let target = value["target"].as_str().unwrap_or_default();
         let is_drawn = |part: &str| DRAWN.contains(&part.split(':').next().unwrap_or(part));
-        if targets && struck.len() == 1 && target.split('+').any(is_drawn) {
+        if targets && injections.len() == 1 && target.split('+').any(is_drawn) {
             let names =
                 first.targets.iter().map(|node| records.topology.nodes[usize::from(node.0)].name.as_str());
             pinned = with_field(&pinned, fault, "target", json!(names.collect::<Vec<_>>().join("+")))?;

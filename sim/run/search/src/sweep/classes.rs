@@ -2,10 +2,10 @@
 
 use super::Purpose;
 use super::states::{self, Traits, micros};
-use super::trial::Way;
-use crate::dice::Dice;
-use crate::lab::Ran;
+use super::trial::CrashPoint;
+use crate::lab::JudgedRun;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
 use firedrill_checkers::record::{self, FaultKind, Life, NodeClass};
 use firedrill_engine::backends::binary::DurableStep;
@@ -39,7 +39,8 @@ pub(super) struct Class {
     pub trials: u64,
     pub progress: Progress,
     /// One of its states, from the last run that has reached it. A verdict uses it up.
-    pub way: Option<Way>,
+    #[serde(rename = "way")]
+    pub point: Option<CrashPoint>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -65,33 +66,32 @@ pub(crate) struct Counts {
 }
 
 /// The microseconds of a run in which a further crash tells something new.
-fn usable_time(plan: &Plan, ran: &Ran) -> Option<Range<u64>> {
+fn usable_time(plan: &Plan, ran: &JudgedRun) -> Option<Range<u64>> {
     let records = &ran.outcome.records;
     let is_sound = match &plan.purpose {
-        Purpose::History { is_first_start, .. } => !is_first_start || ran.has_only_flaws(),
+        Purpose::History { is_first_start, .. } => !is_first_start || ran.fails_at_most_recovery_check(),
         _ => {
             ran.can_grow(plan)
                 && ran.has_met_triggers
-                && plan.storm.iter().filter(|it| it.trigger.is_some()).count() < CRASHES_MAX
+                && plan.schedule.iter().filter(|it| it.trigger.is_some()).count() < CRASHES_MAX
         }
     };
     let inherited = (ran.origin + plan.inherited) * 1_000;
     let from = records.journal.faults.iter().map(|it| it.began.at.0).find(|at| *at >= inherited)?;
-    // A trial replaces the finale, and needs the load to go on.
+    // A trial replaces the last event, and needs the load to go on.
     let last_probe = records.history.operations.iter().rfind(|it| it.purpose == record::Purpose::Probe)?;
-    let exit = records
-        .journal
-        .life
-        .iter()
-        .find(|it| it.life == Life::Exited && it.instant.at.0 > from && !ran.has_only_flaws());
-    let ends = [ran.finale_began.map(|at| at * 1_000), exit.map(|it| it.instant.at.0)];
+    let exit =
+        records.journal.life.iter().find(|it| {
+            it.life == Life::Exited && it.instant.at.0 > from && !ran.fails_at_most_recovery_check()
+        });
+    let ends = [ran.last_event_began.map(|at| at * 1_000), exit.map(|it| it.instant.at.0)];
     is_sound.then(|| from + 1..ends.into_iter().flatten().fold(last_probe.invoked.at.0, u64::min))
 }
 
 /// Returns the indices of the steps for each group of members and each class.
 fn states_by_class<'a>(
     plan: &Plan,
-    ran: &Ran,
+    ran: &JudgedRun,
     steps: &[DurableStep],
     calls: &'a [Rc<str>],
 ) -> BTreeMap<(Rc<str>, Traits<&'a str>), Vec<usize>> {
@@ -108,7 +108,7 @@ fn states_by_class<'a>(
             .filter(|it| it.fault_kind() != FaultKind::Command && it.began.at.0 < end);
         let may_fail = match plan.purpose {
             Purpose::Trial { .. } => {
-                plan.storm.iter().any(|it| it.wider.is_some() && it.target() == info.name)
+                plan.schedule.iter().any(|it| it.wider.is_some() && it.target() == info.name)
             }
             _ => {
                 variant.majority_may_fail
@@ -132,7 +132,7 @@ fn states_by_class<'a>(
 }
 
 impl Classes {
-    pub fn of(plan: &Plan, ran: &Ran) -> Classes {
+    pub fn of(plan: &Plan, ran: &JudgedRun) -> Classes {
         if ran.durable_steps.is_empty() {
             return Classes::default();
         }
@@ -144,10 +144,10 @@ impl Classes {
         };
         let digest = plan.digest();
         let mut repeated = plan.clone();
-        let mut dice = Dice::new(digest, 0, 0);
-        // If the first start does not lead to a whole system even without a crash, its trials cannot demand one.
+        let mut rng = PlanRng::new(digest, 0, 0);
+        // If the first start does not lead to a healthy system even without a crash, its trials cannot demand one.
         if plan.is_first_start() && !ran.broken.is_empty() {
-            repeated.storm.iter_mut().for_each(|step| step.breaks.push(RuleName::NotWhole));
+            repeated.schedule.iter_mut().for_each(|step| step.breaks.push(RuleName::NotWhole));
         }
         let time = usable_time(plan, ran).unwrap_or_default();
         let steps = &ran.durable_steps;
@@ -156,10 +156,10 @@ impl Classes {
             &steps[steps.partition_point(|step| (step.slice_began.as_micros() as u64) < time.start)..];
         let calls = states::calls_of(steps);
         for ((group, traits), indices) in states_by_class(plan, ran, steps, &calls) {
-            let way = Some(Way::to(&steps[..=*dice.pick(&indices)], &calls, (plan, digest), ran));
+            let point = Some(CrashPoint::to(&steps[..=*rng.pick(&indices)], &calls, (plan, digest), ran));
             let states = indices.len() as u64;
             let class =
-                Class { group: group.to_string(), traits: traits.owned(), states, way, ..Class::default() };
+                Class { group: group.to_string(), traits: traits.owned(), states, point, ..Class::default() };
             own.by_name.insert(format!("{group} {traits:?}"), class);
         }
         for (call, _) in calls.iter().zip(steps).filter(|(_, step)| states::matters(step)) {
@@ -171,7 +171,7 @@ impl Classes {
         if let Purpose::Trial { class, .. } = &plan.purpose
             && ran.has_met_triggers
         {
-            let is_judged = ran.finale_began.is_some();
+            let is_judged = ran.last_event_began.is_some();
             own.by_name.entry(class.clone()).or_default().progress =
                 if is_judged { Progress::Judged } else { Progress::Restarted };
         }
@@ -194,9 +194,9 @@ impl Classes {
                     .max(if has_failed { Progress::Judged } else { Progress::Inconclusive });
                 let known = self.by_name.entry(class.clone()).or_default();
                 known.progress = known.progress.max(progress);
-                // After a glance, the same state still needs its verdict.
+                // After a restart check, the same state still needs its verdict.
                 if progress != Progress::Restarted {
-                    known.way = None;
+                    known.point = None;
                 }
                 // Each trial has a recovery, which would soon look like the most common work of all.
                 found.by_name.retain(|name, _| !self.by_name.contains_key(name));
@@ -208,13 +208,13 @@ impl Classes {
                     |name: &str| xxhash_rust::xxh3::xxh3_64(name.as_bytes()) % of as u64 != number as u64 - 1;
                 found.by_name.iter_mut().filter(|(name, _)| is_foreign(name)).for_each(|(_, it)| {
                     it.states = 0;
-                    it.way = None;
+                    it.point = None;
                 });
             }
             (Purpose::History { .. }, None) => {}
-            // A trial must repeat its storm, which costs more than a history that many trials share.
-            (Purpose::Storm, _) => {
-                found.by_name.retain(|name, _| self.by_name.get(name).is_none_or(|it| it.way.is_none()))
+            // A trial must repeat its schedule, which costs more than a history that many trials share.
+            (Purpose::Schedule, _) => {
+                found.by_name.retain(|name, _| self.by_name.get(name).is_none_or(|it| it.point.is_none()))
             }
         }
     }
@@ -222,7 +222,7 @@ impl Classes {
     /// Leaves the class of a trial untried.
     pub fn give_up(&mut self, purpose: &Purpose) {
         if let Purpose::Trial { class, .. } = purpose {
-            self.by_name.entry(class.clone()).and_modify(|it| it.way = None);
+            self.by_name.entry(class.clone()).and_modify(|it| it.point = None);
         }
     }
 
@@ -233,7 +233,7 @@ impl Classes {
             if let Some(known) = self.by_name.get_mut(&name) {
                 known.states += new.states;
                 known.progress = known.progress.max(new.progress);
-                known.way = new.way.or(known.way.take());
+                known.point = new.point.or(known.point.take());
             } else if self.by_name.len() < CLASSES_MAX {
                 self.by_name.insert(name, new);
             } else {
@@ -245,7 +245,8 @@ impl Classes {
         }
         self.is_cut_off |= other.is_cut_off;
         self.plans.extend(other.plans);
-        let needed = BTreeSet::from_iter(self.by_name.values().flat_map(|it| &it.way).map(|way| way.plan));
+        let needed =
+            BTreeSet::from_iter(self.by_name.values().flat_map(|it| &it.point).map(|point| point.plan));
         self.plans.retain(|digest, _| needed.contains(digest));
         self.by_name.len() > before
     }
@@ -264,6 +265,6 @@ impl Classes {
     }
 
     pub(super) fn has_work(&self) -> bool {
-        self.by_name.values().any(|it| it.way.is_some())
+        self.by_name.values().any(|it| it.point.is_some())
     }
 }

@@ -2,13 +2,13 @@
 
 use super::Purpose;
 use crate::description::Command;
-use crate::dice::Dice;
 use crate::kinds::Kind;
 use crate::lab::SEED_STEP;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
-use crate::step::Step;
+use crate::step::PlanStep;
 use crate::subject::Subject;
 use crate::untimed::{self, on};
 use crate::variant::Variant;
@@ -31,14 +31,14 @@ const FIRST_START_LINGERS: u64 = 30_000;
 const CALM_LASTS: u64 = 130_000;
 /// The histories come this often if their settings or arguments can differ.
 const ROUNDS: usize = 3;
-const EARLY_CHORES: usize = 2;
-const PURPOSE_OF_DICE: u16 = 5;
-const PURPOSE_OF_SETTINGS: u16 = 6;
+const EARLY_TASKS: usize = 2;
+const STREAM_OF_PLANS: u16 = 5;
+const STREAM_OF_SETTINGS: u16 = 6;
 
 #[derive(Clone, Copy, PartialEq)]
 enum History {
     FirstStart,
-    /// The chore with this index runs during each other command.
+    /// The housekeeping task with this index runs during each other command.
     Overlap(usize),
     /// A replica misses a tour with the largest arguments, and then catches up.
     Absence,
@@ -57,7 +57,7 @@ pub(super) struct List {
 }
 
 /// The commands that others should overlap. Without a marked one, all pairs of commands do.
-fn chores(variant: &Variant) -> Vec<&Command> {
+fn housekeeping_tasks(variant: &Variant) -> Vec<&Command> {
     let harmless = variant.commands.iter().filter(|it| it.is_harmless());
     let has_marks = variant.has_pods() || harmless.clone().any(|it| it.housekeeping);
     harmless.filter(|it| it.housekeeping || !has_marks).collect()
@@ -68,8 +68,8 @@ impl List {
         use {History::*, Kind::*};
         let variant = subject.variant(&[]).unwrap_or_default();
         let starts = vec![FirstStart];
-        let mut overlaps = (0..chores(&variant).len()).map(Overlap);
-        let busy = Vec::from_iter(overlaps.by_ref().take(EARLY_CHORES).chain([Absence]));
+        let mut overlaps = (0..housekeeping_tasks(&variant).len()).map(Overlap);
+        let busy = Vec::from_iter(overlaps.by_ref().take(EARLY_TASKS).chain([Absence]));
         let drills = vec![Failover(HostCrash), Restart(Terminate)];
         // The least tested code of a container is its entry point, and that of a plain server is its rare work.
         let mut round =
@@ -80,7 +80,7 @@ impl List {
                 .chain(overlaps),
         );
         let can_crash = [Crash, HostCrash].iter().any(|kind| variant.kinds.contains(kind));
-        round.retain(|it| can_crash && it.storm(&variant, &mut Dice::new(0, 0, 0), 0).is_some());
+        round.retain(|it| can_crash && it.schedule(&variant, &mut PlanRng::new(0, 0, 0), 0).is_some());
         round.retain(|it| *it != FirstStart || subject.description.first_start != Some(false));
         let varies = !variant.commands.is_empty() || !subject.description.settings.is_empty();
         List { round, rounds: if varies { ROUNDS } else { 1 } }
@@ -98,7 +98,7 @@ impl List {
     pub fn plan(&self, subject: &Subject, seed: u64, number: usize) -> Option<Plan> {
         let history = self.round[number % self.per_round()];
         let round = number / self.per_round();
-        let mut dice = Dice::new(seed, PURPOSE_OF_DICE, number as u64);
+        let mut rng = PlanRng::new(seed, STREAM_OF_PLANS, number as u64);
         // Many commands need a setting, whereas the drills should first meet the system as it is.
         let mut settings = match history {
             History::Absence if round == 0 => largest_numbers(subject),
@@ -107,8 +107,9 @@ impl List {
             _ => Vec::new(),
         };
         let variant = subject.variant(&settings).ok()?;
-        // Such a chore is over so soon that a light load would seldom write during it.
-        let is_brief = matches!(history, History::Overlap(at) if chores(&variant).get(at)?.is_built_in());
+        // Such a housekeeping task is over so soon that a light load would seldom write during it.
+        let is_brief =
+            matches!(history, History::Overlap(at) if housekeeping_tasks(&variant).get(at)?.is_built_in());
         if is_brief && subject.draws_load {
             settings.push(Setting {
                 label: "20 operations a second".to_owned(),
@@ -119,7 +120,7 @@ impl List {
         Some(Plan {
             seed: 1 + SEED_STEP * (seed % (1 << 20)),
             settings,
-            storm: history.storm(&variant, &mut dice, round)?,
+            schedule: history.schedule(&variant, &mut rng, round)?,
             lingers: history.lingers(&variant, round),
             purpose: Purpose::History { name: history.name(), is_first_start },
             ..Plan::default()
@@ -129,7 +130,7 @@ impl List {
 
 /// Gives each setting one of its values, in turn. The first round skips those that rule a command out or add members.
 fn settings_of_round(subject: &Subject, seed: u64, round: usize) -> Vec<Setting> {
-    let mut dice = Dice::new(seed, PURPOSE_OF_SETTINGS, 0);
+    let mut rng = PlanRng::new(seed, STREAM_OF_SETTINGS, 0);
     let mut chosen = Vec::new();
     let own = subject.variant(&[]).unwrap_or_default();
     let is_as_good = |it: Variant| {
@@ -137,7 +138,7 @@ fn settings_of_round(subject: &Subject, seed: u64, round: usize) -> Vec<Setting>
             && own.commands.iter().all(|own| it.commands.iter().any(|it| it.words == own.words))
     };
     for values in &subject.settings {
-        let value = dice.shuffled(values).into_iter().cycle().nth(round);
+        let value = rng.shuffled(values).into_iter().cycle().nth(round);
         let Some(value) = value.filter(|it| it.label != STRICT_DISK && it.patch != json!({})) else {
             continue;
         };
@@ -183,44 +184,44 @@ impl History {
         }
     }
 
-    fn storm(self, variant: &Variant, dice: &mut Dice, round: usize) -> Option<Vec<Step>> {
+    fn schedule(self, variant: &Variant, rng: &mut PlanRng, round: usize) -> Option<Vec<PlanStep>> {
         let (mut harmless, mut others): (Vec<_>, Vec<_>) =
             variant.commands.iter().partition(|it| it.is_harmless());
         // A description writes data before it tidies up, so its own order comes first.
         if round > 0 {
-            harmless = dice.shuffled(harmless);
-            others = dice.shuffled(others);
+            harmless = rng.shuffled(harmless);
+            others = rng.shuffled(others);
         }
-        let primary = dice.primary(variant);
-        let replica = dice.replica(variant);
+        let primary = rng.primary(variant);
+        let replica = rng.replica(variant);
         let has_peers = variant.data.len() > 1;
         let node = if self == History::Tour && round.is_multiple_of(2) { &replica } else { &primary };
         let steps = match self {
             History::FirstStart => vec![first_start(variant)],
-            History::Overlap(chore) => {
-                dice.overlap(chores(variant).get(chore)?, &harmless, (node, round), variant)
+            History::Overlap(task) => {
+                rng.overlap(housekeeping_tasks(variant).get(task)?, &harmless, (node, round), variant)
             }
             History::Absence if has_peers && !variant.has_pods() && !harmless.is_empty() => {
-                dice.is_extreme = true;
-                let missed = dice.tour(&harmless, &primary, SLOW_PACE, variant);
+                rng.is_extreme = true;
+                let missed = rng.tour(&harmless, &primary, SLOW_PACE, variant);
                 let lasts = missed.last()?.end() + SLOW_PACE;
-                [vec![Step { lasts, ..dice.fault_among(&[Kind::Crash], &replica, variant)? }], missed]
+                [vec![PlanStep { lasts, ..rng.fault_among(&[Kind::Crash], &replica, variant)? }], missed]
                     .concat()
             }
-            History::Tour => dice.tour(&harmless, node, PACE, variant),
+            History::Tour => rng.tour(&harmless, node, PACE, variant),
             History::RiskyTour => {
                 others.compact_sort_by_key(|it| it.risky);
-                dice.tour(&others, node, SLOW_PACE, variant)
+                rng.tour(&others, node, SLOW_PACE, variant)
             }
             History::Failover(kind) if has_peers => {
                 let lasts = variant.detection * 3 / 2 + variant.rejoins / 3;
-                vec![Step { lasts, ..dice.fault_among(&[kind], &primary, variant)? }]
+                vec![PlanStep { lasts, ..rng.fault_among(&[kind], &primary, variant)? }]
             }
             History::Restart(kind) => {
                 let all = all_nodes(variant);
                 let target = if variant.majority_may_fail && kind != Kind::Upgrade { &all } else { &replica };
                 let lasts = if kind == Kind::Terminate { variant.rejoins / 2 } else { SHORT_STOP };
-                vec![Step { lasts, ..dice.fault_among(&[kind], target, variant)? }]
+                vec![PlanStep { lasts, ..rng.fault_among(&[kind], target, variant)? }]
             }
             History::Absence | History::Failover(_) => Vec::new(),
         };
@@ -232,25 +233,25 @@ fn all_nodes(variant: &Variant) -> String {
     Vec::from_iter(variant.nodes().cloned()).join("+")
 }
 
-/// No fault can strike before a run, so the members make their first start again within it, on new disks.
-fn first_start(variant: &Variant) -> Step {
+/// No fault can be injected before a run, so the members make their first start again within it, on new disks.
+fn first_start(variant: &Variant) -> PlanStep {
     let step = match variant.has_pods() {
-        true => Step::on_all_nodes(crate::kubernetes::DESTROY),
-        false => Step {
+        true => PlanStep::on_all_nodes(crate::kubernetes::DESTROY),
+        false => PlanStep {
             lasts: SHORT_STOP,
-            ..Step::new(faults::Crash { data: Keeps::FirstStart, ..on(&all_nodes(variant)) })
+            ..PlanStep::new(faults::Crash { data: Keeps::FirstStart, ..on(&all_nodes(variant)) })
         },
     };
     let breaks = RuleName::AT_RISK.into_iter().filter(|rule| *rule != RuleName::NotWhole).collect();
-    Step { breaks, ..step }
+    PlanStep { breaks, ..step }
 }
 
-impl Dice {
-    fn tour(&mut self, commands: &[&Command], node: &str, pace: u64, variant: &Variant) -> Vec<Step> {
+impl PlanRng {
+    fn tour(&mut self, commands: &[&Command], node: &str, pace: u64, variant: &Variant) -> Vec<PlanStep> {
         let mut at = pace;
         let mut steps = Vec::new();
         for command in commands {
-            let step = Step { at, ..self.command_on(node, variant, command) };
+            let step = PlanStep { at, ..self.command_on(node, variant, command) };
             at = step.end()
                 + if command.switchover || crate::kubernetes::moves_pods(command) {
                     variant.rejoins
@@ -264,20 +265,20 @@ impl Dice {
 
     fn overlap(
         &mut self,
-        chore: &Command,
+        task: &Command,
         others: &[&Command],
         (node, round): (&str, usize),
         variant: &Variant,
-    ) -> Vec<Step> {
+    ) -> Vec<PlanStep> {
         let mut steps = Vec::new();
         for other in self.tour(others, node, PACE, variant) {
             let at = other.at + OVERLAP_AFTER;
-            steps.extend([other, Step { at, ..self.command_on(node, variant, chore) }]);
+            steps.extend([other, PlanStep { at, ..self.command_on(node, variant, task) }]);
         }
-        let lasts = steps.last().map_or(0, Step::end) + PACE;
-        let slow = Step { lasts, ..Step::new(untimed::disk(node, DiskHarm::Slow(SYNC_DELAY))) };
-        // On a slow disk, a chore that blocks its client falls behind the tour, and so misses most commands. It gets one such round.
-        let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (chore.is_built_in() || round == ROUNDS - 1);
+        let lasts = steps.last().map_or(0, PlanStep::end) + PACE;
+        let slow = PlanStep { lasts, ..PlanStep::new(untimed::disk(node, DiskHarm::Slow(SYNC_DELAY))) };
+        // On a slow disk, a housekeeping task that blocks its client falls behind the tour, and so misses most commands. It gets one such round.
+        let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (task.is_built_in() || round == ROUNDS - 1);
         if is_slow {
             steps.insert(0, slow);
         }

@@ -2,35 +2,36 @@
 //!
 //! A run of one of the `histories` records its calls to the disk. From these follow its crash `states`, which form `classes` in an `order`. A `trial`
 //! continues that run from a snapshot, crashes the member in one state of a class, and lets it start again. The trial's recovery has
-//! crash states too. Each trial is an ordinary plan, so it needs no second run to become a finding. `scene` describes such a finding.
+//! crash states too. Each trial is an ordinary plan, so it needs no second run to become a finding. `crash_site` describes such a finding.
 
 mod classes;
+mod crash_site;
 mod histories;
 mod order;
-mod scene;
 mod states;
 mod trial;
 
 pub(crate) use classes::{Classes, Counts};
-pub(crate) use scene::Scene;
-pub(crate) use trial::{GLANCE_LASTS, has_struck, is_suspect};
+pub(crate) use crash_site::CrashSite;
+pub(crate) use trial::{RESTART_CHECK_LASTS, has_crashed_as_planned, is_suspect};
 
-use crate::dice::Dice;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::search::{Search, Strategy};
 use crate::subject::Subject;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// A storm costs about as much as this many runs of the sweep, so each gets about half of a search's time.
-const RUNS_PER_STORM: u64 = 5;
-const PURPOSE_OF_DICE: u16 = 4;
+/// A schedule costs about as much as this many runs of the sweep, so each gets about half of a search's time.
+const RUNS_PER_SCHEDULE: u64 = 5;
+const STREAM_OF_PLANS: u16 = 4;
 
 /// The reason for which a plan is run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Purpose {
     #[default]
-    Storm,
+    #[serde(rename = "Storm")]
+    Schedule,
     History {
         name: String,
         /// Nothing is promised for members that have lost their disks, so such a history is no finding by itself.
@@ -38,10 +39,11 @@ pub(crate) enum Purpose {
     },
     Trial {
         class: String,
-        /// The digest of the history or storm from which it descends.
+        /// The digest of the history or schedule from which it descends.
         trunk: u64,
         /// Whether it ends soon after the restart, and so shows only whether the member starts.
-        is_glance: bool,
+        #[serde(rename = "is_glance")]
+        is_restart_check: bool,
     },
 }
 
@@ -74,7 +76,7 @@ impl Search {
         match self.strategy {
             Strategy::Crashes => true,
             Strategy::Guided if subject.has_real_programs() => {
-                matches!(self.sweep.turn, Turn::Fresh(_)) || self.sweep.runs <= RUNS_PER_STORM * self.runs
+                matches!(self.sweep.turn, Turn::Fresh(_)) || self.sweep.runs <= RUNS_PER_SCHEDULE * self.runs
             }
             _ => false,
         }
@@ -86,7 +88,7 @@ impl Search {
         if !plan.is_first_start() || !matches!(plan.purpose, Purpose::Trial { .. }) {
             return None;
         }
-        let node = plan.storm.iter().find(|it| it.wider.is_some())?.target();
+        let node = plan.schedule.iter().find(|it| it.wider.is_some())?.target();
         self.sweep.failed_first_starts.contains(node).then_some(node)
     }
 
@@ -108,7 +110,7 @@ impl Search {
     pub(crate) fn draw_sweep(&mut self, subject: &Subject) -> Vec<Plan> {
         let sweep = &mut self.sweep;
         let classes = &mut self.coverage.classes;
-        let mut dice = Dice::new(self.seed, PURPOSE_OF_DICE, sweep.runs);
+        let mut rng = PlanRng::new(self.seed, STREAM_OF_PLANS, sweep.runs);
         let all = histories::List::of(subject);
         sweep.planned = all.len();
         loop {
@@ -131,10 +133,10 @@ impl Search {
                         subject,
                         Some(trunk),
                         ((sweep.histories - 1) / all.per_round()) as u64,
-                        &mut dice,
+                        &mut rng,
                     )
                 }
-                Turn::Record | Turn::Backlog => classes.trials(subject, None, u64::MAX, &mut dice),
+                Turn::Record | Turn::Backlog => classes.trials(subject, None, u64::MAX, &mut rng),
             };
             sweep.is_complete = plans.is_empty() && sweep.histories >= all.len() && !classes.has_work();
             if !plans.is_empty() || sweep.is_complete {

@@ -4,16 +4,16 @@
 //! gets more, and the folders take turns.
 
 use super::classes::{Class, Classes, Progress};
-use super::states::{Crash, Kinship, Traits, folder_of};
+use super::states::{Crash, Relation, Traits, folder_of};
 use super::trial::Depth;
-use crate::dice::Dice;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
 use crate::subject::Subject;
 use firedrill_checkers::CompactSort;
 use std::collections::BTreeMap;
 
-/// This many trials share one pass through their history. The first ones get a verdict at once, and the others first get a glance.
+/// This many trials share one pass through their history. The first ones get a verdict at once, and the others first get a restart check.
 const BATCH: usize = 56;
 const JUDGED_AT_ONCE: usize = 4;
 /// The kills of a large server would otherwise fill every batch.
@@ -46,8 +46,8 @@ impl Classes {
         let rarest = rare.into_iter().filter(|it| !it.is_empty()).min_by_key(|it| count(it)).unwrap_or(call);
         // A kill is the most common crash, and files that belong together are the most likely to disagree after a power loss.
         let of_crash = match (crash, unsynced) {
-            (Crash::Kill, _) | (_, Kinship::SameKind) => 1,
-            (Crash::SyncedAndNames, Kinship::None) => 6,
+            (Crash::Kill, _) | (_, Relation::SameKind) => 1,
+            (Crash::SyncedAndNames, Relation::None) => 6,
             _ => 3,
         };
         // The middle of a row of writes differs from its end.
@@ -68,8 +68,8 @@ impl Classes {
     }
 
     /// Returns the names of classes with one trunk, whose families have had at most `most` trials.
-    fn choose(&self, mut trunk: Option<u64>, most: u64, dice: &mut Dice) -> Vec<String> {
-        let mut open = dice.shuffled(self.by_name.iter().map(|(name, class)| self.candidate(name, class)));
+    fn choose(&self, mut trunk: Option<u64>, most: u64, rng: &mut PlanRng) -> Vec<String> {
+        let mut open = rng.shuffled(self.by_name.iter().map(|(name, class)| self.candidate(name, class)));
         let mut families = BTreeMap::new();
         let mut folders = BTreeMap::new();
         let mut chosen = Vec::new();
@@ -79,7 +79,7 @@ impl Classes {
         }
         while chosen.len() < BATCH {
             open.retain(|it| {
-                it.class.way.as_ref().is_some_and(|way| trunk.is_none_or(|it| it == way.trunk))
+                it.class.point.as_ref().is_some_and(|point| trunk.is_none_or(|it| it == point.trunk))
                     && families[&it.family] <= most
             });
             let rank =
@@ -91,7 +91,7 @@ impl Classes {
                 break;
             };
             let best = open.swap_remove(at);
-            trunk = best.class.way.as_ref().map(|way| way.trunk);
+            trunk = best.class.point.as_ref().map(|point| point.trunk);
             *families.entry(best.family).or_default() += 1;
             *folders.entry(best.folder).or_default() += 1;
             chosen.push(best.name.to_owned());
@@ -105,37 +105,37 @@ impl Classes {
         subject: &Subject,
         trunk: Option<u64>,
         most: u64,
-        dice: &mut Dice,
+        rng: &mut PlanRng,
     ) -> Vec<Plan> {
         let mut plans = Vec::new();
         let has_containers = subject.variant(&[]).is_ok_and(|it| it.has_containers());
-        for (turn, name) in self.choose(trunk, most, dice).iter().enumerate() {
+        for (turn, name) in self.choose(trunk, most, rng).iter().enumerate() {
             let class = self.by_name.get_mut(name).expect("it was just chosen");
-            let way = class.way.take().expect("only classes with a way are chosen");
-            // An entry point may hang or fail late, which no glance shows.
-            let is_entry_point = has_containers && self.plans[&way.plan].is_first_start();
+            let point = class.point.take().expect("only classes with a point are chosen");
+            // An entry point may hang or fail late, which no restart check shows.
+            let is_entry_point = has_containers && self.plans[&point.plan].is_first_start();
             let depth = match class.progress {
                 // A server may start without a complaint on a series of files of which one lacks data.
                 Progress::Untried
                     if turn >= JUDGED_AT_ONCE
                         && !is_entry_point
-                        && class.traits.unsynced != Kinship::SameKind =>
+                        && class.traits.unsynced != Relation::SameKind =>
                 {
-                    Depth::Glance
+                    Depth::RestartCheck
                 }
-                Progress::Judged => Depth::Ordeal,
+                Progress::Judged => Depth::Stress,
                 _ => Depth::Verdict,
             };
             class.trials += 1;
-            let plan = way.trial(subject, &self.plans[&way.plan], (name, class.traits.crash, depth), dice);
-            // A glance leaves the state for a later trial with a verdict, if it can get one.
-            if plan.as_ref().is_some_and(|it| it.is_glance() && !it.excuses(RuleName::NotWhole)) {
-                class.way = Some(way);
+            let plan = point.trial(subject, &self.plans[&point.plan], (name, class.traits.crash, depth), rng);
+            // A restart check leaves the state for a later trial with a verdict, if it can get one.
+            if plan.as_ref().is_some_and(|it| it.is_restart_check() && !it.excuses(RuleName::NotWhole)) {
+                class.point = Some(point);
             }
             plans.extend(plan);
         }
         plans.compact_sort_by_key(|plan| {
-            plan.storm.iter().find(|it| it.wider.is_some()).map(|it| (it.at, it.micros))
+            plan.schedule.iter().find(|it| it.wider.is_some()).map(|it| (it.at, it.micros))
         });
         plans
     }

@@ -40,7 +40,7 @@ impl Crash {
 
 /// The relation of an unsynced file to the file of the last call.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Kinship {
+pub(super) enum Relation {
     #[default]
     None,
     SameFolder,
@@ -55,7 +55,7 @@ pub(super) struct Traits<Text = String> {
     pub leads: bool,
     /// How often the process has made this call in a row.
     pub repeats: usize,
-    pub unsynced: Kinship,
+    pub unsynced: Relation,
     pub call: Text,
     /// The last call of another kind, and the next call. They are empty if there is none.
     pub neighbours: [Text; 2],
@@ -94,14 +94,14 @@ pub(super) fn folder_of(path: &str) -> &str {
     path.rsplit(['/', ' ']).skip(1).find(|part| part.contains(char::is_alphabetic)).unwrap_or_default()
 }
 
-fn kinship(step: &DurableStep) -> Kinship {
+fn relation(step: &DurableStep) -> Relation {
     if step.call == Syscall::Write {
-        return Kinship::None;
+        return Relation::None;
     }
     match step.other_unsynced.as_deref() {
-        Some(other) if path_template(other) == path_template(&step.path) => Kinship::SameKind,
-        Some(other) if ["", folder_of(other)].contains(&folder_of(&step.path)) => Kinship::SameFolder,
-        _ => Kinship::None,
+        Some(other) if path_template(other) == path_template(&step.path) => Relation::SameKind,
+        Some(other) if ["", folder_of(other)].contains(&folder_of(&step.path)) => Relation::SameFolder,
+        _ => Relation::None,
     }
 }
 
@@ -125,17 +125,17 @@ pub(super) fn matters(step: &DurableStep) -> bool {
 }
 
 /// The times at which a node has started, and those at which it has announced whether it leads.
-struct Career {
+struct NodeTimeline {
     starts: Vec<u64>,
     roles: Vec<(u64, bool)>,
 }
 
-impl Career {
-    fn of(records: &Records, node: usize) -> Career {
+impl NodeTimeline {
+    fn of(records: &Records, node: usize) -> NodeTimeline {
         let starts =
             records.journal.life.iter().filter(|it| usize::from(it.node.0) == node && it.life == Life::Up);
         let seen = records.observations.iter().filter(|it| usize::from(it.node.0) == node);
-        Career {
+        NodeTimeline {
             starts: starts.map(|it| it.instant.at.0).filter(|at| *at > 0).collect(),
             roles: seen
                 .filter_map(|it| {
@@ -172,15 +172,15 @@ fn processes_of<'a>(
     steps: &[DurableStep],
     calls: &'a [Rc<str>],
     node: usize,
-    career: &Career,
+    timeline: &NodeTimeline,
 ) -> Vec<Process<'a>> {
     let mut processes = BTreeMap::new();
     let mut previous = None;
     for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
-        let start = career.last_start(micros(step));
+        let start = timeline.last_start(micros(step));
         // Each command of a start script is a process of its own, and continues the work of the one before it.
         let previous_call = match previous {
-            Some((life, call)) if life == start && career.traits_at(micros(step)).is_starting => call,
+            Some((life, call)) if life == start && timeline.traits_at(micros(step)).is_starting => call,
             _ => "",
         };
         previous = Some((start, &*calls[at]));
@@ -198,9 +198,9 @@ pub(super) fn of_node<'a>(
     node: usize,
     records: &Records,
 ) -> Vec<(usize, Traits<&'a str>)> {
-    let career = Career::of(records, node);
+    let timeline = NodeTimeline::of(records, node);
     let mut states = Vec::new();
-    for Process { previous_call, steps: own } in processes_of(steps, calls, node, &career) {
+    for Process { previous_call, steps: own } in processes_of(steps, calls, node, &timeline) {
         let mut before = "";
         let mut last = previous_call;
         let mut repeats = 0;
@@ -215,13 +215,13 @@ pub(super) fn of_node<'a>(
                 repeats = 1;
             }
             last = call;
-            let common = Traits { call, ..career.traits_at(micros(step)) };
+            let common = Traits { call, ..timeline.traits_at(micros(step)) };
             // A sync changes nothing that a restarted process could see.
             if step.call != Syscall::Sync {
                 states.push((at, Traits { repeats, neighbours: [before, next], ..common }));
             }
             states.extend(
-                power_losses(step).map(|crash| (at, Traits { crash, unsynced: kinship(step), ..common })),
+                power_losses(step).map(|crash| (at, Traits { crash, unsynced: relation(step), ..common })),
             );
         }
     }

@@ -3,13 +3,13 @@
 use super::Purpose;
 use super::states::{Crash, micros, name_of};
 use crate::description::Command;
-use crate::dice::Dice;
 use crate::event::AwaitedEvent;
 use crate::kinds::Kind;
-use crate::lab::Ran;
+use crate::lab::JudgedRun;
 use crate::plan::Plan;
+use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
-use crate::step::Step;
+use crate::step::PlanStep;
 use crate::subject::Subject;
 use crate::template::{path_pattern, path_template};
 use crate::untimed::on;
@@ -22,8 +22,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// All times are milliseconds. A glance ends this long after its crash.
-pub(crate) const GLANCE_LASTS: u64 = 3_000;
+/// All times are milliseconds. A restart check ends this long after its crash.
+pub(crate) const RESTART_CHECK_LASTS: u64 = 3_000;
 /// A data node proves with a write that it has started. Any other container only has to keep running for this long.
 const SERVICE_IS_WATCHED: u64 = 30_000;
 const DOWN_FOR: u64 = 100;
@@ -38,23 +38,23 @@ const REPEATED_COMMANDS_MAX: usize = 2;
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Depth {
     /// The member must start.
-    Glance,
+    RestartCheck,
     /// It must also rejoin, take the interrupted commands and survive a second restart, and the system must keep its promises.
     Verdict,
     /// The other members may fail with it, so that they cannot repair it, and it gets further commands.
-    Ordeal,
+    Stress,
 }
 
 /// Leads to one crash state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Way {
-    /// The digests of the plan that reaches the state, and of the history or storm from which that descends.
+pub(super) struct CrashPoint {
+    /// The digests of the plan that reaches the state, and of the history or schedule from which that descends.
     pub plan: u64,
     pub trunk: u64,
     node: String,
     call: String,
     path: String,
-    /// The microsecond of the storm from which the calls on this path are counted, and the number of the one that is meant.
+    /// The microsecond of the schedule from which the calls on this path are counted, and the number of the one that is meant.
     exact: (u64, u32),
     /// An earlier millisecond, and the number of the call among all paths of its kind. These still fit if shrinking moves the call a little.
     wider: (u64, u32),
@@ -71,8 +71,8 @@ fn down_at(records: &Records, micros: u64) -> Vec<String> {
 }
 
 /// Returns the node whose call has set this step off, and the fault that followed.
-pub(super) fn strike_of<'a>(
-    step: &Step,
+pub(super) fn crash_of<'a>(
+    step: &PlanStep,
     origin: u64,
     records: &'a Records,
     calls: &[DurableStep],
@@ -89,18 +89,23 @@ pub(super) fn strike_of<'a>(
     Some((node, records.journal.faults.iter().find(is_its_fault)?))
 }
 
-pub(crate) fn has_struck(plan: &Plan, origin: u64, records: &Records, calls: &[DurableStep]) -> bool {
-    plan.storm
+pub(crate) fn has_crashed_as_planned(
+    plan: &Plan,
+    origin: u64,
+    records: &Records,
+    calls: &[DurableStep],
+) -> bool {
+    plan.schedule
         .iter()
         .filter(|it| it.wider.is_some())
-        .all(|step| strike_of(step, origin, records, calls).is_some())
+        .all(|step| crash_of(step, origin, records, calls).is_some())
 }
 
-/// Whether a program has ended during a glance that breaks no rule. Only a whole run shows whether a supervisor mends that.
-pub(crate) fn is_suspect(plan: &Plan, ran: &Ran) -> bool {
+/// Whether a program has ended during a restart check that breaks no rule. Only a whole run shows whether a supervisor mends that.
+pub(crate) fn is_suspect(plan: &Plan, ran: &JudgedRun) -> bool {
     let since = (ran.origin + plan.inherited) * 1_000;
     let mut crashes = ran.measurement.programs.iter().flat_map(|it| &it.crashes);
-    plan.is_glance() && ran.broken.is_empty() && crashes.any(|it| it.at.0 >= since)
+    plan.is_restart_check() && ran.broken.is_empty() && crashes.any(|it| it.at.0 >= since)
 }
 
 /// Goes back from the last step through the calls of its kind, up to a pause between them. Returns the millisecond of the first of these
@@ -122,9 +127,14 @@ fn calls_since_pause(steps: &[DurableStep], calls: &[Rc<str>]) -> (u64, u32) {
     (first, count)
 }
 
-impl Way {
+impl CrashPoint {
     /// Leads to the last of these steps. `calls` has their kinds.
-    pub fn to(steps: &[DurableStep], calls: &[Rc<str>], (plan, digest): (&Plan, u64), ran: &Ran) -> Way {
+    pub fn to(
+        steps: &[DurableStep],
+        calls: &[Rc<str>],
+        (plan, digest): (&Plan, u64),
+        ran: &JudgedRun,
+    ) -> CrashPoint {
         let records = &ran.outcome.records;
         let (step, earlier) = steps.split_last().expect("a crash state follows a step");
         let from = step.slice_began.as_micros() as u64;
@@ -132,7 +142,7 @@ impl Way {
         let equal =
             in_slice.filter(|it| (it.node, it.call, &it.path) == (step.node, step.call, &step.path)).count();
         let (first, nth) = calls_since_pause(steps, calls);
-        Way {
+        CrashPoint {
             plan: digest,
             trunk: if let Purpose::Trial { trunk, .. } = plan.purpose { trunk } else { digest },
             node: records.topology.nodes[step.node].name.clone(),
@@ -148,7 +158,7 @@ impl Way {
         self.exact.0 / 1_000
     }
 
-    fn strike(&self, node: &str, crash: Crash, lasts: u64) -> Step {
+    fn crash_step(&self, node: &str, crash: Crash, lasts: u64) -> PlanStep {
         let point = format!("after_{}", self.call);
         let event = |pattern, nth| AwaitedEvent::system_call(&point, &self.node, nth).matching(pattern);
         let fault = match crash {
@@ -157,7 +167,7 @@ impl Way {
             Crash::OnlySynced => HostCrash { data: Keeps::OnlySynced, ..on(node) }.into(),
             Crash::SyncedAndNames => HostCrash { data: Keeps::SyncedAndNames, ..on(node) }.into(),
         };
-        Step {
+        PlanStep {
             at: self.at(),
             micros: self.exact.0 % 1_000,
             lasts,
@@ -167,7 +177,7 @@ impl Way {
             )),
             wider: Some((self.wider.0, event(path_pattern(&path_template(&self.path)), self.wider.1))),
             source: crash.kind().name(),
-            ..Step::new(fault)
+            ..PlanStep::new(fault)
         }
     }
 
@@ -176,91 +186,94 @@ impl Way {
         subject: &Subject,
         earlier: &Plan,
         (class, crash, depth): (&str, Crash, Depth),
-        dice: &mut Dice,
+        rng: &mut PlanRng,
     ) -> Option<Plan> {
         let variant = subject.variant(&earlier.settings).ok()?;
         let at = self.at();
-        // Without a whole system, a verdict could only wait in vain. A kubelet restarts a container later than a glance ends.
-        let is_glance =
-            (depth == Depth::Glance || earlier.excuses(RuleName::NotWhole)) && !variant.has_pods();
+        // Without a healthy system, a verdict could only wait in vain. A kubelet restarts a container later than a restart check ends.
+        let is_restart_check =
+            (depth == Depth::RestartCheck || earlier.excuses(RuleName::NotWhole)) && !variant.has_pods();
         let lingers = if !variant.data.contains(&self.node) && variant.has_containers() {
             SERVICE_IS_WATCHED
-        } else if is_glance {
-            GLANCE_LASTS
+        } else if is_restart_check {
+            RESTART_CHECK_LASTS
         } else {
             0
         };
-        let purpose = Purpose::Trial { class: class.to_owned(), trunk: self.trunk, is_glance };
+        let purpose = Purpose::Trial { class: class.to_owned(), trunk: self.trunk, is_restart_check };
         let mut plan = Plan { lingers, inherited: at, purpose, ..earlier.until(at) };
-        dice.follow(plan.seed);
-        let strikes = self.strikes(&mut plan, (crash, depth), &variant, dice);
-        let mut next = at + strikes.iter().map(|it| it.lasts).max()? + variant.rejoins / 4;
-        let work = if is_glance { Vec::new() } else { self.later_work(&plan, depth, &variant, dice) };
-        plan.storm.extend(strikes);
+        rng.follow(plan.seed);
+        let crashes = self.crashes(&mut plan, (crash, depth), &variant, rng);
+        let mut next = at + crashes.iter().map(|it| it.lasts).max()? + variant.rejoins / 4;
+        let work = if is_restart_check { Vec::new() } else { self.later_work(&plan, depth, &variant, rng) };
+        plan.schedule.extend(crashes);
         for step in work {
-            let step = Step { at: next, ..step };
+            let step = PlanStep { at: next, ..step };
             next = step.end() + 200;
-            plan.storm.push(step);
+            plan.schedule.push(step);
         }
         // The server's memory can hide damage to its files, and a restart reveals it.
         let kind = if variant.kinds.contains(&Kind::Crash) { Kind::Crash } else { crash.kind() };
-        plan.finale = match depth {
-            _ if is_glance => Vec::new(),
-            Depth::Ordeal if dice.one_in(2) => dice.finale(&variant),
-            _ => vec![Step { lasts: DOWN_FOR, is_restart: true, ..kind.step(&self.node, &variant, dice) }],
+        plan.last_event = match depth {
+            _ if is_restart_check => Vec::new(),
+            Depth::Stress if rng.one_in(2) => rng.last_event(&variant),
+            _ => vec![PlanStep { lasts: DOWN_FOR, is_restart: true, ..kind.step(&self.node, &variant, rng) }],
         };
         Some(plan)
     }
 
     /// Returns the crashes of a trial. If the member fails alone, the earlier faults end with its crash, which saves their time.
-    fn strikes(
+    fn crashes(
         &self,
         plan: &mut Plan,
         (crash, depth): (Crash, Depth),
         variant: &Variant,
-        dice: &mut Dice,
-    ) -> Vec<Step> {
+        rng: &mut PlanRng,
+    ) -> Vec<PlanStep> {
         let at = self.at();
-        let mut strikes = vec![self.strike(&self.node, crash, DOWN_FOR)];
-        if depth == Depth::Ordeal && variant.majority_may_fail && dice.one_in(2) {
+        let mut crashes = vec![self.crash_step(&self.node, crash, DOWN_FOR)];
+        if depth == Depth::Stress && variant.majority_may_fail && rng.one_in(2) {
             // The members that were down have the oldest data, and get the time to form a majority without the others.
-            let last_return = plan.storm.iter().filter(|it| it.stops()).map(Step::end).fold(at, u64::max);
+            let last_return =
+                plan.schedule.iter().filter(|it| it.stops()).map(PlanStep::end).fold(at, u64::max);
             let late = last_return - at + variant.detection + variant.rejoins / 2;
             for node in variant.data.iter().filter(|it| **it != self.node && !self.down.contains(it)) {
-                strikes.push(self.strike(
+                crashes.push(self.crash_step(
                     node,
                     crash,
-                    if self.down.is_empty() && dice.one_in(2) { DOWN_FOR } else { late },
+                    if self.down.is_empty() && rng.one_in(2) { DOWN_FOR } else { late },
                 ));
             }
         } else {
-            for step in plan.storm.iter_mut().filter(|it| it.trigger.is_none()) {
+            for step in plan.schedule.iter_mut().filter(|it| it.trigger.is_none()) {
                 step.lasts = step.lasts.min(at - step.at + DOWN_FOR);
             }
         }
-        strikes
+        crashes
     }
 
     /// Other work goes on, and an operator repeats what was interrupted. Both then meet what the first attempt has left.
-    fn later_work(&self, plan: &Plan, depth: Depth, variant: &Variant, dice: &mut Dice) -> Vec<Step> {
-        let is_recent = |it: &&Step| it.is_command() && !it.source.is_empty() && it.at + RECENT > self.at();
-        let mut recent = Vec::from_iter(plan.storm.iter().filter(is_recent).cloned());
+    fn later_work(&self, plan: &Plan, depth: Depth, variant: &Variant, rng: &mut PlanRng) -> Vec<PlanStep> {
+        let is_recent =
+            |it: &&PlanStep| it.is_command() && !it.source.is_empty() && it.at + RECENT > self.at();
+        let mut recent = Vec::from_iter(plan.schedule.iter().filter(is_recent).cloned());
         recent.compact_sort_by_key(|step| step.at);
         recent.drain(..recent.len().saturating_sub(REPEATED_COMMANDS_MAX));
         if !variant.data.contains(&self.node) {
             return recent;
         }
         // The role that a command has named may belong to another node by now.
-        let suits_any_node =
-            |step: &Step| variant.commands.iter().any(|it| it.words == step.source && it.target == "data");
+        let suits_any_node = |step: &PlanStep| {
+            variant.commands.iter().any(|it| it.words == step.source && it.target == "data")
+        };
         for step in &mut recent {
             if !step.is_sent_to_each() && step.then.is_empty() && suits_any_node(step) {
                 step.send_to(&self.node);
             }
         }
         let mut work = Vec::new();
-        if depth == Depth::Ordeal && variant.starts_cheaply {
-            work = dice.maintenance_of(&self.node, variant, 48, Command::is_harmless);
+        if depth == Depth::Stress && variant.starts_cheaply {
+            work = rng.maintenance_of(&self.node, variant, 48, Command::is_harmless);
         }
         work.extend(recent);
         work

@@ -127,7 +127,7 @@ fn system_of(servers: &Path, [folder, program, release]: [&str; 3], patch: &Valu
     system
 }
 
-/// The roll call often sees a member that stays behind, or that cannot take over, before the clients do.
+/// The recovery check often sees a member that stays behind, or that cannot take over, before the clients do.
 fn with_not_whole(mut rules: Vec<String>) -> Vec<String> {
     let is_seen =
         |rule: &String| ["divergence", "no_recovery", "failover", "expectation"].contains(&rule.as_str());

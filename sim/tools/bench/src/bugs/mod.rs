@@ -141,8 +141,8 @@ fn shows(
     if has_line && is_clear && is_fixed(finding) {
         return Ok(true);
     }
-    // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
-    // and their search goes on with the shrunk finding, which hides other runs than the whole storm does.
+    // A fault schedule can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
+    // and their search goes on with the shrunk finding, which hides other runs than the whole schedule does.
     let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &|_| false)) else { return Ok(false) };
     *finding = shrunk;
     Ok(has_line && fits(finding) && is_fixed(finding))

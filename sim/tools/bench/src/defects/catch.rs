@@ -28,20 +28,20 @@ impl Drill {
 }
 
 /// Returns the weak deployment's drills whose failure would count, in the order in which they should run.
-pub(super) fn candidates(cured: &[Drill], mut weak: Vec<String>) -> Vec<String> {
-    weak.retain(|name| counterparts(cured, name).iter().all(|drill| drill.passed()));
+pub(super) fn candidates(fixed: &[Drill], mut weak: Vec<String>) -> Vec<String> {
+    weak.retain(|name| counterparts(fixed, name).iter().all(|drill| drill.passed()));
     weak.compact_sort_by_key(|name| FIRST.iter().position(|first| first == name).unwrap_or(FIRST.len()));
     weak
 }
 
-/// Returns the cured deployment's drill of this name. A drill that is named after a member may have none, and is then compared with
+/// Returns the fixed deployment's drill of this name. A drill that is named after a member may have none, and is then compared with
 /// the drills that share the most leading words with it.
-fn counterparts<'a>(cured: &'a [Drill], name: &str) -> Vec<&'a Drill> {
-    if let Some(same) = cured.iter().find(|drill| drill.name == name) {
+fn counterparts<'a>(fixed: &'a [Drill], name: &str) -> Vec<&'a Drill> {
+    if let Some(same) = fixed.iter().find(|drill| drill.name == name) {
         return vec![same];
     }
     let beginning_with =
-        |prefix: &str| cured.iter().filter(|it| it.name.starts_with(prefix)).collect::<Vec<_>>();
+        |prefix: &str| fixed.iter().filter(|it| it.name.starts_with(prefix)).collect::<Vec<_>>();
     let mut groups = name.rmatch_indices('-').map(|(hyphen, _)| beginning_with(&name[..=hyphen]));
     groups.find(|group| !group.is_empty()).unwrap_or_default()
 }
@@ -59,14 +59,14 @@ mod tests {
         Drill { name: name.to_owned(), verdict, reasons: Vec::new() }
     }
 
-    fn chosen(cured: &[(&str, Verdict)], weak: &str) -> String {
-        let cured: Vec<Drill> = cured.iter().map(|(name, verdict)| drill(name, *verdict)).collect();
-        candidates(&cured, weak.split(' ').map(str::to_owned).collect()).join(" ")
+    fn chosen(fixed: &[(&str, Verdict)], weak: &str) -> String {
+        let fixed: Vec<Drill> = fixed.iter().map(|(name, verdict)| drill(name, *verdict)).collect();
+        candidates(&fixed, weak.split(' ').map(str::to_owned).collect()).join(" ")
     }
 
     #[test]
     fn only_drills_that_the_cured_deployment_passed_count_and_cheap_ones_come_first() {
-        let cured = [
+        let fixed = [
             ("all-restart", Verdict::Ok),
             ("frozen", Verdict::Ok),
             ("long-cut", Verdict::Safety),
@@ -74,13 +74,13 @@ mod tests {
             ("process-killed", Verdict::Ok),
         ];
         let weak = "all-restart frozen long-cut machine-lost process-killed";
-        assert_eq!(chosen(&cured, weak), "process-killed all-restart frozen");
+        assert_eq!(chosen(&fixed, weak), "process-killed all-restart frozen");
     }
 
     #[test]
     fn a_drill_of_the_weak_deployment_alone_counts_unless_a_similar_one_did_not_pass() {
-        let cured = [("lost-db-1", Verdict::Ok), ("lost-proxy", Verdict::Stuck)];
-        assert_eq!(chosen(&cured, "lost-db-2 lost-sentinel-1 restart-db-2"), "lost-db-2 restart-db-2");
+        let fixed = [("lost-db-1", Verdict::Ok), ("lost-proxy", Verdict::Stuck)];
+        assert_eq!(chosen(&fixed, "lost-db-2 lost-sentinel-1 restart-db-2"), "lost-db-2 restart-db-2");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Measures the share of weaknesses that `new` and the standard drills catch, on pairs of a weak and a cured deployment.
+//! Measures the share of weaknesses that `new` and the standard drills catch, on pairs of a weak and a fixed deployment.
 
 mod catch;
 mod pairs;
@@ -115,7 +115,7 @@ fn selected(options: &DefectOptions) -> Result<Vec<Deployment>, Error> {
     Ok(deployments)
 }
 
-/// Runs the cured deployment and then each weak one. Returns for each weakness whether it was caught.
+/// Runs the fixed deployment and then each weak one. Returns for each weakness whether it was caught.
 fn measure_pairs(
     program: &Program,
     deployment: &Deployment,
@@ -123,7 +123,7 @@ fn measure_pairs(
     out: &mut impl Write,
 ) -> Result<Vec<bool>, Error> {
     let began = children_seconds()?;
-    let cured = match (Half { program, deployment, folder: folder.join("cured") }).run_all() {
+    let fixed = match (Half { program, deployment, folder: folder.join("cured") }).run_all() {
         Ok(drills) => drills,
         Err(stop) => {
             let text =
@@ -132,14 +132,14 @@ fn measure_pairs(
             return Ok(vec![false; deployment.defects.len()]);
         }
     };
-    let others = not_passed(&cured);
-    let text = format!("passes {} of {} drills", cured.len() - others.len(), cured.len());
+    let others = not_passed(&fixed);
+    let text = format!("passes {} of {} drills", fixed.len() - others.len(), fixed.len());
     print(out, "the cured deployment", began, &text, &others)?;
     let mut caught = Vec::new();
     for (name, defect) in &deployment.defects {
         let began = children_seconds()?;
         let weak = Half { program, deployment, folder: folder.join("weak").join(name) };
-        let mut outcome = outcome_of(&weak, defect, &cured)?;
+        let mut outcome = outcome_of(&weak, defect, &fixed)?;
         if !outcome.is_caught {
             outcome.notes.push(format!("{} ({})", defect.about.trim(), defect.source));
         }
@@ -156,10 +156,10 @@ struct Outcome {
     notes: Vec<String>,
 }
 
-fn outcome_of(weak: &Half<'_>, defect: &Defect, cured: &[Drill]) -> Result<Outcome, Error> {
+fn outcome_of(weak: &Half<'_>, defect: &Defect, fixed: &[Drill]) -> Result<Outcome, Error> {
     let files = defect.weaken(&weak.deployment.files).map_err(Error::BadInput)?;
     let results =
-        weak.write_drills(&files).and_then(|names| weak.run_until_failure(catch::candidates(cured, names)));
+        weak.write_drills(&files).and_then(|names| weak.run_until_failure(catch::candidates(fixed, names)));
     let drills = match results {
         Ok(drills) => drills,
         Err(stop) => {
@@ -175,7 +175,7 @@ fn outcome_of(weak: &Half<'_>, defect: &Defect, cured: &[Drill]) -> Result<Outco
             notes: not_passed(&drills),
         });
     };
-    let is_new = cured.iter().all(|drill| drill.name != failed.name);
+    let is_new = fixed.iter().all(|drill| drill.name != failed.name);
     let notes = Vec::from_iter(is_new.then(|| "only the weak deployment has this drill".to_owned()));
     Ok(Outcome { is_caught: true, how: format!("by {}: {}", failed.name, failed.reasons.join("; ")), notes })
 }

@@ -49,7 +49,8 @@ pub(super) struct Defect {
 #[serde(deny_unknown_fields)]
 struct Change {
     file: PathBuf,
-    cured: String,
+    #[serde(rename = "cured")]
+    fixed: String,
     weak: String,
 }
 
@@ -116,7 +117,7 @@ fn add_files(root: &Path, below: &Path, files: &mut Files) -> std::io::Result<()
 }
 
 impl Deployment {
-    /// Writes the cured or the weak files into a folder, with the permissions of the originals.
+    /// Writes the fixed or the weak files into a folder, with the permissions of the originals.
     pub(super) fn write(&self, files: &Files, folder: &Path) -> std::io::Result<()> {
         for (path, content) in files {
             let copy = folder.join(path);
@@ -130,23 +131,23 @@ impl Deployment {
 
 impl Defect {
     /// Returns the files with the changes applied in their order.
-    pub(super) fn weaken(&self, cured: &Files) -> Result<Files, String> {
-        let mut files = cured.clone();
+    pub(super) fn weaken(&self, fixed: &Files) -> Result<Files, String> {
+        let mut files = fixed.clone();
         for change in &self.changes {
             let file = change.file.display();
             let content = files.get_mut(&change.file).ok_or(format!("the folder has no file {file}"))?;
             let text = str::from_utf8(content).map_err(|_| format!("{file} is not text"))?;
-            match text.matches(&change.cured).count() {
-                1 => *content = text.replacen(&change.cured, &change.weak, 1).into_bytes(),
+            match text.matches(&change.fixed).count() {
+                1 => *content = text.replacen(&change.fixed, &change.weak, 1).into_bytes(),
                 count => {
                     return Err(format!(
                         "{:?} must occur once in {file}, and not {count} times",
-                        change.cured
+                        change.fixed
                     ));
                 }
             }
         }
-        if files == *cured { Err("the changes leave every file as it is".to_owned()) } else { Ok(files) }
+        if files == *fixed { Err("the changes leave every file as it is".to_owned()) } else { Ok(files) }
     }
 }
 

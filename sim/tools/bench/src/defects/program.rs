@@ -68,7 +68,7 @@ fn on_path(name: &Path) -> Option<PathBuf> {
     std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 
-/// The cured or the weak half of a pair, with the folder for its files, its drills and the output of each command.
+/// The fixed or the weak half of a pair, with the folder for its files, its drills and the output of each command.
 pub(super) struct Half<'a> {
     pub(super) program: &'a Program,
     pub(super) deployment: &'a Deployment,
@@ -106,7 +106,7 @@ impl Half<'_> {
         Ok(names)
     }
 
-    /// Runs all drills of the cured files, unless the folder has their results from the same program and input.
+    /// Runs all drills of the fixed files, unless the folder has their results from the same program and input.
     pub(super) fn run_all(&self) -> Result<Vec<Drill>, Stop> {
         let Program { digest, images, drills, .. } = self.program;
         let Deployment { from, options, files, .. } = self.deployment;

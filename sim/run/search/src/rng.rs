@@ -7,36 +7,36 @@ use rand_chacha::ChaCha8Rng;
 /// The fractions of the golden ratio and of the root of two, in units of 2^-64.
 pub(crate) const STRIDES: [u64; 2] = [0x9e37_79b9_7f4a_7c15, 0x6a09_e667_f3bc_c909];
 
-pub(crate) struct Dice {
+pub(crate) struct PlanRng {
     random: ChaCha8Rng,
     /// A number that stays the same for a whole plan. It chooses the shard of most steps, and the one arbiter that may lose its disk.
-    pub favourite: u64,
-    /// Whether storms are kept short.
-    pub is_frugal: bool,
-    /// Whether the storm sends the commands in their order, as many as it has rounds, and follows each with a fault.
-    pub is_survey: bool,
+    pub fixed_choice: u64,
+    /// Whether schedules are kept short.
+    pub keeps_schedule_short: bool,
+    /// Whether the schedule sends the commands in their order, as many as it has rounds, and follows each with a fault.
+    pub sends_all_commands: bool,
     /// Whether each list of numbers gives its last value, which is the largest.
     pub is_extreme: bool,
     /// The number of the plan plus an offset from the search's seed. Without it, `pick_in_turn` picks at random.
     pub turn: Option<u64>,
 }
 
-impl Dice {
-    pub fn new(seed: u64, purpose: u16, number: u64) -> Dice {
+impl PlanRng {
+    pub fn new(seed: u64, purpose: u16, number: u64) -> PlanRng {
         let mut random = stream(seed, purpose, number as u32, (number >> 32) as u32);
-        Dice {
-            favourite: random.between(0, u32::MAX.into()),
+        PlanRng {
+            fixed_choice: random.between(0, u32::MAX.into()),
             random,
-            is_frugal: false,
-            is_survey: false,
+            keeps_schedule_short: false,
+            sends_all_commands: false,
             is_extreme: false,
             turn: None,
         }
     }
 
-    /// Takes the favourite from the seed of a plan, so that the steps which are added to that plan later have the same.
+    /// Takes the fixed choice from the seed of a plan, so that the steps which are added to that plan later have the same.
     pub fn follow(&mut self, seed: u64) {
-        self.favourite = Dice::new(seed, 0, 0).favourite;
+        self.fixed_choice = PlanRng::new(seed, 0, 0).fixed_choice;
     }
 
     pub fn below(&mut self, limit: u64) -> u64 {
@@ -107,7 +107,8 @@ mod tests {
         for (stride, first) in
             STRIDES.into_iter().flat_map(|stride| (0..50).map(move |first| (stride, first)))
         {
-            let pick = |turn| *Dice { turn: Some(turn), ..Dice::new(1, 0, 0) }.pick_in_turn(&items, stride);
+            let pick =
+                |turn| *PlanRng { turn: Some(turn), ..PlanRng::new(1, 0, 0) }.pick_in_turn(&items, stride);
             assert_eq!(BTreeSet::from_iter((first..first + 20).map(pick)).len(), items.len());
         }
     }

@@ -1,10 +1,10 @@
-//! Draws the event that follows a storm.
+//! Draws the event that follows a schedule.
 
 use crate::description::Command;
-use crate::dice::{Dice, STRIDES};
 use crate::kinds::Kind::{self, *};
+use crate::rng::{PlanRng, STRIDES};
 use crate::rule_name::RuleName;
-use crate::step::Step;
+use crate::step::PlanStep;
 use crate::untimed::on;
 use crate::variant::Variant;
 use firedrill_engine::faults;
@@ -55,7 +55,7 @@ fn events(variant: &Variant) -> Vec<Event> {
     possible.flat_map(|(event, weight, _)| vec![event; weight]).collect()
 }
 
-/// A restart is omitted, because it only reveals damage from an earlier storm.
+/// A restart is omitted, because it only reveals damage from an earlier schedule.
 fn lone_events(variant: &Variant) -> Vec<Event> {
     let mut all = events(variant);
     all.dedup();
@@ -63,33 +63,33 @@ fn lone_events(variant: &Variant) -> Vec<Event> {
     all
 }
 
-pub(crate) fn count_of_lone_finales(variant: &Variant) -> u64 {
+pub(crate) fn count_of_lone_events(variant: &Variant) -> u64 {
     lone_events(variant).len() as u64
 }
 
-impl Dice {
-    /// Returns no step if the system promises nothing that a finale could check.
-    pub fn finale(&mut self, variant: &Variant) -> Vec<Step> {
+impl PlanRng {
+    /// Returns no step if the system promises nothing that a last event could check.
+    pub fn last_event(&mut self, variant: &Variant) -> Vec<PlanStep> {
         let all = events(variant);
         let event = (!all.is_empty()).then(|| *self.pick_in_turn(&all, STRIDES[0]));
         event.map(|event| self.steps_of(event, variant)).unwrap_or_default()
     }
 
-    /// Takes the events in turn, for runs without a storm.
-    pub fn lone_finale(&mut self, variant: &Variant, turn: u64) -> Vec<Step> {
+    /// Takes the events in turn, for runs without a schedule.
+    pub fn lone_event(&mut self, variant: &Variant, turn: u64) -> Vec<PlanStep> {
         let all = lone_events(variant);
         let event = (turn as usize).checked_rem(all.len()).map(|at| all[at]);
         event.map(|event| self.steps_of(event, variant)).unwrap_or_default()
     }
 
-    fn steps_of(&mut self, event: Event, variant: &Variant) -> Vec<Step> {
+    fn steps_of(&mut self, event: Event, variant: &Variant) -> Vec<PlanStep> {
         let failures = kinds_among(&Kind::CLEAN, variant);
         // Periodic checks begin with the servers, so the time must vary enough to meet each of their phases.
         let at = self.scale(50, variant.rejoins / 2);
         let mut steps = match event {
             Event::Failure => vec![self.failure(variant, &failures)],
             Event::CutFromArbiters => {
-                vec![Step::new(faults::Cut {
+                vec![PlanStep::new(faults::Cut {
                     from: Some("arbiters".to_owned()),
                     ..on(&self.primary(variant))
                 })]
@@ -97,7 +97,10 @@ impl Dice {
             Event::Switchover => vec![self.one_of(&switchovers(variant), variant)],
             Event::InterruptedSwitchover => {
                 let failure = self.pick(&failures).step("same", variant, self);
-                vec![self.one_of(&switchovers(variant), variant), Step { at: self.scale(2, 512), ..failure }]
+                vec![
+                    self.one_of(&switchovers(variant), variant),
+                    PlanStep { at: self.scale(2, 512), ..failure },
+                ]
             }
             Event::ManualFailover => self.manual_failover(variant, &kinds_among(&STOPS, variant)),
             Event::Restart => self.restart(variant),
@@ -106,12 +109,12 @@ impl Dice {
         steps
     }
 
-    fn one_of(&mut self, commands: &[&Command], variant: &Variant) -> Step {
+    fn one_of(&mut self, commands: &[&Command], variant: &Variant) -> PlanStep {
         let command = *self.pick(commands);
         self.command(variant, command)
     }
 
-    fn failure(&mut self, variant: &Variant, kinds: &[Kind]) -> Step {
+    fn failure(&mut self, variant: &Variant, kinds: &[Kind]) -> PlanStep {
         let primary = self.primary(variant);
         let kind = *self.pick(kinds);
         if variant.arbiters.len() < 3 || !variant.base["machines"].is_null() || self.one_in(2) {
@@ -126,12 +129,13 @@ impl Dice {
         }
     }
 
-    fn manual_failover(&mut self, variant: &Variant, stops: &[Kind]) -> Vec<Step> {
+    fn manual_failover(&mut self, variant: &Variant, stops: &[Kind]) -> Vec<PlanStep> {
         let primary = self.primary(variant);
         let command = self.pick(&variant.manual_failovers);
         let mut loss = self.pick(stops).step(&primary, variant, self);
         loss.prevent_restart();
-        let mut order = Step { at: self.scale(50, variant.detection / 2), ..self.command(variant, command) };
+        let mut order =
+            PlanStep { at: self.scale(50, variant.detection / 2), ..self.command(variant, command) };
         if command.target == "replica" {
             order.send_to(&primary.replace("primary", "replica"));
         }
@@ -139,9 +143,11 @@ impl Dice {
         vec![loss, order]
     }
 
-    pub fn restart(&mut self, variant: &Variant) -> Vec<Step> {
+    pub fn restart(&mut self, variant: &Variant) -> Vec<PlanStep> {
         let kinds = kinds_among(&STOPS, variant);
         let possible = variant.majority_may_fail && !kinds.is_empty();
-        Vec::from_iter(possible.then(|| Step { lasts: 200, ..self.pick(&kinds).step("data", variant, self) }))
+        Vec::from_iter(
+            possible.then(|| PlanStep { lasts: 200, ..self.pick(&kinds).step("data", variant, self) }),
+        )
     }
 }

@@ -1,10 +1,10 @@
 //! Tries a system without faults, and leaves out the checks that it cannot pass even then.
 
 use crate::Error;
-use crate::lab::{Lab, Ran};
+use crate::lab::{JudgedRun, Lab};
 use crate::plan::Plan;
 use crate::subject::Subject;
-use crate::verdict::Doubt;
+use crate::verdict::Inconclusive;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::Loaded;
 use serde_json::Value;
@@ -18,28 +18,28 @@ impl Subject {
     pub fn new(loaded: &Loaded, backend: Backend, gallery: &Path) -> Result<Subject, Error> {
         let mut subject = Subject::described(loaded, backend, gallery)?;
         let library = subject.use_built_in_client();
-        let mut ran = subject.rehearse();
+        let mut ran = subject.run_without_faults();
         if let Some(library) = library
             && let Err(why) = &ran
-            && !matches!(why, Doubt::NoDigest { .. })
+            && !matches!(why, Inconclusive::NoDigest { .. })
         {
             let why = why.to_string();
             subject.left_out.push(format!("the built-in client: {}", why.lines().next().unwrap_or_default()));
             if let Some(client) = subject.base.pointer_mut(CLIENT) {
                 *client = library;
             }
-            ran = subject.rehearse();
+            ran = subject.run_without_faults();
         }
-        if let Err(Doubt::NotWholeAtStart { flaw }) = &ran {
-            subject.left_out.push(format!("the rule `not_whole`: even without faults, {flaw}"));
+        if let Err(Inconclusive::UnhealthyAtStart { problem }) = &ran {
+            subject.left_out.push(format!("the rule `not_whole`: even without faults, {problem}"));
             subject.description.whole = Default::default();
             subject.is_unproven = true;
-            ran = subject.rehearse();
+            ran = subject.run_without_faults();
         }
-        if let Err(Doubt::NoDigest { node, error }) = &ran {
+        if let Err(Inconclusive::NoDigest { node, error }) = &ran {
             subject.left_out.push(format!("the digest of all data: its command failed on {node}: {error}"));
             subject.description.digest.clear();
-            ran = subject.rehearse();
+            ran = subject.run_without_faults();
         }
         subject.programs = ran.map_err(|why| subject.does_not_work(&why.to_string()))?;
         subject.keep_possible_settings(&loaded.scenario);
@@ -55,8 +55,8 @@ impl Subject {
     }
 
     /// Returns the digests of the programs. The error says why a run without faults proves nothing.
-    fn rehearse(&self) -> Result<BTreeSet<String>, Doubt> {
-        let digests = |ran: Ran| {
+    fn run_without_faults(&self) -> Result<BTreeSet<String>, Inconclusive> {
+        let digests = |ran: JudgedRun| {
             ran.outcome.records.programs.unwrap_or_default().fingerprints.files.into_values().collect()
         };
         Lab::new(self, 1, &|_| false)

@@ -1,10 +1,10 @@
-//! Draws storms of many short faults in a row. They need no recovery in between, so they try far more moments in the same time,
+//! Draws fault schedules of many short faults in a row. They need no recovery in between, so they try far more moments in the same time,
 //! and most of them meet a member that is still recovering from the last one.
 
 use crate::description::Command;
-use crate::dice::Dice;
 use crate::kinds::Kind::{self, *};
-use crate::step::Step;
+use crate::rng::PlanRng;
+use crate::step::PlanStep;
 use crate::variant::Variant;
 
 /// Other kinds of faults leave a member down or changed for long, so that further faults would have no effect.
@@ -19,17 +19,17 @@ const REST_MAX_MS: u64 = 3_000;
 /// A system that detects failures later than this also talks more rarely, and would not notice most short faults. It gets longer ones.
 const USUAL_DETECTION_MS: u64 = 5_000;
 
-/// The few kinds of faults, commands and targets that one storm repeats.
+/// The few kinds of faults, commands and targets that one schedule repeats.
 struct Selection<'a> {
     kinds: Vec<Kind>,
-    /// These take the place of `kinds` when the storm cannot afford a further start.
+    /// These take the place of `kinds` when the schedule cannot afford a further start.
     kinds_without_restart: Vec<Kind>,
     commands: Vec<&'a Command>,
     targets: Vec<String>,
 }
 
-impl Dice {
-    pub fn barrage(&mut self, variant: &Variant) -> Option<Vec<Step>> {
+impl PlanRng {
+    pub fn rapid_faults(&mut self, variant: &Variant) -> Option<Vec<PlanStep>> {
         let Selection { kinds, kinds_without_restart, commands, targets } = self.selection(variant);
         let rest = variant.detection.min(REST_MAX_MS);
         let pace = self.scale(100, rest / 2);
@@ -42,8 +42,8 @@ impl Dice {
         let mut starts = 0;
         for round in first..first + rounds {
             if let Some(command) = self.command_of_round(&commands, round, variant) {
-                steps.push(Step { at, ..self.command(variant, command) });
-                at += if self.is_survey { self.scale(80, 640) } else { self.scale(2, 320) };
+                steps.push(PlanStep { at, ..self.command(variant, command) });
+                at += if self.sends_all_commands { self.scale(80, 640) } else { self.scale(2, 320) };
             }
 
             let can_start = variant.starts_cheaply || starts < EXPENSIVE_STARTS_MAX && self.one_in(8);
@@ -56,7 +56,7 @@ impl Dice {
             let stretch = if kind.restarts() { 1 } else { (variant.detection / USUAL_DETECTION_MS).max(1) };
             let lasts = stretch * self.scale(20, pace);
             starts += usize::from(kind.restarts());
-            steps.push(Step { at, lasts, ..kind.step(target, variant, self) });
+            steps.push(PlanStep { at, lasts, ..kind.step(target, variant, self) });
 
             let pause =
                 if self.one_in(ROUNDS_PER_REST) { self.scale(rest / 2, rest) } else { self.scale(20, pace) };
@@ -72,21 +72,21 @@ impl Dice {
         let mut kinds = Vec::from_iter(self.some(&weighted, 3).into_iter().copied());
         let kinds_without_restart = Vec::from_iter(self.some(&mild, 3).into_iter().copied());
         // Only a restart shows what a command has stored, and a kill leaves most of that.
-        if self.is_survey && variant.kinds.contains(&Crash) {
+        if self.sends_all_commands && variant.kinds.contains(&Crash) {
             kinds.extend(vec![Crash; kinds.len()]);
         }
 
         // A run with one risky command checks no more than a run with many.
-        let takes_risks = self.is_survey && self.one_in(3);
+        let takes_risks = self.sends_all_commands && self.one_in(3);
         let mut commands =
             Vec::from_iter(variant.commands.iter().filter(|it| takes_risks || it.is_harmless()));
-        // Other storms repeat a few commands, which build on each other.
-        if !self.is_survey {
+        // Other schedules repeat a few commands, which build on each other.
+        if !self.sends_all_commands {
             commands = self.some(&commands, 8).into_iter().copied().collect();
         }
 
-        // A storm with all commands disturbs only one member, because those commands need a majority that works.
-        let count = if variant.majority_may_fail && !self.is_survey { 1 + self.below(3) } else { 1 };
+        // A schedule with all commands disturbs only one member, because those commands need a majority that works.
+        let count = if variant.majority_may_fail && !self.sends_all_commands { 1 + self.below(3) } else { 1 };
         let targets = Vec::from_iter((0..count).map(|_| self.member(variant)));
         Selection { kinds, kinds_without_restart, commands, targets }
     }
@@ -100,7 +100,7 @@ impl Dice {
         if commands.is_empty() {
             return None;
         }
-        if self.is_survey {
+        if self.sends_all_commands {
             return Some(commands[round % commands.len()]);
         }
         let rounds_per_command = if variant.starts_cheaply { 6 } else { 12 };

@@ -1,8 +1,8 @@
 //! Describes the moment at which a finding has crashed a member: its last calls, the file that they have left, and its complaint.
 
 use super::states::{matters, micros, name_of};
-use super::trial::strike_of;
-use crate::lab::Ran;
+use super::trial::crash_of;
+use crate::lab::JudgedRun;
 use crate::plan::Plan;
 use crate::rules::last_complaint;
 use firedrill_checkers::record::{FaultKind, Life, Sentence, SimTime};
@@ -15,7 +15,7 @@ const CALLS_MAX: usize = 12;
 const SEARCHED_CALLS: usize = 200;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Scene {
+pub(crate) struct CrashSite {
     pub node: String,
     pub last_calls: Vec<Call>,
     /// The file that the server names in its error. Without one, it is the last that lost data or was changed.
@@ -39,13 +39,13 @@ impl Call {
     }
 }
 
-impl Scene {
+impl CrashSite {
     /// Returns none if the plan crashes no member at a call to its disk.
-    pub fn of(plan: &Plan, ran: &Ran) -> Option<Scene> {
+    pub fn of(plan: &Plan, ran: &JudgedRun) -> Option<CrashSite> {
         let records = &ran.outcome.records;
         let steps = &ran.durable_steps;
         let (node, fault) =
-            plan.storm.iter().rev().find_map(|step| strike_of(step, ran.origin, records, steps))?;
+            plan.schedule.iter().rev().find_map(|step| crash_of(step, ran.origin, records, steps))?;
         let mut starts =
             records.journal.life.iter().filter(|it| usize::from(it.node.0) == node && it.life == Life::Up);
         let life =
@@ -79,7 +79,7 @@ impl Scene {
         };
         let mut last_calls = Vec::from_iter(earlier.take(CALLS_MAX).map(call));
         last_calls.reverse();
-        Some(Scene { node: name.clone(), last_calls, file: file.to_string(), error })
+        Some(CrashSite { node: name.clone(), last_calls, file: file.to_string(), error })
     }
 
     /// Returns no cause if the member has started without an error.
