@@ -1,12 +1,12 @@
 //! Remembers which kinds of log lines the runs have reached, and aims further faults at the rare ones.
 
-use crate::event::AwaitedEvent;
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind;
 use crate::lab::JudgedRun;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
+use crate::plan::event::AwaitedEvent;
+use crate::plan::step::PlanStep;
 use crate::setting::Setting;
-use crate::step::PlanStep;
 use crate::subject::Subject;
 use crate::sweep::{Classes, Purpose};
 use crate::template::{pattern, template};

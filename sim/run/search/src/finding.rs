@@ -148,10 +148,10 @@ impl Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::step::PlanStep;
+    use crate::plan::untimed;
     use crate::rule_name::RuleName;
     use crate::rules::Proof;
-    use crate::step::PlanStep;
-    use crate::untimed;
     use firedrill_engine::world::FileHarm;
     use serde_json::json;
 

@@ -1,10 +1,12 @@
 //! Searches a system for failures that no scenario describes. This crate implements `firedrill hunt --bugs`, and the library's
 //! promise of compatibility does not cover it.
 //!
-//! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `mix` decides what kind of `plan`
-//! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw` and `last_event`. Others extend an earlier plan at a log line
-//! (`coverage`) or in a crash state (`sweep`). The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the `rules`. A bad
-//! `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each `finding`, and its [`Folder`] keeps the results.
+//! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `draw` makes the next `plan`, or extends
+//! an earlier one at a log line (`coverage`). The `sweep` extends plans in their crash states. The [`Lab`] runs a plan as an ordinary
+//! scenario, whose expectations are the `rules`. A bad `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each
+//! `finding`, and its [`Folder`] keeps the results.
+//!
+//! Stored searches keep the names of earlier releases, such as `storm` for a fault schedule, so some fields have another name there.
 
 #![forbid(unsafe_code)]
 
@@ -12,41 +14,26 @@ mod baseline;
 mod coverage;
 mod description;
 mod draw;
-mod event;
-mod faults;
 mod finding;
 mod folder;
-#[cfg(test)]
-mod golden;
 mod includes;
 mod kinds;
 mod kubernetes;
 mod lab;
-mod last_event;
-mod load;
-mod mix;
 mod page;
-mod patterns;
 mod plan;
 mod promises;
 mod proof;
-mod rapid_faults;
 mod repairs;
-mod rng;
-mod routines;
 mod rule_name;
 mod rules;
-mod scenario;
 mod search;
 mod setting;
 mod shrink;
-mod step;
-mod stored;
 mod subject;
 mod summary;
 mod sweep;
 mod template;
-mod untimed;
 mod variant;
 mod verdict;
 

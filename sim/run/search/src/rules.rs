@@ -1,8 +1,8 @@
 //! Turns promises into expectations, and names the symptom of a run that breaks one.
 
+use crate::plan::step::span;
 use crate::plan::{LastEvent, Plan};
 use crate::rule_name::RuleName;
-use crate::step::span;
 use crate::template::{message_of, template};
 use crate::variant::Variant;
 use Proof::{AnyRun, PatientRun, SeveralSeeds};

@@ -3,10 +3,10 @@
 
 use crate::finding::Finding;
 use crate::lab::{Lab, Shown, Stopped};
+use crate::plan::step::PlanStep;
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule};
-use crate::step::PlanStep;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -239,8 +239,8 @@ impl<'a> Reduction<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::untimed::on;
     use crate::setting::Setting;
-    use crate::untimed::on;
     use firedrill_engine::faults::Fault;
 
     /// Reduces a schedule with a step at each of the times 1 to 120, and returns the result and the number of attempts.

@@ -2,11 +2,11 @@
 
 use crate::Error;
 use crate::description::{Description, FILE, HELP, OwnRule};
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
+use crate::plan::step::{PlanStep, span};
 use crate::setting::{STRICT_DISK, Setting};
-use crate::step::{PlanStep, span};
 use crate::variant::Variant;
 use firedrill_checkers::expect::{self, Aggregation, Operator};
 use firedrill_engine::backends::Backend;

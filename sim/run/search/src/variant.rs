@@ -2,8 +2,8 @@
 
 use crate::description::{Command, Description, OwnRule};
 use crate::kinds::Kind;
+use crate::plan::step::PlanStep;
 use crate::rule_name::RuleName;
-use crate::step::PlanStep;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, Workload, load_begins, load_text, merge, view_of};
 use firedrill_engine::systems::SystemConfig;

@@ -3,9 +3,9 @@
 use super::Purpose;
 use super::states::{self, Traits, micros};
 use super::trial::CrashPoint;
+use crate::draw::rng::PlanRng;
 use crate::lab::JudgedRun;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
 use firedrill_checkers::record::{self, FaultKind, Life, NodeClass};
 use firedrill_engine::backends::binary::DurableStep;

@@ -2,15 +2,15 @@
 
 use super::Purpose;
 use crate::description::Command;
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind;
 use crate::lab::SEED_STEP;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
+use crate::plan::step::PlanStep;
+use crate::plan::untimed::{self, on};
 use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
-use crate::step::PlanStep;
 use crate::subject::Subject;
-use crate::untimed::{self, on};
 use crate::variant::Variant;
 use firedrill_checkers::CompactSort;
 use firedrill_engine::faults::{self, DiskHarm, Keeps};

@@ -15,8 +15,8 @@ pub(crate) use classes::{Classes, Counts};
 pub(crate) use crash_site::CrashSite;
 pub(crate) use trial::{RESTART_CHECK_LASTS, has_crashed_as_planned, is_suspect};
 
+use crate::draw::rng::PlanRng;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
 use crate::search::{Search, Strategy};
 use crate::subject::Subject;
 use serde::{Deserialize, Serialize};

@@ -6,8 +6,8 @@
 use super::classes::{Class, Classes, Progress};
 use super::states::{Crash, Relation, Traits, folder_of};
 use super::trial::Depth;
+use crate::draw::rng::PlanRng;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
 use crate::rule_name::RuleName;
 use crate::subject::Subject;
 use firedrill_checkers::CompactSort;

@@ -1,9 +1,9 @@
 //! Writes a plan as a scenario: its faults with their times, and the time for which the run waits for a recovery.
 
+use crate::plan::step::{PlanStep, span};
+use crate::plan::untimed::on;
 use crate::plan::{LastEvent, Plan};
 use crate::setting::Setting;
-use crate::step::{PlanStep, span};
-use crate::untimed::on;
 use crate::variant::{Variant, checked};
 use firedrill_engine::faults::Fault;
 use firedrill_engine::scenario::{At, Scenario, Span, merge};
@@ -155,7 +155,7 @@ fn after(event: &str, millis: u64) -> At {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::untimed;
+    use crate::plan::untimed;
 
     #[test]
     fn a_healthy_system_gets_one_more_probe_before_its_copies_are_read() {

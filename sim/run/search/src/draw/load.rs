@@ -1,8 +1,8 @@
 //! Draws the settings of a start, and the load of a run.
 
-use crate::rng::PlanRng;
+use crate::draw::rng::PlanRng;
+use crate::plan::step::{PlanStep, span};
 use crate::setting::Setting;
-use crate::step::{PlanStep, span};
 use crate::variant::Variant;
 use serde_json::{Value, json};
 

@@ -106,7 +106,7 @@ impl Fields {
 
 #[cfg(test)]
 mod tests {
-    use crate::step::PlanStep;
+    use crate::plan::step::PlanStep;
     use serde_json::json;
 
     #[test]

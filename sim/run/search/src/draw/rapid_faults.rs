@@ -2,9 +2,9 @@
 //! and most of them meet a member that is still recovering from the last one.
 
 use crate::description::Command;
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind::{self, *};
-use crate::rng::PlanRng;
-use crate::step::PlanStep;
+use crate::plan::step::PlanStep;
 use crate::variant::Variant;
 
 /// Other kinds of faults leave a member down or changed for long, so that further faults would have no effect.

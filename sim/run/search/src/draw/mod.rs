@@ -1,10 +1,24 @@
 //! Decides what kind of plan comes next, and which plans share their settings and their load.
+//!
+//! A fault schedule follows one of the `patterns`, which include `rapid_faults`, an operator's `routines` and `random` steps. `faults` draws
+//! the details of each fault. All draws come from one `rng`, so their order is part of a stored search, and the test in `golden` holds it.
 
+mod faults;
+#[cfg(test)]
+mod golden;
+mod last_event;
+mod load;
+mod patterns;
+mod random;
+mod rapid_faults;
+pub(crate) mod rng;
+mod routines;
+
+use crate::draw::last_event::count_of_lone_events;
+use crate::draw::load::settings_of_start;
+use crate::draw::rng::PlanRng;
 use crate::lab::SEED_STEP;
-use crate::last_event::count_of_lone_events;
-use crate::load::settings_of_start;
 use crate::plan::Plan;
-use crate::rng::PlanRng;
 use crate::search::{Search, Strategy};
 use crate::setting::{STRICT_DISK, Setting};
 use crate::subject::Subject;

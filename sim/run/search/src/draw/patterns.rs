@@ -1,11 +1,11 @@
 //! Draws fault schedules. Beside the random ones, there are short ones in an order that a random schedule rarely has.
 
 use crate::description::Command;
+use crate::draw::rng::{PlanRng, STRIDES};
 use crate::kinds::Kind::{self, *};
-use crate::rng::{PlanRng, STRIDES};
+use crate::plan::step::PlanStep;
+use crate::plan::untimed;
 use crate::rule_name::RuleName;
-use crate::step::PlanStep;
-use crate::untimed;
 use crate::variant::Variant;
 use firedrill_engine::world::FileHarm;
 

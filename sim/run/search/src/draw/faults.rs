@@ -1,10 +1,10 @@
 //! Draws the details of a fault.
 
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind;
-use crate::rng::PlanRng;
-use crate::step::PlanStep;
-use crate::stored::PPM_PER_PERCENT;
-use crate::untimed::{self, on};
+use crate::plan::step::PlanStep;
+use crate::plan::stored::PPM_PER_PERCENT;
+use crate::plan::untimed::{self, on};
 use crate::variant::Variant;
 use firedrill_engine::faults::{
     Clock, Crash, Cut, Direction, DiskHarm, DnsHarm, Fault, HostCrash, Keeps, Reset, Shape, Slow,

@@ -3,10 +3,16 @@
 //! A run begins with a *schedule* of overlapping faults, during which the system need not serve. When the system is healthy again, the
 //! *last event* follows. That is one event which a recovered system must master, and it reveals the damage that the schedule has left unseen.
 
+pub(crate) mod event;
+mod scenario;
+pub(crate) mod step;
+pub(crate) mod stored;
+pub(crate) mod untimed;
+
 use crate::description::Occasion;
+use crate::plan::step::PlanStep;
 use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
-use crate::step::PlanStep;
 use crate::sweep::Purpose;
 use crate::variant::Variant;
 use firedrill_engine::faults::{Fault, Keeps};
@@ -195,8 +201,8 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::event::AwaitedEvent;
-    use crate::untimed::{self, on};
+    use crate::plan::event::AwaitedEvent;
+    use crate::plan::untimed::{self, on};
 
     #[test]
     fn only_a_triggered_fault_during_a_procedure_can_cut_its_command_short() {

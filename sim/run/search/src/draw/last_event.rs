@@ -1,11 +1,11 @@
 //! Draws the event that follows a schedule.
 
 use crate::description::Command;
+use crate::draw::rng::{PlanRng, STRIDES};
 use crate::kinds::Kind::{self, *};
-use crate::rng::{PlanRng, STRIDES};
+use crate::plan::step::PlanStep;
+use crate::plan::untimed::on;
 use crate::rule_name::RuleName;
-use crate::step::PlanStep;
-use crate::untimed::on;
 use crate::variant::Variant;
 use firedrill_engine::faults;
 

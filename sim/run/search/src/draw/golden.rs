@@ -145,7 +145,7 @@ fn plans_and_their_scenarios_keep_their_stored_form() {
     }
     text.extend(examples.values().map(|step| format!("{step}\n")));
 
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/src/golden.txt");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/src/draw/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(file, &text).expect("the checkout is writable");
     }

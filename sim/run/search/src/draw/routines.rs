@@ -1,10 +1,10 @@
 //! Draws the schedules that are built around an operator's commands.
 
 use crate::description::Command;
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind::*;
-use crate::rng::PlanRng;
-use crate::step::PlanStep;
-use crate::untimed;
+use crate::plan::step::PlanStep;
+use crate::plan::untimed;
 use crate::variant::Variant;
 use firedrill_engine::faults::DiskHarm;
 use firedrill_engine::scenario::Span;

@@ -2,12 +2,12 @@
 //! A mix of everything lets one fault undo what another has prepared (Groce et al., Swarm Testing, ISSTA 2012).
 
 use crate::description::Command;
-use crate::event::AwaitedEvent;
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind;
-use crate::rng::PlanRng;
+use crate::plan::event::AwaitedEvent;
+use crate::plan::step::PlanStep;
+use crate::plan::untimed;
 use crate::rule_name::RuleName;
-use crate::step::PlanStep;
-use crate::untimed;
 use crate::variant::Variant;
 use firedrill_engine::faults::Fault;
 use std::ops::Range;

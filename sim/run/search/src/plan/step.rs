@@ -1,8 +1,8 @@
-//! Defines the steps of a plan, and writes them as a scenario has them.
+//! Defines the steps of a plan, each of which is one fault or one command with its times.
 
-use crate::event::AwaitedEvent;
+use crate::plan::event::AwaitedEvent;
+use crate::plan::untimed;
 use crate::rule_name::RuleName;
-use crate::untimed;
 use firedrill_engine::faults::{Command, DiskHarm, Fault, Keeps};
 use firedrill_engine::scenario::{At, Length, Span};
 use firedrill_secrets::MASK;
@@ -13,7 +13,7 @@ use std::time::Duration;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct PlanStep {
     /// Its own times are not set. They follow from the other fields when the scenario is written.
-    #[serde(flatten, with = "crate::stored")]
+    #[serde(flatten, with = "crate::plan::stored")]
     pub fault: Fault,
     pub at: u64,
     /// Its wait for an event begins this many microseconds after `at`.
