@@ -44,21 +44,8 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     let folder = loader::absolute(first.parent().unwrap_or(Path::new("")));
     shell.insert("PWD".to_owned(), folder.to_string_lossy().into_owned());
     let mut loader = Loader::new(ledger, &shell);
-    let mut documents = Vec::new();
-    for path in &request.files {
-        documents.extend(loader.documents(path)?);
-    }
-    if documents.is_empty() {
-        return Err(file.error("there is nothing in it", "give a Compose file"));
-    }
-    let document = loader.load(documents, &request.env_files)?;
+    let document = merged_document(&mut loader, request, &file)?;
     let root = document.cursor();
-    if !root.get("services").is_map() {
-        return Err(file.error(
-            "it has no `services`",
-            "put the services below a line `services:`, as Compose requires",
-        ));
-    }
     let profiles = if request.profiles.is_empty() { &loader.profiles } else { &request.profiles };
     let mut services = active_services(ledger, &loader, root, profiles)?;
     dependencies::resolve(root, &mut services)?;
@@ -87,6 +74,29 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     root.apply_rules(&[RULES]);
     add_omissions(ledger, &mut project);
     Ok(project)
+}
+
+/// Merges all files of a request into one document with services. Errors name `file`, which is the first one.
+fn merged_document(
+    loader: &mut Loader<'_>,
+    request: &Request,
+    file: &firedrill_input::Place,
+) -> Result<firedrill_input::yaml::Node, Error> {
+    let mut documents = Vec::new();
+    for path in &request.files {
+        documents.extend(loader.documents(path)?);
+    }
+    if documents.is_empty() {
+        return Err(file.error("there is nothing in it", "give a Compose file"));
+    }
+    let document = loader.load(documents, &request.env_files)?;
+    if !document.cursor().get("services").is_map() {
+        return Err(file.error(
+            "it has no `services`",
+            "put the services below a line `services:`, as Compose requires",
+        ));
+    }
+    Ok(document)
 }
 
 /// Compose ignores every key that begins with `x-`, so misspelt hints would have no effect.

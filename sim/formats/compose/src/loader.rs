@@ -298,6 +298,25 @@ impl<'a> Loader<'a> {
         Ok(projects)
     }
 
+    /// Reads another file that an `extends` names. Its paths are relative to its own folder.
+    fn document_with_base(
+        &mut self,
+        file: &Path,
+        scope: &Scope,
+        depth: usize,
+    ) -> Result<Option<Node>, Error> {
+        let own = Rc::new(Scope {
+            folder: file.parent().unwrap_or(Path::new("")).to_owned(),
+            variables: scope.variables.clone(),
+        });
+        let mut documents = self.documents(file)?;
+        for (_, document) in &mut documents {
+            self.prepare(document, &own, depth)?;
+            document.cursor().ignore("of a file that `extends` names, only the named service counts");
+        }
+        Ok(documents.pop().map(|(_, document)| document))
+    }
+
     /// Applies the `extends` of a service, and first that of its base.
     fn extend(
         &mut self,
@@ -323,19 +342,11 @@ impl<'a> Loader<'a> {
                     &format!("{} is not here, so what the service takes from it is missing", file.display()),
                 );
             }
-            Some(file) => {
-                let own = Rc::new(Scope {
-                    folder: file.parent().unwrap_or(Path::new("")).to_owned(),
-                    variables: scope.variables.clone(),
-                });
-                let mut documents = self.documents(&file)?;
-                for (_, document) in &mut documents {
-                    self.prepare(document, &own, depth + 1)?;
-                    document.cursor().ignore("of a file that `extends` names, only the named service counts");
-                }
-                documents.pop().map(|(_, document)| document)
+            Some(file) => self.document_with_base(&file, scope, depth + 1)?,
+            None => {
+                self.extend(services, base_name, scope, depth + 1)?;
+                None
             }
-            None => self.extend(services, base_name, scope, depth + 1).map(|()| None)?,
         };
         let base = match &other {
             Some(document) => document.cursor().get("services").get(base_name).node(),

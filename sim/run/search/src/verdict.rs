@@ -122,6 +122,20 @@ fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Opt
     Some(Inconclusive::NoDigest { node: failed.node.clone(), error: failed.text.clone() })
 }
 
+/// Removes the rules that this run was too short to judge, or that a failed procedure has excused.
+fn drop_excused_rules(rules: &mut Vec<Rule>, plan: &Plan, records: &Records) {
+    // A restart check may end while a fault keeps a member down.
+    if plan.is_restart_check() && exited(records).is_empty() {
+        rules.retain(|rule| rule.name != RuleName::NoRestart);
+    }
+    if plan.is_restart_check()
+        || has_open_procedure(plan, records)
+        || has_interrupted_procedure(plan, records)
+    {
+        rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
+    }
+}
+
 /// The error says why the run proves nothing.
 pub(crate) fn of(
     plan: &Plan,
@@ -137,16 +151,8 @@ pub(crate) fn of(
     {
         return Err("no fault or command of the history had an effect".to_owned().into());
     }
-    // A restart check may end while a fault keeps a member down.
-    if plan.is_restart_check() && exited(records).is_empty() {
-        rules.retain(|rule| rule.name != RuleName::NoRestart);
-    }
-    if plan.is_restart_check()
-        || has_open_procedure(plan, records)
-        || has_interrupted_procedure(plan, records)
-    {
-        rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
-    }
+    drop_excused_rules(&mut rules, plan, records);
+
     // Among many faults some have no effect, which does not excuse the system.
     let run = &Measurement { faults_effective: run.faults, ..run.clone() };
     let is_measured =

@@ -53,10 +53,9 @@ pub fn changes(
         };
         let Some(origin) = origin else {
             let mut added = super::terse_faults(after).swap_remove(at);
-            added[kind]
-                .as_object_mut()
-                .into_iter()
-                .for_each(|fields| fields.retain(|name, _| !is_stated(name)));
+            if let Some(fields) = added[kind].as_object_mut() {
+                fields.retain(|name, _| !is_stated(name));
+            }
             found.push(format!("an added {}", fault_in_words(&added)));
             continue;
         };

@@ -1,7 +1,8 @@
 //! Defines the plan of a run.
 //!
 //! A run begins with a *schedule* of overlapping faults, during which the system need not serve. When the system is healthy again, the
-//! *last event* follows. That is one event which a recovered system must master, and it reveals the damage that the schedule has left unseen.
+//! *last event* follows, such as a failure or a switchover. A recovered system must master it, so it reveals the damage that the schedule
+//! has left unseen.
 
 pub(crate) mod event;
 mod scenario;

@@ -58,24 +58,11 @@ impl From<firedrill_search::Error> for Error {
     }
 }
 
-pub(super) fn measure(
-    bench: &Bench<'_>,
-    options: &BugOptions,
-    table: &mut Table<impl Write>,
-) -> Result<(), Error> {
-    let minute = Duration::from_secs(60);
-    let (mut cases, mut terms) = match &options.servers {
-        Some(servers) => (
-            match &options.bugs_in {
-                Some(bugs) => cases::of_folder(bugs, &std::path::absolute(servers)?)?,
-                None => cases::of_programs(&std::path::absolute(servers)?),
-            },
-            Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 },
-        ),
-        None => (
-            cases::of_models(),
-            Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 },
-        ),
+fn chosen_cases(options: &BugOptions) -> Result<Vec<Case>, Error> {
+    let mut cases = match (&options.servers, &options.bugs_in) {
+        (Some(servers), Some(bugs)) => cases::of_folder(bugs, &std::path::absolute(servers)?)?,
+        (Some(servers), None) => cases::of_programs(&std::path::absolute(servers)?),
+        (None, _) => cases::of_models(),
     };
     if let Some(text) = options.bug.iter().find(|text| !cases.iter().any(|case| case.name.contains(*text))) {
         let names: Vec<&str> = cases.iter().map(|case| case.name.as_str()).collect();
@@ -85,14 +72,40 @@ pub(super) fn measure(
         )));
     }
     cases.retain(|case| options.bug.is_empty() || options.bug.iter().any(|text| case.name.contains(text)));
-    terms.budget = options.budget.map_or(terms.budget, |time| time.0);
+    Ok(cases)
+}
+
+/// Runs of real programs are slow, so they get more time and fewer seeds than the models do.
+fn terms_of(options: &BugOptions) -> Terms {
+    let minute = Duration::from_secs(60);
+    let mut terms = if options.servers.is_some() {
+        Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 }
+    } else {
+        Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 }
+    };
+    if let Some(Span(budget)) = options.budget {
+        terms.budget = budget;
+    }
     if !options.search_seed.is_empty() {
         terms.seeds.clone_from(&options.search_seed);
     }
+    terms
+}
+
+pub(super) fn measure(
+    bench: &Bench<'_>,
+    options: &BugOptions,
+    table: &mut Table<impl Write>,
+) -> Result<(), Error> {
+    let cases = chosen_cases(options)?;
+    let terms = terms_of(options);
     for (name, strategy) in STRATEGIES {
-        if !(options.strategy.iter().any(|it| it == name)
-            || options.strategy.is_empty() && matches!(strategy, Strategy::Guided | Strategy::Uniform))
-        {
+        let is_chosen = if options.strategy.is_empty() {
+            matches!(strategy, Strategy::Guided | Strategy::Uniform)
+        } else {
+            options.strategy.iter().any(|it| it == name)
+        };
+        if !is_chosen {
             continue;
         }
         table.heading(&format!(
