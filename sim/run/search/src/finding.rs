@@ -175,4 +175,17 @@ mod tests {
         let explained = |runs| [&saves, &damages].map(|plan| finding.explains(&rule, plan, runs));
         assert_eq!((explained(106), explained(107)), ([false, true], [true, false]));
     }
+
+    #[test]
+    fn a_finding_whose_shrinking_was_stopped_keeps_its_stored_names() {
+        let plan = json!(Plan::default());
+        let stored = json!({
+            "rule": { "name": "crash", "symptom": "", "expect": "", "proof": "AnyRun" },
+            "plan": plan, "run": 7, "evidence": "", "faults": [], "flags": "", "replays": null, "is_due_at": 7,
+            "scene": { "node": "a", "last_calls": [], "file": "/data/id", "error": null },
+            "trail": { "first": plan, "shows_at": null, "glances": { "1": "MayHide" }, "proofs": { "2": null } },
+        });
+        let finding: Finding = serde_json::from_value(stored.clone()).expect("it has all fields");
+        assert_eq!(json!(finding), stored);
+    }
 }
