@@ -24,6 +24,10 @@ impl AwaitedEvent {
         event
     }
 
+    pub fn is_point(point: &str) -> bool {
+        AwaitedEvent::try_from(json!({ "on": point })).is_ok()
+    }
+
     /// Only the deserializer of a trigger can set its point.
     fn named(point: &str) -> AwaitedEvent {
         AwaitedEvent::try_from(json!({ "on": point })).expect("scenarios know this point")

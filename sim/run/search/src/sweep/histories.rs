@@ -277,7 +277,8 @@ impl PlanRng {
         }
         let lasts = steps.last().map_or(0, PlanStep::end) + PACE;
         let slow = PlanStep { lasts, ..PlanStep::new(untimed::disk(node, DiskHarm::Slow(SYNC_DELAY))) };
-        // On a slow disk, a housekeeping task that blocks its client falls behind the tour, and so misses most commands. It gets one such round.
+        // On a slow disk, a housekeeping task that blocks its client falls behind the tour, and so misses most commands.
+        // It gets one such round.
         let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (task.is_built_in() || round == ROUNDS - 1);
         if is_slow {
             steps.insert(0, slow);

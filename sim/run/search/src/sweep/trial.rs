@@ -18,7 +18,8 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{FaultRecord, Life, NodeClass, Records};
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::faults::{Fault, HostCrash, Keeps};
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -52,6 +53,7 @@ pub(super) struct CrashPoint {
     pub plan: u64,
     pub trunk: u64,
     node: String,
+    #[serde(deserialize_with = "known_call")]
     call: String,
     path: String,
     /// The microsecond of the schedule from which the calls on this path are counted, and the number of the one that is meant.
@@ -60,6 +62,15 @@ pub(super) struct CrashPoint {
     wider: (u64, u32),
     /// The other data nodes that are down at that time.
     down: Vec<String>,
+}
+
+/// Refuses a damaged search when it is loaded, because a trial could not wait for an unknown call.
+fn known_call<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let call = String::deserialize(deserializer)?;
+    if !AwaitedEvent::is_point(&format!("after_{call}")) {
+        return Err(D::Error::custom(format!("unknown system call `{call}`")));
+    }
+    Ok(call)
 }
 
 fn down_at(records: &Records, micros: u64) -> Vec<String> {
@@ -277,5 +288,24 @@ impl CrashPoint {
         }
         work.extend(recent);
         work
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_stored_crash_point_with_an_unknown_call_is_refused() {
+        let load = |call: &str| {
+            serde_json::from_value::<CrashPoint>(json!({
+                "plan": 1, "trunk": 1, "node": "a", "call": call, "path": "/log", "exact": [0, 1], "wider": [0, 1], "down": [],
+            }))
+        };
+        for call in ["create", "write", "sync", "rename", "remove", "truncate"] {
+            assert!(load(call).is_ok(), "{call}");
+        }
+        assert!(load("sink").is_err());
     }
 }
