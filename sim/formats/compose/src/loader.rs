@@ -81,7 +81,10 @@ impl<'a> Loader<'a> {
     ) -> Result<Node, Error> {
         let first = documents[0].0.clone();
         // Output from a pipe belongs to the working directory.
-        let folder = first.parent().filter(|_| first.is_file()).unwrap_or(Path::new("")).to_owned();
+        let folder = match first.parent() {
+            Some(parent) if first.is_file() => parent.to_owned(),
+            _ => PathBuf::new(),
+        };
         let is_default =
             first.file_name().is_some_and(|name| is_listed(DEFAULT_NAMES, &name.to_string_lossy()));
         let is_alone = is_default && documents.iter().all(|(path, _)| *path == first);
@@ -295,6 +298,25 @@ impl<'a> Loader<'a> {
         Ok(projects)
     }
 
+    /// Reads another file that an `extends` names. Its paths are relative to its own folder.
+    fn document_with_base(
+        &mut self,
+        file: &Path,
+        scope: &Scope,
+        depth: usize,
+    ) -> Result<Option<Node>, Error> {
+        let own = Rc::new(Scope {
+            folder: file.parent().unwrap_or(Path::new("")).to_owned(),
+            variables: scope.variables.clone(),
+        });
+        let mut documents = self.documents(file)?;
+        for (_, document) in &mut documents {
+            self.prepare(document, &own, depth)?;
+            document.cursor().ignore("of a file that `extends` names, only the named service counts");
+        }
+        Ok(documents.pop().map(|(_, document)| document))
+    }
+
     /// Applies the `extends` of a service, and first that of its base.
     fn extend(
         &mut self,
@@ -320,23 +342,16 @@ impl<'a> Loader<'a> {
                     &format!("{} is not here, so what the service takes from it is missing", file.display()),
                 );
             }
-            Some(file) => {
-                let own = Rc::new(Scope {
-                    folder: file.parent().unwrap_or(Path::new("")).to_owned(),
-                    variables: scope.variables.clone(),
-                });
-                let mut documents = self.documents(&file)?;
-                for (_, document) in &mut documents {
-                    self.prepare(document, &own, depth + 1)?;
-                    document.cursor().ignore("of a file that `extends` names, only the named service counts");
-                }
-                documents.pop().map(|(_, document)| document)
+            Some(file) => self.document_with_base(&file, scope, depth + 1)?,
+            None => {
+                self.extend(services, base_name, scope, depth + 1)?;
+                None
             }
-            None => self.extend(services, base_name, scope, depth + 1).map(|()| None)?,
         };
         let base = match &other {
             Some(document) => document.cursor().get("services").get(base_name).node(),
-            None => services.get(base_name).filter(|_| base_name != name),
+            None if base_name == name => None,
+            None => services.get(base_name),
         };
         let base = base.ok_or_else(|| {
             extends.error("there is no such other service", "correct the name; Compose refuses it too")

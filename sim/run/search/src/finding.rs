@@ -3,8 +3,9 @@
 use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
-use crate::shrink::{Trail, shrink};
-use crate::sweep::{Purpose, Scene};
+use crate::shrink::{ShrinkProgress, shrink};
+use crate::sweep::{CrashSite, Purpose};
+use firedrill_checkers::record::{FaultKind, Records};
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -21,8 +22,8 @@ pub struct Finding {
     pub(crate) run: u64,
     pub(crate) evidence: String,
     pub faults: Vec<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) scene: Option<Scene>,
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "scene")]
+    pub(crate) crash_site: Option<CrashSite>,
     /// The flags that its replay needs.
     pub(crate) flags: String,
     /// The disk mode of its real programs.
@@ -30,12 +31,12 @@ pub struct Finding {
     pub(crate) disk_mode: String,
     /// Whether the shrunk run had the same digest in a replay. It is `None` until shrinking is complete.
     pub(crate) replays: Option<bool>,
-    /// The time of the storm at which its server has crashed.
+    /// The time of the schedule at which its server has crashed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shows_at: Option<u64>,
     /// The state of a shrinking that was stopped.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) trail: Option<Trail>,
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "trail")]
+    pub(crate) shrink_progress: Option<ShrinkProgress>,
     /// From this number of runs on, the search relies on its shrunk plan. An earlier shrinking must not change the search.
     #[serde(default)]
     pub(crate) is_due_at: u64,
@@ -44,52 +45,51 @@ pub struct Finding {
     first_faults: BTreeSet<String>,
 }
 
+/// Returns one line for each fault that began. The others are recorded at the end of the run.
+fn describe_faults(plan: &Plan, records: &Records) -> Vec<String> {
+    let began = Vec::from_iter(records.journal.faults.iter().filter(|fault| fault.began.at < records.end));
+    let mut lines = Vec::new();
+    for (number, fault) in began.iter().enumerate() {
+        let kind = fault.fault_kind();
+        let is_last = number + 1 == began.len();
+        // A scenario starts a server that has exited by a kill without effect.
+        let what = if is_last && !plan.restarted.is_empty() && kind == FaultKind::Crash && fault.effects == 0
+        {
+            format!("{} started once more", plan.restarted.join(", "))
+        } else if let Some(end) = fault.healed
+            && !matches!(kind, FaultKind::Command | FaultKind::Reset)
+        {
+            format!("{}, for {}", fault.label, ms(end.at.as_ms() - fault.began.at.as_ms()))
+        } else {
+            fault.label.clone()
+        };
+        lines.push(format!("at {:.3} s: {what}", fault.began.at.as_ms() / 1e3));
+    }
+    lines
+}
+
 impl Finding {
     pub(crate) fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
         let records = &ran.outcome.records;
-        // Faults that never began are recorded at the end of the run.
-        let faults =
-            records.journal.faults.iter().filter(|fault| fault.began.at < records.end).map(|fault| {
-                let lasted = fault
-                    .healed
-                    .filter(|_| !matches!(fault.kind.as_str(), "command" | "reset"))
-                    .map(|end| end.at.as_ms() - fault.began.at.as_ms());
-                let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
-                format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)
-            });
-        let mut faults = Vec::from_iter(faults);
-        // A scenario starts a server that has exited by a kill without effect.
-        let restart = records.journal.faults.iter().rfind(|it| it.began.at < records.end);
-        if let Some((fault, line)) = restart.zip(faults.last_mut())
-            && !plan.restarted.is_empty()
-            && fault.kind == "crash"
-            && fault.effects == 0
-        {
-            *line = format!(
-                "at {:.3} s: {} started once more",
-                fault.began.at.as_ms() / 1e3,
-                plan.restarted.join(", ")
-            );
-        }
+        let runs_before_shrinking = match plan.purpose {
+            Purpose::Schedule if !lab.has_real_programs() => 0,
+            Purpose::Schedule => RUNS_BEFORE_SHRINKING,
+            _ => TRIALS_BEFORE_SHRINKING,
+        };
         let flags = firedrill_engine::campaign::backend_flags(lab.subject.backend, &ran.scenario);
         Finding {
             rule: rule.clone(),
             plan: plan.clone(),
             run,
             evidence: rule.evidence(&ran.measurement, records),
-            faults,
-            scene: Scene::of(plan, ran),
+            faults: describe_faults(plan, records),
+            crash_site: CrashSite::of(plan, ran),
             flags,
             disk_mode: ran.measurement.programs.iter().map(|it| it.disk_mode.clone()).collect(),
             replays: None,
             shows_at: rule.broken_at(&ran.measurement).map(|at| at.saturating_sub(ran.origin)),
-            trail: None,
-            is_due_at: run
-                + match plan.purpose {
-                    Purpose::Storm if !lab.has_real_programs() => 0,
-                    Purpose::Storm => RUNS_BEFORE_SHRINKING,
-                    _ => TRIALS_BEFORE_SHRINKING,
-                },
+            shrink_progress: None,
+            is_due_at: run + runs_before_shrinking,
             first_faults: plan.unusual_faults(),
         }
     }
@@ -110,17 +110,19 @@ impl Finding {
     /// Returns the same finding with only the faults and settings that it needs.
     pub fn shrunk(&self, lab: &Lab<'_>) -> Result<Finding, Stopped> {
         let mut best = None;
-        shrink(lab, &self.rule, &mut Trail::of(self), &mut best)?;
+        shrink(lab, &self.rule, &mut ShrinkProgress::of(self), &mut best)?;
         Ok(self.shown_by(best.as_ref(), lab))
     }
 
-    /// The commands and unusual faults that it needs, as far as a search knows after this many runs. A storm that is not shrunk
+    /// The commands and unusual faults that it needs, as far as a search knows after this many runs. A schedule that is not shrunk
     /// has most of its commands by chance.
     pub(crate) fn needs(&self, runs: u64) -> BTreeSet<String> {
-        match () {
-            () if runs < self.is_due_at => self.first_faults.clone(),
-            () if self.plan.storm.len() > REPEATED_STEPS_MAX => self.plan.unusual_faults(),
-            () => self.plan.ingredients(),
+        if runs < self.is_due_at {
+            self.first_faults.clone()
+        } else if self.plan.schedule.len() > REPEATED_STEPS_MAX {
+            self.plan.unusual_faults()
+        } else {
+            self.plan.ingredients()
         }
     }
 
@@ -131,7 +133,7 @@ impl Finding {
 
     /// Whether it crashes a member at a call to its disk.
     pub fn is_of_sweep(&self) -> bool {
-        self.scene.is_some()
+        self.crash_site.is_some()
     }
 
     pub fn title(&self) -> String {
@@ -146,9 +148,11 @@ impl Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::step::PlanStep;
+    use crate::plan::untimed;
     use crate::rule_name::RuleName;
     use crate::rules::Proof;
-    use crate::step::Step;
+    use firedrill_engine::world::FileHarm;
     use serde_json::json;
 
     #[test]
@@ -159,9 +163,10 @@ mod tests {
             expect: String::new(),
             proof: Proof::AnyRun,
         };
-        let command = Step { source: "save".to_owned(), ..Step::new("command", "a", json!({})) };
-        let [saves, damages] = [command, Step::new("damage", "a", json!({}))]
-            .map(|step| Plan { storm: vec![step], ..Plan::default() });
+        let command = PlanStep { source: "save".to_owned(), ..PlanStep::new(untimed::command("a", "save")) };
+        let damage = PlanStep::new(untimed::damage("a", ".log", FileHarm::Truncated));
+        let saves = Plan { schedule: vec![command], ..Plan::default() };
+        let damages = Plan { schedule: vec![damage], ..Plan::default() };
         let fields = json!({
             "rule": rule, "plan": saves, "run": 7, "evidence": "", "faults": [], "flags": "", "replays": true,
             "is_due_at": 107, "first_faults": damages.unusual_faults(),
@@ -169,5 +174,18 @@ mod tests {
         let finding: Finding = serde_json::from_value(fields).expect("it has all fields");
         let explained = |runs| [&saves, &damages].map(|plan| finding.explains(&rule, plan, runs));
         assert_eq!((explained(106), explained(107)), ([false, true], [true, false]));
+    }
+
+    #[test]
+    fn a_finding_whose_shrinking_was_stopped_keeps_its_stored_names() {
+        let plan = json!(Plan::default());
+        let stored = json!({
+            "rule": { "name": "crash", "symptom": "", "expect": "", "proof": "AnyRun" },
+            "plan": plan, "run": 7, "evidence": "", "faults": [], "flags": "", "replays": null, "is_due_at": 7,
+            "scene": { "node": "a", "last_calls": [], "file": "/data/id", "error": null },
+            "trail": { "first": plan, "shows_at": null, "glances": { "1": "MayHide" }, "proofs": { "2": null } },
+        });
+        let finding: Finding = serde_json::from_value(stored.clone()).expect("it has all fields");
+        assert_eq!(json!(finding), stored);
     }
 }

@@ -1,19 +1,19 @@
-//! Runs plans as scenarios, and counts the time that real programs take.
+//! Turns plans into scenarios, has the engine's runner run them, and judges the results by the rules.
 
 use crate::plan::Plan;
 use crate::repairs;
 use crate::rule_name::RuleName;
 use crate::rules::{self, Rule};
 use crate::subject::Subject;
-use crate::sweep::{GLANCE_LASTS, Purpose};
+use crate::sweep::{Purpose, RESTART_CHECK_LASTS};
 use crate::variant::Variant;
-use crate::verdict::{self, Doubt, Verdict};
+use crate::verdict::{self, Inconclusive, Verdict};
 use firedrill_checkers::measure::Measurement;
+use firedrill_engine::backends::Backend;
 use firedrill_engine::backends::binary::{DurableStep, Reuse};
-use firedrill_engine::backends::{activity, binary};
-use firedrill_engine::run::{self, Detail, Outcome};
+use firedrill_engine::explore::runner::{self, MeasuredRun, RunRequest, Runner, SnapshotUse};
+use firedrill_engine::run::{Detail, Outcome};
 use firedrill_engine::scenario::{Scenario, Span};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Seeds at this distance branch from the same start of real servers.
@@ -28,18 +28,18 @@ pub struct Lab<'a> {
     pub(crate) threads: usize,
     must_stop: &'a (dyn Fn(&Lab<'_>) -> bool + Sync),
     is_late: &'a (dyn Fn() -> bool + Sync),
-    programs_micros: AtomicU64,
+    runner: Runner,
 }
 
-pub(crate) struct Ran {
+pub(crate) struct JudgedRun {
     pub variant: Variant,
     pub scenario: Scenario,
     pub outcome: Outcome,
     pub measurement: Measurement,
-    /// The time at which the storm began, in milliseconds.
+    /// The time at which the schedule began, in milliseconds.
     pub origin: u64,
-    pub finale_began: Option<u64>,
-    /// Whether no fault of the storm has waited in vain.
+    pub last_event_began: Option<u64>,
+    /// Whether no fault of the schedule has waited in vain.
     pub has_met_triggers: bool,
     pub durable_steps: Vec<DurableStep>,
     /// The symptoms of the rules for which it had evidence.
@@ -48,15 +48,15 @@ pub(crate) struct Ran {
     pub broken: Vec<Rule>,
 }
 
-impl Ran {
-    /// Whether its storm is worth a further fault. A broken rule would only break again, and after a damaged file the data has
+impl JudgedRun {
+    /// Whether its schedule is worth a further fault. A broken rule would only break again, and after a damaged file the data has
     /// one copy less.
     pub fn can_grow(&self, plan: &Plan) -> bool {
-        self.broken.is_empty() && plan.storm.iter().all(|it| it.fault != "damage")
+        self.broken.is_empty() && plan.schedule.iter().all(|it| !it.damages_file())
     }
 
-    /// Whether all its servers have kept running and it breaks no rule, except perhaps that it is not whole.
-    pub fn has_only_flaws(&self) -> bool {
+    /// Whether all its servers have kept running and it breaks no rule, except perhaps that it is not healthy.
+    pub fn fails_at_most_recovery_check(&self) -> bool {
         self.broken.iter().all(|it| it.name == RuleName::NotWhole)
     }
 
@@ -74,7 +74,7 @@ impl Ran {
 pub struct Shown {
     pub(crate) plan: Plan,
     pub(crate) rule: Rule,
-    pub(crate) ran: Ran,
+    pub(crate) ran: JudgedRun,
 }
 
 impl Shown {
@@ -105,7 +105,7 @@ impl<'a> Lab<'a> {
             threads: threads.max(1),
             must_stop,
             is_late: &|| false,
-            programs_micros: AtomicU64::new(0),
+            runner: Runner::new(if subject.has_real_programs() { Backend::Binary } else { Backend::Kernel }),
         }
     }
 
@@ -120,76 +120,89 @@ impl<'a> Lab<'a> {
 
     /// The CPU time that real programs have used, which is not part of this process's own.
     pub fn programs_cpu(&self) -> Duration {
-        Duration::from_micros(self.programs_micros.load(Ordering::Relaxed))
+        self.runner.programs_cpu()
     }
 
     pub(crate) fn has_real_programs(&self) -> bool {
         self.subject.has_real_programs()
     }
 
-    pub(crate) fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
-        if (self.must_stop)(self) { Err(Stopped) } else { activity::unless_stopped(work).ok_or(Stopped) }
+    fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
+        runner::unless_stopped((self.must_stop)(self), work).ok_or(Stopped)
     }
 
     /// The inner error says why the run proves nothing.
-    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, Doubt>, Stopped> {
-        self.unless_stopped(|| {
-            let variant = self.subject.variant(&plan.settings)?;
-            if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
-                return Err(format!("these settings do not allow `{}`", step.source).into());
-            }
-            let rules = rules::of(plan, &variant);
-            let of_storm = rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant);
-            let more = of_storm.iter().filter(|rule| !rules.contains(rule));
-            let scenario = plan.scenario(
-                &variant,
-                &Vec::from_iter(rules.iter().chain(more).map(|rule| rule.expect.as_str())),
-            )?;
-            let (outcome, durable_steps) = self.outcome(&scenario, plan, variant.first_fault);
-            let measurement = run::measure(&scenario, &outcome.records);
-            let records = &outcome.records;
-            let finale_began = verdict::finale_began(plan, &variant, records);
-            let rules = if finale_began.is_some() { rules } else { of_storm };
-            let Verdict { judged, broken } =
-                verdict::of(plan, rules, &self.subject.description, (&measurement, records))?;
-            let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
-            let planned = scenario.faults.len()
-                - if finale_began.is_some() { 0 } else { plan.faults_of_finale().min(scenario.faults.len()) };
-            let has_met_triggers = match plan.purpose {
-                Purpose::Trial { .. } => {
-                    crate::sweep::has_struck(plan, variant.first_fault, records, &durable_steps)
-                }
-                _ => began >= planned,
-            };
-            let origin = variant.first_fault;
-            Ok(Ran {
-                variant,
-                scenario,
-                outcome,
-                measurement,
-                origin,
-                finale_began,
-                has_met_triggers,
-                durable_steps,
-                judged,
-                broken,
-            })
-        })
+    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<JudgedRun, Inconclusive>, Stopped> {
+        self.unless_stopped(|| self.run_and_judge(plan))
     }
 
-    fn outcome(&self, scenario: &Scenario, plan: &Plan, origin: u64) -> (Outcome, Vec<DurableStep>) {
-        if !self.has_real_programs() {
-            return (run::run(scenario, plan.seed, &with_log()), Vec::new());
-        }
-        let reuse = match plan.purpose {
-            Purpose::Storm => Reuse::Unknown,
-            Purpose::History { .. } => Reuse::Trunk,
-            Purpose::Trial { .. } => Reuse::Twig,
+    /// Whether the run has the same digest when it is made again, without any snapshot.
+    pub(crate) fn replays(&self, Shown { plan, ran, .. }: &Shown) -> Result<bool, Stopped> {
+        let request = RunRequest {
+            scenario: &ran.scenario,
+            seed: plan.seed,
+            detail: &with_log(),
+            snapshots: SnapshotUse::Never,
         };
-        let until =
-            plan.is_glance().then(|| Span(Duration::from_millis(origin + plan.inherited + GLANCE_LASTS)));
-        let (outcome, cost, steps) = binary::run_for_search(scenario, plan.seed, &with_log(), reuse, until);
-        self.programs_micros.fetch_add(cost.programs_cpu.as_micros() as u64, Ordering::Relaxed);
-        (outcome, steps)
+        let replay = self.unless_stopped(|| self.runner.run_unmeasured(request))?;
+        Ok(replay.trace.hex() == ran.outcome.trace.hex())
     }
+
+    fn run_and_judge(&self, plan: &Plan) -> Result<JudgedRun, Inconclusive> {
+        let variant = self.subject.variant(&plan.settings)?;
+        if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
+            return Err(format!("these settings do not allow `{}`", step.source).into());
+        }
+        let origin = variant.first_fault;
+
+        // The last event may never begin, and other rules apply then. The scenario must measure both sets.
+        let with_last_event = rules::of(plan, &variant);
+        let without_last_event = rules::of(&Plan { last_event: Vec::new(), ..plan.clone() }, &variant);
+        let further = without_last_event.iter().filter(|rule| !with_last_event.contains(rule));
+        let expect = Vec::from_iter(with_last_event.iter().chain(further).map(|rule| rule.expect.as_str()));
+        let scenario = plan.scenario(&variant, &expect)?;
+
+        let snapshots = snapshots_for(plan, origin);
+        let request = RunRequest { scenario: &scenario, seed: plan.seed, detail: &with_log(), snapshots };
+        let MeasuredRun { outcome, measurement, durable_steps } = self.runner.run(request);
+
+        let records = &outcome.records;
+        let last_event_began = verdict::last_event_began(plan, &variant, records);
+        let rules = if last_event_began.is_some() { with_last_event } else { without_last_event };
+        let Verdict { judged, broken } =
+            verdict::of(plan, rules, &self.subject.description, (&measurement, records))?;
+        let has_met_triggers = match plan.purpose {
+            Purpose::Trial { .. } => {
+                crate::sweep::has_crashed_as_planned(plan, origin, records, &durable_steps)
+            }
+            _ => {
+                let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
+                let not_due = if last_event_began.is_some() { 0 } else { plan.faults_of_last_event() };
+                began >= scenario.faults.len().saturating_sub(not_due)
+            }
+        };
+        Ok(JudgedRun {
+            variant,
+            scenario,
+            outcome,
+            measurement,
+            origin,
+            last_event_began,
+            has_met_triggers,
+            durable_steps,
+            judged,
+            broken,
+        })
+    }
+}
+
+/// The trials of a history continue from its snapshots. `origin` is the millisecond at which the schedule begins.
+fn snapshots_for(plan: &Plan, origin: u64) -> SnapshotUse {
+    let reuse = match plan.purpose {
+        Purpose::Schedule => Reuse::Unknown,
+        Purpose::History { .. } => Reuse::Trunk,
+        Purpose::Trial { .. } => Reuse::Twig,
+    };
+    let until = plan.is_restart_check().then(|| Span::millis(origin + plan.inherited + RESTART_CHECK_LASTS));
+    SnapshotUse::Shared { reuse, until }
 }

@@ -41,10 +41,13 @@ impl Finding {
     fn lines(&self, folder: &Path, earlier: &[Finding]) -> Vec<String> {
         let mut lines = self.details();
         let at = earlier.len();
-        lines.extend(self.scene.iter().flat_map(|scene| scene.lines()));
+        lines.extend(self.crash_site.iter().flat_map(|crash_site| crash_site.lines()));
         let is_same = |it: &Finding| it.replays.is_some() && it.explains(&self.rule, &self.plan, u64::MAX);
-        let same = earlier.iter().position(is_same).filter(|_| self.replays.is_some());
-        lines.extend(same.map(|at| format!("probably the same bug as finding {}", at + 1)));
+        if self.replays.is_some()
+            && let Some(same) = earlier.iter().position(is_same)
+        {
+            lines.push(format!("probably the same bug as finding {}", same + 1));
+        }
         lines.extend(self.caveat().map(str::to_owned));
         lines.push(format!("read it    {}", file(folder, at, "html").display()));
         lines.push(format!("replay it  {}", replay(folder, at, self)));
@@ -100,17 +103,15 @@ impl Search {
             count(tried),
             count(judged)
         );
-        line.extend(
-            (inconclusive > 0).then(|| format!(" The runs of {} more proved nothing.", count(inconclusive))),
-        );
-        line.extend(cut_off.then_some(" Further states exceeded the limits of the sweep."));
-        Some(
-            line + if self.sweep.is_complete {
-                " The sweep is complete."
-            } else {
-                " The sweep is not complete."
-            },
-        )
+        if inconclusive > 0 {
+            line += &format!(" The runs of {} more proved nothing.", count(inconclusive));
+        }
+        if cut_off {
+            line += " Further states exceeded the limits of the sweep.";
+        }
+        line +=
+            if self.sweep.is_complete { " The sweep is complete." } else { " The sweep is not complete." };
+        Some(line)
     }
 
     fn has_early_crash(&self) -> bool {
@@ -122,8 +123,8 @@ impl Search {
         2 * self.coverage.last_new > self.runs
     }
 
-    fn struck_templates(&self) -> usize {
-        self.coverage.templates.values().filter(|template| template.strikes > 0).count()
+    fn templates_aimed_at(&self) -> usize {
+        self.coverage.templates.values().filter(|template| template.times_aimed_at > 0).count()
     }
 
     /// A risky command excuses most rules, and only some runs have a failover, so each promise has its own number of runs.
@@ -139,12 +140,13 @@ impl Search {
                 None => checked.push(words.clone()),
             }
         }
-        let mut lines =
-            Vec::from_iter((!checked.is_empty()).then(|| format!("Checked: {}.", checked.join(", "))));
-        lines.extend(
-            (!unchecked.is_empty())
-                .then(|| format!("Promised, but checked by no run: {}.", unchecked.join(", "))),
-        );
+        let mut lines = Vec::new();
+        if !checked.is_empty() {
+            lines.push(format!("Checked: {}.", checked.join(", ")));
+        }
+        if !unchecked.is_empty() {
+            lines.push(format!("Promised, but checked by no run: {}.", unchecked.join(", ")));
+        }
         let is_promised = |symptom: &str| self.symptoms.iter().any(|it| it == symptom);
         match runs(LOSS) {
             _ if self.symptoms.is_empty() || is_promised(LOSS) || is_promised(OLD_LOSS) => {}
@@ -165,12 +167,11 @@ impl Search {
                 None => unanswered += 1,
             }
         }
-        lines.extend((unanswered > 0).then(|| {
-            format!(
+        if unanswered > 0 {
+            lines.push(format!(
                 "{} never got an answer, which a fault can cause. `--format json` lists all commands with their successes.",
-                plural(unanswered, "command")
-            )
-        }));
+                plural(unanswered, "command")));
+        }
         lines
     }
 
@@ -189,7 +190,7 @@ impl Search {
             templates => format!(
                 "Coverage: {}, with faults aimed at {}. The last new template or step came in run {}, so coverage {}.",
                 plural(templates, "log template"),
-                self.struck_templates(),
+                self.templates_aimed_at(),
                 count(coverage.last_new),
                 if self.is_growing() { "was still growing" } else { "had stopped growing" }
             ),
@@ -241,7 +242,7 @@ impl Search {
             json!({
                 "rule": finding.rule.name, "symptom": finding.rule.symptom, "expect": finding.rule.expect,
                 "evidence": finding.evidence, "run": finding.run, "seed": Seed(finding.plan.seed),
-                "faults": finding.faults, "settings": finding.settings(), "crash": finding.scene,
+                "faults": finding.faults, "settings": finding.settings(), "crash": finding.crash_site,
                 "disk_mode": Some(&finding.disk_mode).filter(|mode| !mode.is_empty()),
                 "shrunk": finding.replays.is_some(), "replayed": finding.replays, "replay": replay(folder, at, finding),
                 "capsule": path("capsule"), "scenario": path("json"), "page": path("html"),
@@ -254,7 +255,7 @@ impl Search {
             "promises": self.promises, "left_out": self.left_out, "inconclusive": self.inconclusive,
             "findings": self.findings.iter().enumerate().map(finding).collect::<Value>(),
             "coverage": {
-                "log_templates": coverage.templates.len(), "aimed_at": self.struck_templates(),
+                "log_templates": coverage.templates.len(), "aimed_at": self.templates_aimed_at(),
                 "last_new_in_run": coverage.last_new, "growing": self.is_growing(),
                 "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests, "judged": coverage.judged,
                 "durable_steps": { "known": known, "tried": tried }, "crash_states": coverage.classes.counts(),

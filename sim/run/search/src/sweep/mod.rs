@@ -2,35 +2,36 @@
 //!
 //! A run of one of the `histories` records its calls to the disk. From these follow its crash `states`, which form `classes` in an `order`. A `trial`
 //! continues that run from a snapshot, crashes the member in one state of a class, and lets it start again. The trial's recovery has
-//! crash states too. Each trial is an ordinary plan, so it needs no second run to become a finding. `scene` describes such a finding.
+//! crash states too. Each trial is an ordinary plan, so it needs no second run to become a finding. `crash_site` describes such a finding.
 
 mod classes;
+mod crash_site;
 mod histories;
 mod order;
-mod scene;
 mod states;
 mod trial;
 
 pub(crate) use classes::{Classes, Counts};
-pub(crate) use scene::Scene;
-pub(crate) use trial::{GLANCE_LASTS, has_struck, is_suspect};
+pub(crate) use crash_site::CrashSite;
+pub(crate) use trial::{RESTART_CHECK_LASTS, has_crashed_as_planned, is_suspect};
 
-use crate::dice::Dice;
+use crate::draw::rng::PlanRng;
 use crate::plan::Plan;
 use crate::search::{Search, Strategy};
 use crate::subject::Subject;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// A storm costs about as much as this many runs of the sweep, so each gets about half of a search's time.
-const RUNS_PER_STORM: u64 = 5;
-const PURPOSE_OF_DICE: u16 = 4;
+/// A schedule costs about as much as this many runs of the sweep, so each gets about half of a search's time.
+const RUNS_PER_SCHEDULE: u64 = 5;
+const STREAM_OF_PLANS: u16 = 4;
 
 /// The reason for which a plan is run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Purpose {
     #[default]
-    Storm,
+    #[serde(rename = "Storm")]
+    Schedule,
     History {
         name: String,
         /// Nothing is promised for members that have lost their disks, so such a history is no finding by itself.
@@ -38,10 +39,11 @@ pub(crate) enum Purpose {
     },
     Trial {
         class: String,
-        /// The digest of the history or storm from which it descends.
+        /// The digest of the history or schedule from which it descends.
         trunk: u64,
         /// Whether it ends soon after the restart, and so shows only whether the member starts.
-        is_glance: bool,
+        #[serde(rename = "is_glance")]
+        is_restart_check: bool,
     },
 }
 
@@ -74,7 +76,7 @@ impl Search {
         match self.strategy {
             Strategy::Crashes => true,
             Strategy::Guided if subject.has_real_programs() => {
-                matches!(self.sweep.turn, Turn::Fresh(_)) || self.sweep.runs <= RUNS_PER_STORM * self.runs
+                matches!(self.sweep.turn, Turn::Fresh(_)) || self.sweep.runs <= RUNS_PER_SCHEDULE * self.runs
             }
             _ => false,
         }
@@ -83,17 +85,22 @@ impl Search {
     /// Returns the member of a trial, if its first start has a finding already. An unsafe set-up such as `initdb` would otherwise give
     /// one for each file that it creates.
     pub(crate) fn failed_first_start<'a>(&self, plan: &'a Plan) -> Option<&'a str> {
-        let is_trial = plan.is_first_start() && matches!(plan.purpose, Purpose::Trial { .. });
-        let node = plan.storm.iter().find(|it| is_trial && it.wider.is_some())?.target();
+        if !plan.is_first_start() || !matches!(plan.purpose, Purpose::Trial { .. }) {
+            return None;
+        }
+        let node = plan.schedule.iter().find(|it| it.wider.is_some())?.target();
         self.sweep.failed_first_starts.contains(node).then_some(node)
     }
 
     /// Books the end of a history. The error says why its states cannot be tried, or cannot be judged.
     pub(crate) fn take_history(&mut self, subject: &Subject, purpose: &Purpose, error: Option<&String>) {
         let Purpose::History { name, is_first_start } = purpose else { return };
-        let Some(why) = error else { return self.sweep.recorded += 1 };
+        let Some(why) = error else {
+            self.sweep.recorded += 1;
+            return;
+        };
         let what = format!("the verdicts on {name}: {}", why.lines().next().unwrap_or_default());
-        self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        self.leave_out(what);
         // Entry points write most of their files then, so a sweep of containers proves little without it.
         let has_containers = subject.variant(&[]).is_ok_and(|it| it.has_containers());
         self.is_unproven |= *is_first_start && has_containers && self.strategy == Strategy::Crashes;
@@ -103,7 +110,7 @@ impl Search {
     pub(crate) fn draw_sweep(&mut self, subject: &Subject) -> Vec<Plan> {
         let sweep = &mut self.sweep;
         let classes = &mut self.coverage.classes;
-        let mut dice = Dice::new(self.seed, PURPOSE_OF_DICE, sweep.runs);
+        let mut rng = PlanRng::new(self.seed, STREAM_OF_PLANS, sweep.runs);
         let all = histories::List::of(subject);
         sweep.planned = all.len();
         loop {
@@ -126,10 +133,10 @@ impl Search {
                         subject,
                         Some(trunk),
                         ((sweep.histories - 1) / all.per_round()) as u64,
-                        &mut dice,
+                        &mut rng,
                     )
                 }
-                Turn::Record | Turn::Backlog => classes.trials(subject, None, u64::MAX, &mut dice),
+                Turn::Record | Turn::Backlog => classes.trials(subject, None, u64::MAX, &mut rng),
             };
             sweep.is_complete = plans.is_empty() && sweep.histories >= all.len() && !classes.has_work();
             if !plans.is_empty() || sweep.is_complete {

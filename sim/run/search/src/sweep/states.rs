@@ -40,7 +40,7 @@ impl Crash {
 
 /// The relation of an unsynced file to the file of the last call.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Kinship {
+pub(super) enum Relation {
     #[default]
     None,
     SameFolder,
@@ -55,7 +55,7 @@ pub(super) struct Traits<Text = String> {
     pub leads: bool,
     /// How often the process has made this call in a row.
     pub repeats: usize,
-    pub unsynced: Kinship,
+    pub unsynced: Relation,
     pub call: Text,
     /// The last call of another kind, and the next call. They are empty if there is none.
     pub neighbours: [Text; 2],
@@ -88,18 +88,20 @@ pub(super) fn calls_of(steps: &[DurableStep]) -> Vec<Rc<str>> {
 
 /// The last part of a path's folder that is no number. A program may name the same folder by a relative and by an absolute path.
 pub(super) fn folder_of(path: &str) -> &str {
-    path.rsplit(['/', ' '])
-        .skip(1)
-        .find(|part| part.contains(char::is_alphabetic))
-        .filter(|_| path.contains('/'))
-        .unwrap_or_default()
+    if !path.contains('/') {
+        return "";
+    }
+    path.rsplit(['/', ' ']).skip(1).find(|part| part.contains(char::is_alphabetic)).unwrap_or_default()
 }
 
-fn kinship(step: &DurableStep) -> Kinship {
-    match step.other_unsynced.as_deref().filter(|_| step.call != Syscall::Write) {
-        Some(other) if path_template(other) == path_template(&step.path) => Kinship::SameKind,
-        Some(other) if ["", folder_of(other)].contains(&folder_of(&step.path)) => Kinship::SameFolder,
-        _ => Kinship::None,
+fn relation(step: &DurableStep) -> Relation {
+    if step.call == Syscall::Write {
+        return Relation::None;
+    }
+    match step.other_unsynced.as_deref() {
+        Some(other) if path_template(other) == path_template(&step.path) => Relation::SameKind,
+        Some(other) if ["", folder_of(other)].contains(&folder_of(&step.path)) => Relation::SameFolder,
+        _ => Relation::None,
     }
 }
 
@@ -123,17 +125,17 @@ pub(super) fn matters(step: &DurableStep) -> bool {
 }
 
 /// The times at which a node has started, and those at which it has announced whether it leads.
-struct Career {
+struct NodeTimeline {
     starts: Vec<u64>,
     roles: Vec<(u64, bool)>,
 }
 
-impl Career {
-    fn of(records: &Records, node: usize) -> Career {
+impl NodeTimeline {
+    fn of(records: &Records, node: usize) -> NodeTimeline {
         let starts =
             records.journal.life.iter().filter(|it| usize::from(it.node.0) == node && it.life == Life::Up);
         let seen = records.observations.iter().filter(|it| usize::from(it.node.0) == node);
-        Career {
+        NodeTimeline {
             starts: starts.map(|it| it.instant.at.0).filter(|at| *at > 0).collect(),
             roles: seen
                 .filter_map(|it| {
@@ -159,6 +161,36 @@ impl Career {
     }
 }
 
+/// The steps of one process in one life of its node.
+struct Process<'a> {
+    /// The last call of the process whose work it continues, or an empty text.
+    previous_call: &'a str,
+    steps: Vec<usize>,
+}
+
+fn processes_of<'a>(
+    steps: &[DurableStep],
+    calls: &'a [Rc<str>],
+    node: usize,
+    timeline: &NodeTimeline,
+) -> Vec<Process<'a>> {
+    let mut processes = BTreeMap::new();
+    let mut previous = None;
+    for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
+        let start = timeline.last_start(micros(step));
+        // Each command of a start script is a process of its own, and continues the work of the one before it.
+        let previous_call = match previous {
+            Some((life, call)) if life == start && timeline.traits_at(micros(step)).is_starting => call,
+            _ => "",
+        };
+        previous = Some((start, &*calls[at]));
+        let process =
+            processes.entry((start, step.pid)).or_insert(Process { previous_call, steps: Vec::new() });
+        process.steps.push(at);
+    }
+    processes.into_values().collect()
+}
+
 /// Returns the states of one node, each with the index of the step after which the node crashes.
 pub(super) fn of_node<'a>(
     steps: &[DurableStep],
@@ -166,39 +198,30 @@ pub(super) fn of_node<'a>(
     node: usize,
     records: &Records,
 ) -> Vec<(usize, Traits<&'a str>)> {
-    let career = Career::of(records, node);
-    let mut processes = BTreeMap::new();
-    let mut previous = None;
-    for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
-        let start = career.last_start(micros(step));
-        // Each command of a start script is a process of its own, and continues the work of the one before it.
-        let earlier = previous
-            .replace((start, &*calls[at]))
-            .filter(|(own, _)| *own == start && career.traits_at(micros(step)).is_starting);
-        processes
-            .entry((start, step.pid))
-            .or_insert((earlier.map_or("", |(_, call)| call), Vec::new()))
-            .1
-            .push(at);
-    }
+    let timeline = NodeTimeline::of(records, node);
     let mut states = Vec::new();
-    for (earlier, own) in processes.values() {
+    for Process { previous_call, steps: own } in processes_of(steps, calls, node, &timeline) {
         let mut before = "";
-        let mut last = *earlier;
+        let mut last = previous_call;
         let mut repeats = 0;
         for (turn, &at) in own.iter().enumerate() {
             let step = &steps[at];
             let call = &*calls[at];
             let next = own.get(turn + 1).map_or("", |next| &calls[*next]);
-            (before, repeats) = if call == last { (before, REPEATS_MAX.min(repeats + 1)) } else { (last, 1) };
+            if call == last {
+                repeats = REPEATS_MAX.min(repeats + 1);
+            } else {
+                before = last;
+                repeats = 1;
+            }
             last = call;
-            let common = Traits { call, ..career.traits_at(micros(step)) };
+            let common = Traits { call, ..timeline.traits_at(micros(step)) };
             // A sync changes nothing that a restarted process could see.
             if step.call != Syscall::Sync {
                 states.push((at, Traits { repeats, neighbours: [before, next], ..common }));
             }
             states.extend(
-                power_losses(step).map(|crash| (at, Traits { crash, unsynced: kinship(step), ..common })),
+                power_losses(step).map(|crash| (at, Traits { crash, unsynced: relation(step), ..common })),
             );
         }
     }

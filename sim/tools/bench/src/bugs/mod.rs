@@ -58,24 +58,11 @@ impl From<firedrill_search::Error> for Error {
     }
 }
 
-pub(super) fn measure(
-    bench: &Bench<'_>,
-    options: &BugOptions,
-    table: &mut Table<impl Write>,
-) -> Result<(), Error> {
-    let minute = Duration::from_secs(60);
-    let (mut cases, mut terms) = match &options.servers {
-        Some(servers) => (
-            match &options.bugs_in {
-                Some(bugs) => cases::of_folder(bugs, &std::path::absolute(servers)?)?,
-                None => cases::of_programs(&std::path::absolute(servers)?),
-            },
-            Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 },
-        ),
-        None => (
-            cases::of_models(),
-            Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 },
-        ),
+fn chosen_cases(options: &BugOptions) -> Result<Vec<Case>, Error> {
+    let mut cases = match (&options.servers, &options.bugs_in) {
+        (Some(servers), Some(bugs)) => cases::of_folder(bugs, &std::path::absolute(servers)?)?,
+        (Some(servers), None) => cases::of_programs(&std::path::absolute(servers)?),
+        (None, _) => cases::of_models(),
     };
     if let Some(text) = options.bug.iter().find(|text| !cases.iter().any(|case| case.name.contains(*text))) {
         let names: Vec<&str> = cases.iter().map(|case| case.name.as_str()).collect();
@@ -85,14 +72,40 @@ pub(super) fn measure(
         )));
     }
     cases.retain(|case| options.bug.is_empty() || options.bug.iter().any(|text| case.name.contains(text)));
-    terms.budget = options.budget.map_or(terms.budget, |time| time.0);
+    Ok(cases)
+}
+
+/// Runs of real programs are slow, so they get more time and fewer seeds than the models do.
+fn terms_of(options: &BugOptions) -> Terms {
+    let minute = Duration::from_secs(60);
+    let mut terms = if options.servers.is_some() {
+        Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 }
+    } else {
+        Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 }
+    };
+    if let Some(Span(budget)) = options.budget {
+        terms.budget = budget;
+    }
     if !options.search_seed.is_empty() {
         terms.seeds.clone_from(&options.search_seed);
     }
+    terms
+}
+
+pub(super) fn measure(
+    bench: &Bench<'_>,
+    options: &BugOptions,
+    table: &mut Table<impl Write>,
+) -> Result<(), Error> {
+    let cases = chosen_cases(options)?;
+    let terms = terms_of(options);
     for (name, strategy) in STRATEGIES {
-        if !(options.strategy.iter().any(|it| it == name)
-            || options.strategy.is_empty() && matches!(strategy, Strategy::Guided | Strategy::Uniform))
-        {
+        let is_chosen = if options.strategy.is_empty() {
+            matches!(strategy, Strategy::Guided | Strategy::Uniform)
+        } else {
+            options.strategy.iter().any(|it| it == name)
+        };
+        if !is_chosen {
             continue;
         }
         table.heading(&format!(
@@ -130,7 +143,7 @@ fn shows(
     if !has_rule || !has_line && finding.is_of_sweep() {
         return Ok(false);
     }
-    let fixed = case.has_fix.then(|| case.subject(true, bench.gallery)).transpose()?;
+    let fixed = case.has_fix.then(|| case.fixed_subject(bench.gallery)).transpose()?;
     let is_fixed = |finding: &Finding| {
         fixed.iter().all(|it| {
             finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
@@ -141,8 +154,8 @@ fn shows(
     if has_line && is_clear && is_fixed(finding) {
         return Ok(true);
     }
-    // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
-    // and their search goes on with the shrunk finding, which hides other runs than the whole storm does.
+    // A fault schedule can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
+    // and their search goes on with the shrunk finding, which hides other runs than the whole schedule does.
     let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &|_| false)) else { return Ok(false) };
     *finding = shrunk;
     Ok(has_line && fits(finding) && is_fixed(finding))
@@ -156,7 +169,7 @@ fn finds(
     terms: &Terms,
     out: &mut impl Write,
 ) -> Result<bool, Error> {
-    let affected = case.subject(false, bench.gallery)?;
+    let affected = case.affected_subject(bench.gallery)?;
     firedrill_engine::backends::binary::drop_snapshots();
     let mut search = Search::new(&affected, seed, None, strategy);
     let mut used = Duration::ZERO;
@@ -174,15 +187,22 @@ fn finds(
             Ok(())
         })?;
         used += began.elapsed() + lab.programs_cpu();
-        let Some(new) = search.findings.get_mut(known).filter(|_| used <= terms.budget) else { continue };
+        if used > terms.budget {
+            break;
+        }
+        let Some(new) = search.findings.get_mut(known) else { continue };
         let is_this_bug = shows(bench, case, (&affected, new), (has_line, terms))?;
         if is_this_bug {
             found = Some(new.title());
         }
-        let heading =
-            if is_this_bug { "shown by:".to_owned() } else { format!("not this bug: {}", new.title()) };
-        let details = new.details().into_iter().filter(|_| case.is_real()).map(|line| format!("  {line}"));
-        lines.extend([heading].into_iter().filter(|_| case.is_real() || !is_this_bug).chain(details));
+        if !is_this_bug {
+            lines.push(format!("not this bug: {}", new.title()));
+        } else if case.is_real() {
+            lines.push("shown by:".to_owned());
+        }
+        if case.is_real() {
+            lines.extend(new.details().iter().map(|line| format!("  {line}")));
+        }
     }
     let result = firedrill_reports::text::printable(found.as_deref().unwrap_or("not found"));
     writeln!(

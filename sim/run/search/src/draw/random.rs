@@ -1,18 +1,20 @@
-//! Draws the targets and the commands of a plan, and its random storms. Each storm repeats only a few kinds of faults and commands.
+//! Draws the targets and the commands of a plan, and its random schedules. Each schedule repeats only a few kinds of faults and commands.
 //! A mix of everything lets one fault undo what another has prepared (Groce et al., Swarm Testing, ISSTA 2012).
 
 use crate::description::Command;
-use crate::dice::Dice;
+use crate::draw::rng::PlanRng;
 use crate::kinds::Kind;
+use crate::plan::event::AwaitedEvent;
+use crate::plan::step::PlanStep;
+use crate::plan::untimed;
 use crate::rule_name::RuleName;
-use crate::step::Step;
 use crate::variant::Variant;
-use serde_json::{Value, json};
+use firedrill_engine::faults::Fault;
 use std::ops::Range;
 
 /// Each choice is made in one of this many cases.
 mod odds {
-    pub const STORM_HAS_NO_COMMANDS: u64 = 4;
+    pub const SCHEDULE_HAS_NO_COMMANDS: u64 = 4;
     pub const TARGET_CHANGES: u64 = 2;
     pub const GROUP_IS_ARBITERS: u64 = 2;
     pub const FAULT_AWAITS_SYSTEM_CALL: u64 = 8;
@@ -45,7 +47,7 @@ enum Timing {
 
 const TIMINGS: [Timing; 3] = [Timing::SoonAfterItsStart, Timing::During, Timing::AfterItsEnd];
 
-/// The most kinds of faults and commands that one storm uses.
+/// The most kinds of faults and commands that one schedule uses.
 const KINDS_MAX: u64 = 5;
 const COMMANDS_MAX: u64 = 8;
 /// Further steps of the same few kinds would only repeat each other.
@@ -53,7 +55,7 @@ const STEPS_PER_KIND_MAX: u64 = 6;
 /// The longest wait of a fault for its system call.
 const TRIGGER_WAIT_MS: u64 = 2_000;
 
-impl Dice {
+impl PlanRng {
     /// Most steps of a plan concern one shard, so that they can build on each other.
     fn in_shard(&mut self, role: &str, variant: &Variant) -> String {
         match variant.shards {
@@ -64,7 +66,7 @@ impl Dice {
             shards if self.one_in(odds::TARGET_IS_IN_ANY_SHARD) => {
                 format!("{role}:{}", self.below(shards.into()))
             }
-            shards => format!("{role}:{}", self.favourite % u64::from(shards)),
+            shards => format!("{role}:{}", self.fixed_choice % u64::from(shards)),
         }
     }
 
@@ -98,24 +100,24 @@ impl Dice {
         let mut parts = words.split('{');
         let mut filled = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            let known = part.split_once('}').filter(|_| depth > 0 && !filled.ends_with('$'));
-            match known.and_then(|(name, rest)| Some((variant.arguments.get(name)?, rest))) {
-                Some((values, rest)) => {
-                    let is_size = values[0].parse::<u64>().is_ok();
-                    let value = if self.is_extreme && is_size {
-                        &values[values.len() - 1]
-                    } else {
-                        self.pick(values)
-                    };
-                    filled.extend([&self.fill_in_within(value, variant, depth - 1), rest]);
-                }
-                None => filled.extend(["{", part]),
+            // `${name}` is a variable of the shell.
+            let may_replace = depth > 0 && !filled.ends_with('$');
+            if may_replace
+                && let Some((name, rest)) = part.split_once('}')
+                && let Some(values) = variant.arguments.get(name)
+            {
+                let is_size = values[0].parse::<u64>().is_ok();
+                let value =
+                    if self.is_extreme && is_size { &values[values.len() - 1] } else { self.pick(values) };
+                filled.extend([&self.fill_in_within(value, variant, depth - 1), rest]);
+            } else {
+                filled.extend(["{", part]);
             }
         }
         filled
     }
 
-    pub fn command(&mut self, variant: &Variant, command: &Command) -> Step {
+    pub fn command(&mut self, variant: &Variant, command: &Command) -> PlanStep {
         let target = match command.target.as_str() {
             "data" if !command.each && variant.shards > 1 && self.one_in(2) => self.primary(variant),
             "data" if !command.each && variant.shards > 1 => self.replica(variant),
@@ -123,21 +125,21 @@ impl Dice {
             role @ ("primary" | "replica") if variant.shards > 1 => self.in_shard(role, variant),
             other => other.to_owned(),
         };
-        let mut fields =
-            json!({ "words": self.fill_in(&command.words, variant), "unplanned": !command.switchover });
-        if command.each {
-            fields["each"] = true.into();
-        }
-        let at_risk = RuleName::AT_RISK.iter().filter(|_| command.risky);
-        let mut step = Step {
-            breaks: command.breaks.iter().chain(at_risk).copied().collect(),
+        let mut fault = untimed::command(&target, &self.fill_in(&command.words, variant));
+        fault.unplanned = !command.switchover;
+        fault.each = command.each;
+        let mut step = PlanStep {
+            breaks: command.breaks.clone(),
             source: command.words.clone(),
-            ..Step::new("command", &target, fields)
+            ..PlanStep::new(fault)
         };
+        if command.risky {
+            step.breaks.extend(RuleName::AT_RISK);
+        }
         for next in &command.then {
             let at =
                 step.then.last().map_or(0, |last| last.at) + self.scale(100, variant.detection.max(2_000));
-            let next = Step { at, ..self.command(variant, next) };
+            let next = PlanStep { at, ..self.command(variant, next) };
             step.breaks.extend(&next.breaks);
             step.then.push(next);
         }
@@ -150,48 +152,36 @@ impl Dice {
         (0..count).map(|_| self.pick(items)).collect()
     }
 
-    pub fn random_storm(&mut self, variant: &Variant, length: Range<u64>) -> Vec<Step> {
+    pub fn random_schedule(&mut self, variant: &Variant, length: Range<u64>) -> Vec<PlanStep> {
         let weighted: Vec<Kind> = variant.kinds.iter().flat_map(|kind| vec![*kind; kind.weight()]).collect();
         let kinds = self.some(&weighted, KINDS_MAX);
-        let commands = if self.one_in(odds::STORM_HAS_NO_COMMANDS) {
+        let commands = if self.one_in(odds::SCHEDULE_HAS_NO_COMMANDS) {
             Vec::new()
         } else {
             self.some(&variant.commands, COMMANDS_MAX)
         };
         let mut target = self.node(variant);
-        let mut steps = Vec::<Step>::new();
+        let mut steps = Vec::<PlanStep>::new();
         let most = STEPS_PER_KIND_MAX * (kinds.len() + commands.len()) as u64;
         for _ in 0..self.scale(length.start, length.end).min(most) {
             if variant.majority_may_fail && (steps.is_empty() || self.one_in(odds::TARGET_CHANGES)) {
                 target = self.target(variant);
             }
-            let mut step = match () {
-                () if !commands.is_empty() && (kinds.is_empty() || self.one_in(3)) => {
-                    let command = *self.pick(&commands);
-                    self.command(variant, command)
-                }
-                () if kinds.is_empty() => break,
-                () => self.pick(&kinds).step(&target, variant, self),
+            let mut step = if !commands.is_empty() && (kinds.is_empty() || self.one_in(3)) {
+                let command = *self.pick(&commands);
+                self.command(variant, command)
+            } else if kinds.is_empty() {
+                break;
+            } else {
+                self.pick(&kinds).step(&target, variant, self)
             };
-            step.at = match (steps.last(), self.pick(&TIMINGS)) {
-                (None, _) => self.below(500),
-                (Some(last), Timing::SoonAfterItsStart) => last.at + self.scale(1, 1_000),
-                (Some(last), Timing::During) => last.at + self.below((last.end() - last.at).max(500)) / 2,
-                (Some(last), Timing::AfterItsEnd) => {
-                    last.at + last.lasts + self.scale(50, variant.rejoins / 4)
-                }
-            };
-            // A node that is down takes no command and notices no fault, but one that is just starting may go wrong.
-            let is_down = |it: &&Step| {
-                it.stops() && it.target() == step.target() && (it.at..it.at + it.lasts).contains(&step.at)
-            };
-            if let Some(stop) = steps.iter().find(is_down)
-                && (step.stops() || step.is_command() || !self.one_in(3))
-            {
-                step.at = stop.at + stop.lasts + self.scale(5, 1_000);
-            }
+            step.at = self.start_after(steps.last(), variant);
+            self.delay_until_target_is_up(&mut step, &steps);
             if variant.is_real
-                && matches!(step.fault.as_str(), "crash" | "host_crash" | "pause" | "reset")
+                && matches!(
+                    step.fault,
+                    Fault::Crash(_) | Fault::HostCrash(_) | Fault::Pause(_) | Fault::Reset(_)
+                )
                 && self.one_in(odds::FAULT_AWAITS_SYSTEM_CALL)
             {
                 step.trigger = Some((self.network_call(&target), TRIGGER_WAIT_MS));
@@ -201,21 +191,47 @@ impl Dice {
         steps
     }
 
+    fn start_after(&mut self, previous: Option<&PlanStep>, variant: &Variant) -> u64 {
+        let timing = *self.pick(&TIMINGS);
+        let Some(last) = previous else { return self.below(500) };
+        match timing {
+            Timing::SoonAfterItsStart => last.at + self.scale(1, 1_000),
+            Timing::During => last.at + self.below((last.end() - last.at).max(500)) / 2,
+            Timing::AfterItsEnd => last.at + last.lasts + self.scale(50, variant.rejoins / 4),
+        }
+    }
+
+    /// A node that is down takes no command and notices no fault, but one that is just starting may go wrong.
+    fn delay_until_target_is_up(&mut self, step: &mut PlanStep, earlier: &[PlanStep]) {
+        let keeps_down = |it: &&PlanStep| {
+            it.stops() && it.target() == step.target() && (it.at..it.at + it.lasts).contains(&step.at)
+        };
+        if let Some(stop) = earlier.iter().find(keeps_down)
+            && (step.stops() || step.is_command() || !self.one_in(3))
+        {
+            step.at = stop.at + stop.lasts + self.scale(5, 1_000);
+        }
+    }
+
     /// Calls that touch the disk are listed and tried in turn, and there are too many of these for that.
-    fn network_call(&mut self, by: &str) -> Value {
+    fn network_call(&mut self, by: &str) -> AwaitedEvent {
         let (call, most) = *self.pick(&[("connect", 2), ("send", 16), ("send", 16)]);
-        json!({ "on": format!("{}_{call}", self.pick(&["before", "after"])), "by": by, "nth": self.scale(1, most) })
+        let point = format!("{}_{call}", self.pick(&["before", "after"]));
+        AwaitedEvent::system_call(&point, by, self.scale(1, most) as u32)
     }
 
     /// Draws the faults of a plain nemesis: one at a time, on any node, and with a calm time of the same length after each.
-    pub fn uniform_storm(&mut self, variant: &Variant) -> Vec<Step> {
+    pub fn uniform_schedule(&mut self, variant: &Variant) -> Vec<PlanStep> {
+        if variant.kinds.is_empty() {
+            return Vec::new();
+        }
         let lasts = 2 * variant.detection + 1_000;
         let step = |turn: u64| {
             let kind = *self.pick(&variant.kinds);
             let node = self.node(variant);
-            Step { at: 2 * turn * lasts, lasts, ..kind.step(&node, variant, self) }
+            PlanStep { at: 2 * turn * lasts, lasts, ..kind.step(&node, variant, self) }
         };
-        (0..4).filter(|_| !variant.kinds.is_empty()).map(step).collect()
+        (0..4).map(step).collect()
     }
 }
 
@@ -230,9 +246,9 @@ mod tests {
             [argument("size", ["1", "{large}"]), argument("large", ["8", "9"]), argument("verb", ["a", "b"])];
         let variant = Variant { arguments: arguments.into(), ..Variant::default() };
         let fill = |number| {
-            let mut dice = Dice::new(1, 0, number);
-            dice.is_extreme = true;
-            dice.fill_in("{verb} {size}", &variant)
+            let mut rng = PlanRng::new(1, 0, number);
+            rng.is_extreme = true;
+            rng.fill_in("{verb} {size}", &variant)
         };
         assert_eq!(
             std::collections::BTreeSet::from_iter((0..20).map(fill)),
@@ -248,7 +264,7 @@ mod tests {
             ..Variant::default()
         };
         assert_eq!(
-            Dice::new(1, 0, 0).fill_in("{put} ${size} {tag}a {\"size\": {size}}", &variant),
+            PlanRng::new(1, 0, 0).fill_in("{put} ${size} {tag}a {\"size\": {size}}", &variant),
             "set 7 ${size} {tag}a {\"size\": 7}"
         );
     }

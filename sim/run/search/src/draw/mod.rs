@@ -1,0 +1,137 @@
+//! Decides what kind of plan comes next, and which plans share their settings and their load.
+//!
+//! A fault schedule follows one of the `patterns`, which include `rapid_faults`, an operator's `routines` and `random` steps. `faults` draws
+//! the details of each fault. All draws come from one `rng`, so their order is part of a stored search, and the test in `golden` holds it.
+
+mod faults;
+#[cfg(test)]
+mod golden;
+mod last_event;
+mod load;
+mod patterns;
+mod random;
+mod rapid_faults;
+pub(crate) mod rng;
+mod routines;
+
+use crate::draw::last_event::count_of_lone_events;
+use crate::draw::load::settings_of_start;
+use crate::draw::rng::PlanRng;
+use crate::lab::SEED_STEP;
+use crate::plan::Plan;
+use crate::search::{Search, Strategy};
+use crate::setting::{STRICT_DISK, Setting};
+use crate::subject::Subject;
+
+/// This many runs in a row have the same settings, so that real servers start once for all of them.
+const RUNS_PER_START: u64 = 10;
+/// This many runs in a row have the same seed and load too, and so share the time before their first fault.
+const RUNS_PER_LOAD: u64 = 5;
+/// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
+const RUNS_PER_START_SEED: u64 = 60;
+/// A system with expensive starts gets no more runs than these, so they have more of the cheapest plans.
+const EARLY_RUNS: u64 = 80;
+
+/// The numbers of the random streams. Each choice has its own, so that plans can share one choice and differ in another.
+mod stream {
+    pub const PLAN: u16 = 0;
+    pub const START: u16 = 1;
+    pub const LOAD: u16 = 2;
+    pub const TURN: u16 = 3;
+}
+
+/// Counts the runs that have only a last event, if this is one of them. There are few such plans, so most starts need only one.
+fn turn_of_lone_event(number: u64, keeps_schedule_short: bool) -> Option<u64> {
+    let per_start = if keeps_schedule_short { 3 } else { 1 };
+    (number % RUNS_PER_START < per_start)
+        .then_some(number / RUNS_PER_START * per_start + number % RUNS_PER_START)
+}
+
+impl Search {
+    pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Plan {
+        let mut rng = self.rng_for_plan(subject, number);
+        let lone_turn = turn_of_lone_event(number, rng.keeps_schedule_short);
+
+        // The first runs have reached only the lines of a calm system.
+        let may_aim = self.strategy == Strategy::Guided
+            && number >= RUNS_PER_START
+            && lone_turn.is_none()
+            && !rng.sends_all_commands;
+        let is_turn_to_aim = rng.below(20) == 5;
+        if may_aim
+            && is_turn_to_aim
+            && let Some(plan) = self.coverage.aim_at_rare_line(subject, &mut rng)
+        {
+            return plan;
+        }
+
+        let mut of_load = PlanRng::new(self.seed, stream::LOAD, self.across_parts(number / RUNS_PER_LOAD));
+        let start = self.across_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
+        let seed = 1 + start + SEED_STEP * of_load.below(1 << 20);
+        let mut plan = Plan { seed, settings: self.draw_settings(subject, number), ..Plan::default() };
+        rng.follow(seed);
+
+        // The run reports settings that contradict each other.
+        let Ok(mut variant) = subject.variant(&plan.settings) else { return plan };
+        if self.strategy == Strategy::Uniform {
+            variant.commands.clear();
+            variant.manual_failovers.clear();
+            return Plan {
+                schedule: rng.uniform_schedule(&variant),
+                last_event: rng.last_event(&variant),
+                ..plan
+            };
+        }
+
+        // A system with few events would otherwise get the same one twice with the same settings.
+        if let Some(turn) = lone_turn
+            && number % RUNS_PER_START < count_of_lone_events(&variant)
+        {
+            plan.last_event = rng.lone_event(&variant, turn);
+        }
+        if plan.last_event.is_empty() {
+            plan.last_event = if rng.one_in(5) { Vec::new() } else { rng.last_event(&variant) };
+            plan.schedule = rng.schedule(&variant);
+        }
+        plan.lingers = if rng.one_in(6) { rng.scale(1_000, variant.rejoins) } else { 0 };
+        if subject.draws_load {
+            plan.settings.extend(of_load.load(&variant, &plan.schedule));
+            // A burst ends with the rate that was just drawn.
+            if let Ok(variant) = subject.variant(&plan.settings) {
+                plan.settings.extend(rng.burst(&variant, &plan.schedule));
+            }
+        }
+        plan
+    }
+
+    /// Turns a number of this part into one that no other part of the search has.
+    fn across_parts(&self, own: u64) -> u64 {
+        self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1)
+    }
+
+    fn rng_for_plan(&self, subject: &Subject, number: u64) -> PlanRng {
+        let mut rng = PlanRng::new(self.seed, stream::PLAN, self.across_parts(number));
+        rng.keeps_schedule_short = number < EARLY_RUNS && !subject.starts_cheaply;
+        rng.turn = Some(PlanRng::new(self.seed, stream::TURN, 0).fixed_choice + self.across_parts(number));
+        // A bug may need one command together with several settings, so one run of every start sends all commands.
+        rng.sends_all_commands = subject.starts_cheaply && number % RUNS_PER_START == 1;
+        rng
+    }
+
+    /// One start in 16 keeps the system's own settings.
+    fn draw_settings(&self, subject: &Subject, number: u64) -> Vec<Setting> {
+        let start = self.across_parts(number / RUNS_PER_START);
+        let mut rng = PlanRng::new(self.seed, stream::START, start);
+        if self.strategy == Strategy::Uniform || rng.one_in(16) {
+            return Vec::new();
+        }
+        let mut settings = settings_of_start(&subject.settings, self.seed, start);
+        settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut rng));
+        // A server that needs more than POSIX promises shows that again and again, and each symptom costs a proof and a shrinking.
+        let of_disk = self.findings.iter().filter(|it| it.needs(self.runs).contains(STRICT_DISK)).count();
+        if of_disk > 0 && !rng.one_in(2 * of_disk as u64) {
+            settings.retain(|setting| setting.label != STRICT_DISK);
+        }
+        settings
+    }
+}
