@@ -38,7 +38,10 @@ impl State {
     }
 
     fn local(&self, now: Instant) -> u64 {
-        let Some(base_true) = self.base_true.filter(|_| !self.stands) else { return self.base_local };
+        if self.stands {
+            return self.base_local;
+        }
+        let Some(base_true) = self.base_true else { return self.base_local };
         let passed = now.duration_since(base_true).as_micros();
         if self.drift_ppm == 0 {
             return self.base_local.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX));

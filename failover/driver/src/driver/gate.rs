@@ -101,8 +101,11 @@ impl Gate {
 
     /// Put what arrived at one instant into the order in which it is let in; what shares a lane keeps its order.
     pub(super) fn queue<T, L: Ord>(&self, arrived: &mut [T], lane: impl Fn(&T) -> L) {
+        if arrived.len() < 2 {
+            return;
+        }
         let mut queueing = self.0.queueing.borrow_mut();
-        let Some(draw) = queueing.as_mut().filter(|_| arrived.len() > 1) else { return };
+        let Some(draw) = queueing.as_mut() else { return };
         let mut places = FlatMap::new();
         for one in &*arrived {
             places.entry(lane(one)).or_insert_with(&mut *draw);

@@ -827,10 +827,8 @@ impl<S: System> Driver<S> {
 
     /// A cut drops datagrams, a slow link keeps them for a while; in that time they depend on this process.
     fn cast(&mut self, to: SocketAddrV4, message: &S::Message) {
-        let (Some(socket), Some(bytes)) = (&self.datagram_socket, self.setup.wire.encode_datagram(message))
-        else {
-            return;
-        };
+        let Some(bytes) = self.setup.wire.encode_datagram(message) else { return };
+        let Some(socket) = &self.datagram_socket else { return };
         self.setup.reports.carried(to, bytes.len());
         let link = (self.own_host(), *to.ip());
         if !self.setup.gate.is_open(link) {

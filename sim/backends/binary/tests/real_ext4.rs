@@ -215,7 +215,8 @@ impl Record {
         let mut stored = vec![Stored { state: seen[0].clone(), call, subject: None, seen: seen.clone() }];
         for step in steps {
             let state = next();
-            let subject = state.files()[step.name].filter(|_| !["folder", "syncfs"].contains(&step.call));
+            let subject =
+                if ["folder", "syncfs"].contains(&step.call) { None } else { state.files()[step.name] };
             if step.call == "create" {
                 let mut emptied = state.clone();
                 emptied.0.iter_mut().flatten().filter(|it| Some(it.0) == subject).for_each(|it| it.1.clear());

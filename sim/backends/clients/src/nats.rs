@@ -135,7 +135,9 @@ impl Session {
             };
             let length = length.parse::<usize>().ok().filter(|it| *it <= MESSAGE_MAX).ok_or_else(garbled)?;
             let message = self.connection.read_exact(length + 2).await?;
-            if let (Some(at), "MSG") = (open.remove(to), kind) {
+            if let Some(at) = open.remove(to)
+                && kind == "MSG"
+            {
                 replies[at] = Some(serde_json::from_slice(&message).map_err(|_| garbled())?);
             }
         }

@@ -80,8 +80,11 @@ impl Router {
         match self.sessions.remove(&place(server, purpose)).filter(Session::is_usable) {
             Some(session) => Ok(session),
             None => {
-                let other =
-                    self.settings.login.for_copies.as_deref().filter(|_| purpose == Purpose::Inspection);
+                let other = if purpose == Purpose::Inspection {
+                    self.settings.login.for_copies.as_deref()
+                } else {
+                    None
+                };
                 let other = other.map(|login| Settings { login: login.clone(), ..self.settings.clone() });
                 Session::open(&self.io, other.as_ref().unwrap_or(&self.settings), server, purpose).await
             }

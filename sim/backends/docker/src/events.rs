@@ -180,17 +180,16 @@ impl Follower {
         let (is_reading, log) = mpsc::channel::<()>();
         self.logs.insert(node, log);
         std::thread::spawn(move || {
-            let (_is_reading, Ok(mut stream)) = (is_reading, api.open("GET", &path, &Value::Null)) else {
-                return;
-            };
+            // The channel closes when this thread ends, which shows that the log has been read.
+            let _is_reading = is_reading;
+            let Ok(mut stream) = api.open("GET", &path, &Value::Null) else { return };
             while let Some((is_error, mut bytes)) =
                 if has_terminal { unframed(&mut stream) } else { frame(&mut stream) }
             {
-                let length = bytes
-                    .iter()
-                    .position(|byte| *byte == b' ')
-                    .filter(|_| !has_terminal)
-                    .map_or(0, |at| at + 1);
+                let length = match bytes.iter().position(|byte| *byte == b' ') {
+                    Some(at) if !has_terminal => at + 1,
+                    _ => 0,
+                };
                 let time = Vec::from_iter(bytes.drain(..length));
                 // After a quick restart, the reader of the previous start has got some of these lines too.
                 if has_terminal || time > *locked(&earlier) {

@@ -59,7 +59,10 @@ pub(crate) fn address_of(service: &Value) -> Option<Ipv4Addr> {
 
 /// A load balancer has the address that its Service asks for, or else one in the range for tests of networks (RFC 2544).
 fn balancer_of(service: &Value) -> Option<Ipv4Addr> {
-    let [.., high, low] = address_of(service).filter(|_| service["spec"]["type"] == "LoadBalancer")?.octets();
+    if service["spec"]["type"] != "LoadBalancer" {
+        return None;
+    }
+    let [.., high, low] = address_of(service)?.octets();
     Some(service["spec"]["loadBalancerIP"].text().parse().unwrap_or(Ipv4Addr::new(198, 18, high, low)))
 }
 
@@ -108,9 +111,12 @@ impl Services {
         let ready = backends(|it| it["ready"] != false);
         let address = address_of(service);
         let selector = &service["spec"]["selector"];
+        if port["protocol"] != "TCP" {
+            return None;
+        }
         Some(ServicePort {
             host: host_of(service),
-            port: number_of(port).filter(|_| port["protocol"] == "TCP")?,
+            port: number_of(port)?,
             address,
             balancer: balancer_of(service),
             node_port: port["nodePort"].as_u64().and_then(|number| number.try_into().ok()),

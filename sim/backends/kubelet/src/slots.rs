@@ -149,7 +149,10 @@ pub(crate) fn take(
     let free = (0..slots.len()).filter(|at| !slots[*at].is_taken && fits(&slots[*at]));
     let free = free.min_by_key(|at| slots[*at].pod.uid() != pod.uid()).or_else(|| {
         // Only a pod with a fixed name is certain to replace another one, and not to be a further replica.
-        let main = slots.iter().position(fits).filter(|_| !is_generated)?;
+        if is_generated {
+            return None;
+        }
+        let main = slots.iter().position(fits)?;
         may_overlap(&slots[main], runtime, settings, pod).then(|| spare_of(slots, main, runtime))?
     });
     if free.is_none() {

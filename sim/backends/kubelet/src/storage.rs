@@ -98,7 +98,10 @@ impl Storage {
         let volume = claim["spec"]["volumeName"].text().to_owned();
         let node = view::Pod(pod).node_name().unwrap_or_default();
         let now = runtime.now();
-        let Some(time) = settings.attach_time.filter(|_| !is_shared(claim)) else { return Ok(volume) };
+        let Some(time) = settings.attach_time else { return Ok(volume) };
+        if is_shared(claim) {
+            return Ok(volume);
+        }
         let new = || Attachment {
             node: node.to_owned(),
             users: BTreeSet::new(),

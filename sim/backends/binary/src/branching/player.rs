@@ -99,7 +99,8 @@ impl<'a> Player<'a> {
     }
 
     fn read(&mut self, input: &Input) -> Option<Rc<TapeStep>> {
-        let (at, State::Reading(tapes)) = (self.tape.len(), &mut self.state) else { return None };
+        let State::Reading(tapes) = &mut self.state else { return None };
+        let at = self.tape.len();
         let step = tapes.iter().filter_map(|tape| tape.get(at)).find(|step| step.answers(input))?.clone();
         tapes.retain(|tape| tape.get(at).is_some_and(|own| Rc::ptr_eq(own, &step)));
         Some(step)

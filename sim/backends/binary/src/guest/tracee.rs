@@ -188,10 +188,10 @@ impl Tracee {
     pub fn write_output(&mut self, address: u64, bytes: Vec<u8>) -> rustix::io::Result<()> {
         let is_writable =
             address == self.writable.0 && bytes.len() <= self.writable.1.min(Mailbox::OUTPUT_MAX);
-        match self.mailbox.as_mut().filter(|_| is_writable) {
-            Some(mailbox) => mailbox.output = Some((address, bytes)),
-            None if bytes.is_empty() => {}
-            None => {
+        match &mut self.mailbox {
+            Some(mailbox) if is_writable => mailbox.output = Some((address, bytes)),
+            _ if bytes.is_empty() => {}
+            _ => {
                 self.memory().write(address, &bytes)?;
                 self.writable = (address, bytes.len());
             }

@@ -85,7 +85,7 @@ fn folder(path: &Path, is_cache: bool) -> Vec<Finding> {
 
 fn limits() -> Vec<Finding> {
     // Linux does not apply `ulimit -u` to root.
-    let of_user = limit("processes").filter(|_| !rustix::process::getuid().is_root());
+    let of_user = if rustix::process::getuid().is_root() { None } else { limit("processes") };
     let reserves = limit("address space").or(limit("data size")).is_some()
         || facts::setting("/proc/sys/vm/overcommit_memory").is_some_and(|mode| mode == "2");
     let little_memory =

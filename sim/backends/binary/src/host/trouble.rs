@@ -165,9 +165,10 @@ impl Trouble {
             io::ErrorKind::NotFound => "does not exist".to_owned(),
             kind => format!("cannot be used: {kind}"),
         };
-        Trouble::of_file(folder, error)
-            .filter(|_| folder.exists())
-            .unwrap_or_else(|| Trouble::of_folder(folder, &what))
+        match Trouble::of_file(folder, error) {
+            Some(trouble) if folder.exists() => trouble,
+            _ => Trouble::of_folder(folder, &what),
+        }
     }
 
     /// `what` is the predicate of a sentence about the folder.
@@ -209,13 +210,16 @@ impl Trouble {
 
     /// The host has refused a call that is valid, perhaps for the file at `path`.
     pub fn of_call(call: &str, error: &io::Error, path: Option<&Path>) -> Trouble {
-        let is_noexec = |path: &&Path| facts::mount_of(path).is_some_and(|it| it.is_noexec);
+        let is_noexec = |path: &Path| facts::mount_of(path).is_some_and(|it| it.is_noexec);
         if facts::is_gvisor() {
             let cause = format!("this is a sandbox of gVisor, which lacks parts of `{call}`");
             Trouble::new(cause, "use a container of runc or crun, or a virtual machine")
         } else if let Some(limit) = Trouble::of_limit(error) {
             limit
-        } else if let Some(path) = path.filter(|_| call == "mmap").filter(is_noexec) {
+        } else if let Some(path) = path
+            && call == "mmap"
+            && is_noexec(path)
+        {
             Trouble::noexec(path)
         } else if let Some(path) = path
             && error.kind() == io::ErrorKind::NotFound

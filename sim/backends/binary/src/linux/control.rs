@@ -215,14 +215,9 @@ impl Linux {
         }
         let first = self.nodes.len();
         for (spec, at) in nodes.zip(first as u32..) {
-            match self
-                .nodes
-                .iter()
-                .position(|node| node.container.is_some())
-                .filter(|_| spec.sandbox.is_some())
-            {
-                Some(container) => self.stores.share(container),
-                None => self.stores.push(Tree::empty(self.folder.path().join(at.to_string()))),
+            match self.nodes.iter().position(|node| node.container.is_some()) {
+                Some(container) if spec.sandbox.is_some() => self.stores.share(container),
+                _ => self.stores.push(Tree::empty(self.folder.path().join(at.to_string()))),
             }
             self.nodes.push(Node::new(spec, seed, at));
         }

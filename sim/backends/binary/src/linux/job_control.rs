@@ -63,7 +63,8 @@ impl Linux {
     fn report_change(&mut self, id: ProcessId, status: i32) {
         let process = &mut self.processes[id];
         process.unreported_change = Some(status);
-        let (sender, Some(parent)) = (process.sender(), process.parent) else { return };
+        let Some(parent) = process.parent else { return };
+        let sender = process.sender();
         self.notify(Channel::Children(parent));
         let action = self.processes[parent].actions[SIGCHLD as usize];
         if action.handler != IGNORE && action.flags & u64::from(SA_NOCLDSTOP) == 0 {

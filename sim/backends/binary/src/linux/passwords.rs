@@ -22,7 +22,10 @@ impl Linux {
     }
 
     pub(super) fn learn_passwords_in(&self, files: &[VolumeFile]) {
-        for (path, bytes, _) in files.iter().filter(|_| self.learns_passwords) {
+        if !self.learns_passwords {
+            return;
+        }
+        for (path, bytes, _) in files {
             with_passwords(|passwords| passwords.learn_file(path, str::from_utf8(bytes).unwrap_or_default()));
         }
     }

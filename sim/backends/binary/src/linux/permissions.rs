@@ -63,7 +63,8 @@ impl Linux {
         present: Option<InodeId>,
     ) -> Result<()> {
         self.check_access(process, directory, W_OK | X_OK)?;
-        let (Some(credentials), Some(present)) = (self.confined(process), present) else { return Ok(()) };
+        let Some(credentials) = self.confined(process) else { return Ok(()) };
+        let Some(present) = present else { return Ok(()) };
         let tree = &self.stores[self.processes[process].node].tree;
         let folder = tree.inode(directory);
         let file = tree.inode(present);

@@ -243,7 +243,7 @@ impl Linux {
 
     pub(super) fn process_numbered(&self, node: usize, pid: i32) -> Option<ProcessId> {
         let found = self.nodes_seen_by(node).find_map(|it| it.processes.get(&pid).copied());
-        found.or_else(|| self.pause_of(node).filter(|_| pid == 1))
+        if found.is_none() && pid == 1 { self.pause_of(node) } else { found }
     }
 
     pub(super) fn thread_numbered(&self, node: usize, tid: i32) -> Option<ThreadId> {
@@ -414,7 +414,8 @@ impl Linux {
 
     fn tell_parent(&mut self, id: ProcessId, status: i32) {
         let Process { parent, exit_signal, .. } = self.processes[id];
-        let (sender, Some(parent)) = (self.processes[id].sender(), parent) else { return self.reap(id) };
+        let Some(parent) = parent else { return self.reap(id) };
+        let sender = self.processes[id].sender();
         if self.is_pause(parent) {
             return self.reap(id);
         } else if self.is_built_in_init(parent) {

@@ -80,10 +80,13 @@ impl Linux {
         if due.is_some_and(|due| due <= now) {
             return Ok(());
         }
-        match self.interruption(call.thread).filter(|_| on_signal != OnSignal::Defer) {
-            Some(true) if on_signal == OnSignal::Restart => return Err(Halt::Restart),
-            Some(_) => return Err(Errno::INTR.into()),
-            None => {}
+        // Even a call that defers signals must ask, because that discards the signals which the process ignores.
+        if let Some(handler_restarts) = self.interruption(call.thread) {
+            match on_signal {
+                OnSignal::Restart if handler_restarts => return Err(Halt::Restart),
+                OnSignal::Restart | OnSignal::Fail => return Err(Errno::INTR.into()),
+                OnSignal::Defer => {}
+            }
         }
         let timer = due.map(|due| {
             let slack = self.draw_slack();

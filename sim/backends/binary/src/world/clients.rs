@@ -185,12 +185,8 @@ impl BinaryWorld {
         let open = self.client(node).replaced.remove(&id).filter(|(sent, _)| !sent.is_completed);
         if let Some((sent, before)) = open {
             self.note_reason(node, reason);
-            self.complete_by(
-                node,
-                sent.id,
-                outcome,
-                self.answerer(node, &sent.op, &before).filter(|_| is_ok),
-            );
+            let answerer = if is_ok { self.answerer(node, &sent.op, &before) } else { None };
+            self.complete_by(node, sent.id, outcome, answerer);
         }
         // A session that works is kept, because a new one may be impossible, as while the sentinels are down.
         if is_ok && std::mem::take(&mut self.client(node).is_untried) {
@@ -210,7 +206,11 @@ impl BinaryWorld {
             let driver = User::Replaced(node, id);
             let outcome =
                 if self.is_without_effect(driver) { Outcome::Fail(why) } else { Outcome::Unknown(why) };
-            let reason = self.why_late(driver).filter(|_| why == Failure::Timeout).unwrap_or_default();
+            let reason = if why == Failure::Timeout {
+                self.why_late(driver).unwrap_or_default()
+            } else {
+                String::new()
+            };
             self.finish_replaced(node, id, outcome, &reason, false);
         }
     }
@@ -222,9 +222,12 @@ impl BinaryWorld {
             return;
         }
         let client = self.client(node);
+        if client.sent.is_some() {
+            return;
+        }
         // An operation that has used up half its time would mostly run into its deadline, and so would all behind it.
         let is_fresh = |request: &Request| 2 * now <= request.asked + request.deadline;
-        let next = client.waiting.iter().position(is_fresh).filter(|_| client.sent.is_none());
+        let next = client.waiting.iter().position(is_fresh);
         let Some(request) = next.and_then(|at| client.waiting.remove(at)) else { return };
         match job {
             Some(job) => self.write_operation(job, &request),
@@ -274,11 +277,18 @@ impl BinaryWorld {
     fn answerer(&self, client: usize, op: &Op, before: &Received) -> Option<SocketAddrV4> {
         let mut senders =
             self.received_from_data_nodes(client).filter(|(from, bytes)| before.get(from) != Some(bytes));
-        let node = usize::from(senders.next().filter(|_| senders.next().is_none())?.0);
+        let (sender, _) = senders.next()?;
+        if senders.next().is_some() {
+            return None;
+        }
+        let node = usize::from(sender);
         // A follower of etcd or ZooKeeper passes a write on, so the acknowledgement is not its own.
         let forwards =
             op.is_write() && self.programs.get(&node)?.role.is_some_and(|role| role != Role::Primary);
-        let port = self.shared.members[node].ports.first().filter(|_| !forwards)?;
+        if forwards {
+            return None;
+        }
+        let port = self.shared.members[node].ports.first()?;
         Some(SocketAddrV4::new(self.shared.identity_of(node), *port))
     }
 
@@ -349,12 +359,8 @@ impl BinaryWorld {
         if let Some(sent) = sent.filter(|sent| !sent.is_completed) {
             // An error that a client reports may be a refusal, so it does not show that the node took the operation.
             let before = std::mem::take(&mut self.client(node).received);
-            self.complete_by(
-                node,
-                sent.id,
-                outcome,
-                self.answerer(node, &sent.op, &before).filter(|_| is_ok),
-            );
+            let answerer = if is_ok { self.answerer(node, &sent.op, &before) } else { None };
+            self.complete_by(node, sent.id, outcome, answerer);
         }
         self.send_next(node);
     }

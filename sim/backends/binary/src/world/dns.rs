@@ -142,9 +142,10 @@ impl BinaryWorld {
                 continue;
             }
             let (addresses, took) = self.addresses_of(host, &name);
-            let pointer = reversed(&name)
-                .filter(|_| kind == TYPE_PTR)
-                .and_then(|ip| self.shared.container_name(host, ip));
+            let pointer = match reversed(&name) {
+                Some(ip) if kind == TYPE_PTR => self.shared.container_name(host, ip),
+                _ => None,
+            };
             let (is_silent, fails) = self.shared.names.outage_of(host);
             self.see_look_up(host, &name, addresses.first().copied());
             let (code, records) = match pointer {

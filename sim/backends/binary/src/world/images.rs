@@ -304,7 +304,7 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, LoneFailure> {
     };
     let mut lines = LastLines::default();
     String::from_utf8_lossy(&output).lines().for_each(|line| lines.push(line, 0));
-    let exit = ended.filter(|_| linux.problems().is_empty());
+    let exit = if linux.problems().is_empty() { ended } else { None };
     Err(LoneFailure { exit, why: why + &lines.explanation(&linux.take_refused(0)) })
 }
 

@@ -59,8 +59,8 @@ impl LastLines {
 
     pub(super) fn lines(&self) -> Vec<String> {
         let gap = (self.skipped > 0).then(|| format!("... {} more lines ...", self.skipped));
-        let error = self.error.iter().filter(|_| !self.first.is_empty());
-        error.chain(&self.first).chain(&gap).chain(&self.last).cloned().collect()
+        let error = if self.first.is_empty() { None } else { self.error.as_ref() };
+        error.into_iter().chain(&self.first).chain(&gap).chain(&self.last).cloned().collect()
     }
 
     /// The end of a sentence about a program that has failed, with the calls that it was refused.

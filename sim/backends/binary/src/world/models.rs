@@ -143,7 +143,7 @@ impl<S: System> Models for ModelsOf<S> {
                 notes: world.notes,
             },
             wire: self.wire.clone(),
-            user_timeout: self.client_timeout.filter(|_| process.class.is_client()),
+            user_timeout: if process.class.is_client() { self.client_timeout } else { None },
             listeners: BTreeMap::new(),
             sessions: BTreeMap::new(),
             by_socket: BTreeMap::new(),

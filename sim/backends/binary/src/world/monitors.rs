@@ -97,12 +97,8 @@ impl BinaryWorld {
         let real =
             self.programs.get(&key.node).filter(|real| real.job.is_some() && real.starts == key.starts)?;
         match key.monitor {
-            None => real
-                .program
-                .ready
-                .as_ref()
-                .filter(|_| !real.is_ready)
-                .map(|ready| (&ready.query, ready.every)),
+            None if real.is_ready => None,
+            None => real.program.ready.as_ref().map(|ready| (&ready.query, ready.every)),
             Some(at) => real.program.monitors.get(at).map(|monitor| (&monitor.query, monitor.every)),
         }
     }

@@ -46,8 +46,10 @@ pub(super) struct RealNode {
     /// The variables of its last start.
     environment: BTreeMap<String, String>,
     pub(super) log: LogReader,
-    /// The incomplete last line of its standard output, and of its standard error.
-    partial: [Vec<u8>; 2],
+    /// The incomplete last line of its standard output.
+    partial_output: Vec<u8>,
+    /// The incomplete last line of its standard error.
+    partial_error: Vec<u8>,
     pub(super) last_lines: LastLines,
     /// The lines of all its starts before the run, and the first and the last time at which it ended by itself.
     pub(super) start_log: VecDeque<String>,
@@ -60,6 +62,10 @@ pub(super) struct RealNode {
 }
 
 impl RealNode {
+    fn partial_line(&mut self, is_error: bool) -> &mut Vec<u8> {
+        if is_error { &mut self.partial_error } else { &mut self.partial_output }
+    }
+
     pub(super) fn new(mut program: Program, mut additions: Additions, image: Option<Arc<Tree>>) -> RealNode {
         RealNode {
             image,
@@ -78,7 +84,8 @@ impl RealNode {
             log: LogReader::new(
                 std::mem::replace(&mut program.log, Program::new(Command::default()).log).into(),
             ),
-            partial: Default::default(),
+            partial_output: Vec::new(),
+            partial_error: Vec::new(),
             last_lines: LastLines::default(),
             start_log: VecDeque::new(),
             ended_at: None,
@@ -144,7 +151,8 @@ impl BinaryWorld {
         let real = self.real(node);
         real.is_ending = false;
         real.exit = None;
-        real.partial = Default::default();
+        real.partial_output.clear();
+        real.partial_error.clear();
         real.log.restart();
         real.seen = vec![Vec::new(); real.program.monitors.len()];
         real.last_lines = LastLines::default();
@@ -216,9 +224,9 @@ impl BinaryWorld {
         let linux = &mut self.shared.linux;
         linux.kill(node, None);
         let Some(image) = &real.image else { return linux.renew_container(node) };
-        let survivors = real.program.configuration.iter().filter(|_| data == Data::VolumeLost);
+        let survivors = if data == Data::VolumeLost { real.program.configuration.as_slice() } else { &[] };
         let kept: Vec<_> =
-            survivors.filter_map(|path| Some((path, linux.tree(node).read_file(path)?))).collect();
+            survivors.iter().filter_map(|path| Some((path, linux.tree(node).read_file(path)?))).collect();
         linux.replace_tree(node, image);
         kept.into_iter().for_each(|(path, bytes)| linux.tree(node).put_file(path, &bytes));
     }
@@ -245,7 +253,8 @@ impl BinaryWorld {
         let real = self.real(node);
         let Some(job) = real.job else { return };
         let was_ending = std::mem::replace(&mut real.is_ending, true);
-        let Some(hook) = real.program.pre_stop.clone().filter(|_| !was_ending) else {
+        let hook = if was_ending { None } else { real.program.pre_stop.clone() };
+        let Some(hook) = hook else {
             return self.shared.linux.signal_job(job, self.stop_signal(node));
         };
         match self.shared.linux.start_job(node, &hook, false) {
@@ -270,7 +279,7 @@ impl BinaryWorld {
             return;
         }
         for is_error in [false, true] {
-            if !self.real(node).partial[usize::from(is_error)].is_empty() {
+            if !self.real(node).partial_line(is_error).is_empty() {
                 self.read_output(node, is_error, b"\n");
             }
         }
@@ -336,7 +345,7 @@ impl BinaryWorld {
 
     pub(super) fn read_output(&mut self, node: usize, is_error: bool, bytes: &[u8]) {
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
-            let partial = &mut self.real(node).partial[usize::from(is_error)];
+            let partial = self.real(node).partial_line(is_error);
             partial.extend_from_slice(piece);
             if piece.ends_with(b"\n") || partial.len() > LINE_MAX {
                 let line = String::from_utf8_lossy(&std::mem::take(partial)).trim_end().to_owned();
@@ -420,7 +429,11 @@ impl BinaryWorld {
         let sees_host = !self.has_sandbox(*node);
         let mounts = self.programs.values().flat_map(|real| &real.program.mounts);
         let linux = &mut self.shared.linux;
-        mounts.filter(|_| sees_host).for_each(|(host, at)| linux.tree(*node).mount(host, at));
+        if sees_host {
+            for (host, at) in mounts {
+                linux.tree(*node).mount(host, at);
+            }
+        }
         match linux.start_job(*node, command, false) {
             Ok(job) => _ = self.jobs.insert(job, Purpose::Inspection(number)),
             Err(error) => {

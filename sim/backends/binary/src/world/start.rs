@@ -66,7 +66,9 @@ impl BinaryWorld {
         mut watcher: Option<Watcher>,
         watches_after_forming: bool,
     ) {
-        self.watch(watcher.take_if(|_| !watches_after_forming));
+        if !watches_after_forming {
+            self.watch(watcher.take());
+        }
         if let Some(node) = self.await_all(first, |real| real.is_ready) {
             self.fail(
                 node,
@@ -74,7 +76,9 @@ impl BinaryWorld {
             );
         }
         self.form_cluster(first);
-        self.watch(watcher.filter(|_| !self.is_over));
+        if !self.is_over {
+            self.watch(watcher);
+        }
         // This usually takes no time at all, and makes a snapshot possible.
         let limit = self.shared.linux.now() + SECOND;
         while self.shared.linux.lends_memory()
@@ -173,10 +177,10 @@ impl BinaryWorld {
     /// Starts the next of a node's commands, if one is left.
     pub(super) fn run_once(&mut self, node: usize) {
         let real = &self.programs[&node];
-        let Some(command) = real.additions.once.get(real.once.succeeded).filter(|_| !self.is_over).cloned()
-        else {
+        if self.is_over {
             return;
-        };
+        }
+        let Some(command) = real.additions.once.get(real.once.succeeded).cloned() else { return };
         match self.shared.linux.start_job(node, &command, false) {
             Ok(job) => _ = self.jobs.insert(job, Purpose::Once(node)),
             Err(error) => self.fail(node, &format!("cannot run `{}`: {error}", command.program())),

@@ -25,7 +25,8 @@ impl Surveyed {
 impl Servers {
     pub(super) fn take_two_watchers(&mut self) -> Option<TwoWatchers> {
         let applies = self.settings.seed == TwoWatchers::SEED && self.deployment.engine.is_none();
-        self.deployment.two_watchers.take().filter(|_| applies)
+        let watchers = self.deployment.two_watchers.take();
+        if applies { watchers } else { None }
     }
 
     /// Returns the classes and the ports that the members had.

@@ -40,7 +40,11 @@ impl BinaryWorld {
             }
             self.shared.linux.recreate_container(node, managed.spec.sandbox.clone());
         }
-        (upgrade.filter(|_| release.is_new).map_or(&*real.program, |it| &it.program).launch)(start)
+        let program = match upgrade {
+            Some(upgrade) if release.is_new => &upgrade.program,
+            _ => &*real.program,
+        };
+        (program.launch)(start)
     }
 
     /// Returns a problem if nodes were upgraded and the new program never ran, as when a command has the old one's absolute path.

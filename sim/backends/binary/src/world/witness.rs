@@ -54,10 +54,11 @@ impl BinaryWorld {
         for node in 0..self.shared.members.len() {
             let member = self.shared.counterpart(node);
             let is_new = self.shared.main_of(node).is_none() && !self.witness.servers.contains_key(&member);
-            let linux = &mut self.shared.linux;
-            let Some(image) = linux.image_of(node).filter(|_| is_new) else {
+            if !is_new {
                 continue;
-            };
+            }
+            let linux = &mut self.shared.linux;
+            let Some(image) = linux.image_of(node) else { continue };
             let image = image.to_owned();
             let programs = linux.programs_of_servers(node);
             if !programs.is_empty() {

@@ -168,7 +168,9 @@ impl Session {
         if !self.publish(body).await? {
             self.declare_queue().await?;
             let refusal = || Cause::Outage.because("the server routes no message to the queue");
-            self.publish(body).await?.then_some(()).ok_or_else(refusal)?;
+            if !self.publish(body).await? {
+                return Err(refusal());
+            }
         }
         Ok(())
     }

@@ -84,8 +84,11 @@ impl Session {
                 size => body.extend(self.connection.read_exact(size).await?),
             }
         }
-        let fields = packstream::read(&mut &body[..], 0).filter(|_| body[0] & 0xf0 == 0xb0);
-        let fields = fields.ok_or_else(garbled)?;
+        let fields = packstream::read(&mut &body[..], 0).ok_or_else(garbled)?;
+        let is_structure = body[0] & 0xf0 == 0xb0;
+        if !is_structure {
+            return Err(garbled());
+        }
         Ok((body[1], fields[0].clone()))
     }
 

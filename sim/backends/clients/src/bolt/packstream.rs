@@ -36,7 +36,10 @@ pub(super) fn write(value: &Value, out: &mut Vec<u8>) {
 
 /// Takes a value from the front.
 pub(super) fn read(bytes: &mut &[u8], depth: usize) -> Option<Value> {
-    let marker = *bytes.split_off_first().filter(|_| depth < DEPTH_MAX)?;
+    let marker = *bytes.split_off_first()?;
+    if depth >= DEPTH_MAX {
+        return None;
+    }
     // The last two bits of most markers give the width of the number that follows.
     let width = 1 << (marker & 3);
     let mut number =

@@ -87,7 +87,10 @@ impl Session {
     /// Only the statuses 307 and 308 say that a write was not carried out.
     fn redirect(&self, response: &Response, action: &Action) -> Option<Failure> {
         let statuses: &[u16] = if action.is_write() { &[307, 308] } else { &[301, 302, 303, 307, 308] };
-        let location = response.header("location").filter(|_| statuses.contains(&response.status))?;
+        if !statuses.contains(&response.status) {
+            return None;
+        }
+        let location = response.header("location")?;
         let (scheme, port) = if self.login.tls.is_some() { ("https://", 443) } else { ("http://", 80) };
         let (to, path) = match location.strip_prefix(scheme) {
             Some(rest) => {

@@ -47,7 +47,10 @@ fn length(bytes: &mut &[u8]) -> Option<usize> {
 
 /// Takes the fields of a document from the front.
 fn fields(bytes: &mut &[u8], depth: usize) -> Option<Vec<(String, Value)>> {
-    let size = length(bytes)?.checked_sub(4).filter(|_| depth < DEPTH_MAX)?;
+    if depth >= DEPTH_MAX {
+        return None;
+    }
+    let size = length(bytes)?.checked_sub(4)?;
     let mut body = bytes.split_off(..size)?;
     let mut fields = Vec::new();
     while let kind @ 1.. = *body.split_off_first()? {

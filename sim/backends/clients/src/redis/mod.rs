@@ -96,7 +96,7 @@ impl Session {
         session.follows_redirects = matches!(settings.protocol, Protocol::RedisCluster);
         let graph = settings.database.strip_prefix(graph::GRAPH);
         // A graph lies in one slot, so the other shards of a cluster would get no load.
-        session.graph = graph.filter(|_| !session.follows_redirects).map(str::to_owned);
+        session.graph = if session.follows_redirects { None } else { graph.map(str::to_owned) };
         if !settings.database.is_empty() && graph.is_none() {
             session.set_up(&["SELECT", &settings.database]).await?;
         }

@@ -99,9 +99,12 @@ fn open_ports() -> BTreeSet<u16> {
 fn open_port(row: &str) -> Option<u16> {
     const LISTENS: &str = "0A";
     let fields: Vec<&str> = row.split_whitespace().collect();
-    let (address, port) = fields.get(1)?.split_once(':').filter(|_| fields.get(3) == Some(&LISTENS))?;
+    if fields.get(3) != Some(&LISTENS) {
+        return None;
+    }
+    let (address, port) = fields.get(1)?.split_once(':')?;
     let is_loopback = address.ends_with("7F") || address == "00000000000000000000000001000000";
-    u16::from_str_radix(port, 16).ok().filter(|_| !is_loopback)
+    if is_loopback { None } else { u16::from_str_radix(port, 16).ok() }
 }
 
 #[cfg(test)]

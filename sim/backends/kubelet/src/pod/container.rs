@@ -148,7 +148,10 @@ impl Container {
         let earlier = statuses.find(|it| it.name() == spec.name() && it.id().is_some());
         let code =
             |status: view::ContainerStatus<'_>| status.exit_code().map_or(UNKNOWN_EXIT, |code| code as u8);
-        let last = earlier.filter(|_| pod.restart_policy() != "Always").map(|status| (code(status), now));
+        let last = match earlier {
+            Some(status) if pod.restart_policy() != "Always" => Some((code(status), now)),
+            _ => None,
+        };
         let starts = earlier.and_then(view::ContainerStatus::restarts).map_or(0, |count| count + 1);
         Container {
             kind,
@@ -260,7 +263,8 @@ impl Container {
 
     /// Begins to stop it, or shortens its grace period.
     pub(super) fn stop(&mut self, runtime: &mut dyn Runtime, grace: Duration, waits: bool) {
-        let (Some(life), now) = (&mut self.life, runtime.now()) else { return };
+        let Some(life) = &mut self.life else { return };
+        let now = runtime.now();
         let stage = match life.stage {
             Stage::PostStart | Stage::Running => {
                 life.hook.take().into_iter().for_each(|hook| hook.close(runtime));
@@ -297,16 +301,18 @@ impl Container {
 
     /// Returns whether the process has ended, even if the kubelet does not know it yet.
     fn sees_end(&mut self, runtime: &mut dyn Runtime) -> bool {
-        let (Some(life), Some(exit), now) = (&mut self.life, runtime.state(self.node).exit, runtime.now())
-        else {
-            return false;
-        };
+        let Some(life) = &mut self.life else { return false };
+        let Some(exit) = runtime.state(self.node).exit else { return false };
+        let now = runtime.now();
         let longest = if matches!(life.stage, Stage::Signalled { .. }) { Duration::ZERO } else { RELIST };
         let (end, noticed) = *life.end.get_or_insert_with(|| (now, now + runtime.jitter(longest)));
         if is_due(runtime, noticed) {
             let was_stopped = !matches!(life.stage, Stage::PostStart | Stage::Running);
-            let replacement =
-                self.back_off.replacement(self.last.map(|(_, end)| end), now).filter(|_| life.is_replaced);
+            let replacement = if life.is_replaced {
+                self.back_off.replacement(self.last.map(|(_, end)| end), now)
+            } else {
+                None
+            };
             self.restart = replacement
                 .unwrap_or_else(|| self.back_off.restart_after(end, now, |most| runtime.jitter(most)));
             self.close(runtime);
@@ -323,7 +329,9 @@ impl Container {
 
     /// Takes its hooks and its stop as far as they can go now. An error is the note with which it must be stopped.
     fn advance(&mut self, place: &mut Place<'_>, spec: view::Container<'_>) -> Result<(), String> {
-        let (Some(life), node, now) = (&mut self.life, self.node, place.runtime.now()) else { return Ok(()) };
+        let Some(life) = &mut self.life else { return Ok(()) };
+        let node = self.node;
+        let now = place.runtime.now();
         let mut run_hook =
             |place: &mut Place<'_>, hook: Option<view::Action<'_>>, deadline: Duration| match hook {
                 Some(action) if life.hook.is_some() || deadline > now => {
@@ -373,8 +381,10 @@ impl Container {
         spec: view::Container<'_>,
         is_deleted: bool,
     ) -> Option<(String, Option<Duration>)> {
-        let stage =
-            self.life.as_ref().map(|life| life.stage).filter(|_| self.listed.starts == self.starts)?;
+        if self.listed.starts != self.starts {
+            return None;
+        }
+        let stage = self.life.as_ref()?.stage;
         let may_stop = stage == Stage::Running && !is_deleted;
         if may_stop && !self.startup.passes() {
             self.startup.step(place, self.node, spec);

@@ -55,7 +55,7 @@ fn links_of(service: &Value) -> Vec<(String, String)> {
 
 fn resource(container: view::Container<'_>, reference: view::ResourceField<'_>) -> String {
     let (kind, name) = reference.resource().split_once('.').unwrap_or_default();
-    let of_node = thousandths(&capacity()[name]).filter(|_| kind == "limits");
+    let of_node = if kind == "limits" { thousandths(&capacity()[name]) } else { None };
     let divisor = thousandths(reference.divisor()).filter(|divisor| *divisor > 0).unwrap_or(1_000);
     thousandths(&container.resources()[kind][name]).or(of_node).unwrap_or(0).div_ceil(divisor).to_string()
 }

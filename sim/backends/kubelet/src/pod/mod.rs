@@ -211,9 +211,10 @@ impl Pod {
         if self.containers.iter().any(Container::blocks_pod) {
             return Ok(());
         }
-        let reach =
-            self.containers.iter().position(|it| !it.lets_next_start()).filter(|_| !self.is_initialized());
-        let mut allowed = 0..reach.map_or(self.containers.len(), |at| at + 1);
+        let mut allowed = match self.containers.iter().position(|it| !it.lets_next_start()) {
+            Some(blocking) if !self.is_initialized() => 0..blocking + 1,
+            _ => 0..self.containers.len(),
+        };
         let Some(at) = allowed.find(|at| self.containers[*at].is_due(context.runtime, &self.object)) else {
             return Ok(());
         };

@@ -35,10 +35,11 @@ impl Pod {
                 _ => [&image.config.entrypoint[..], &image.config.command].concat(),
             });
         let (short, full) = host_names(&pod);
-        let mut sandbox = Sandbox::new(
-            image.clone(),
-            full.filter(|_| view::Pod(&pod).has_full_hostname()).unwrap_or(short),
-        );
+        let hostname = match full {
+            Some(full) if view::Pod(&pod).has_full_hostname() => full,
+            _ => short,
+        };
+        let mut sandbox = Sandbox::new(image.clone(), hostname);
         apply_security(&mut sandbox, view::Pod(&pod).security(), container.security())?;
         apply_namespaces(&mut sandbox, view::Pod(&pod));
         sandbox.working_directory =

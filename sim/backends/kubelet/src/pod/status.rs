@@ -78,7 +78,9 @@ impl Pod {
                 is_due(runtime, at)
             }
         };
-        lists_at.take_if(|_| is_listed || is_busy || !has_changed);
+        if is_listed || is_busy || !has_changed {
+            *lists_at = None;
+        }
         if is_listed {
             self.containers.iter_mut().for_each(|it| it.list(runtime));
             runtime.wake_at(runtime.now());

@@ -50,14 +50,19 @@ impl Pod {
             let usual_mode = volume.files().and_then(|it| it.default_mode());
             let is_in_memory = volume.files().is_some() || volume.medium() == "Memory";
             // On a disk, `sizeLimit` refuses no write. The kubelet evicts the pod instead.
-            let size = bytes_of(volume.size_limit()).filter(|_| is_in_memory);
-            self.volume_sizes.extend(size.map(|size| (name.to_owned(), size)));
+            if is_in_memory && let Some(size) = bytes_of(volume.size_limit()) {
+                self.volume_sizes.insert(name.to_owned(), size);
+            }
             let mut files = Vec::new();
             for source in volume.projections().chain([volume.own_projection()]) {
                 files.extend(self.files_of(source, usual_mode.unwrap_or(0o644) as u32, context)?);
             }
             // `SetVolumeOwnership` in `pkg/volume/volume_linux.go` lets the group read these files, and write to other volumes.
-            files.iter_mut().filter(|_| group.is_some()).for_each(|(.., mode)| *mode |= 0o440);
+            if group.is_some() {
+                for (.., mode) in &mut files {
+                    *mode |= 0o440;
+                }
+            }
             let (own_name, mode_and_group) = match volume.host_path() {
                 Some(path) => (format!("{}:{path}", context.machine.name), (0o755, 0)),
                 None => {

@@ -72,9 +72,12 @@ impl Policies {
             && placed().zip(&self.endpoints).all(|((slot, (address, _)), known)| {
                 Rc::ptr_eq(&slot.pod, &known.pod) && address == known.address
             });
-        let routes = services.routes.iter().filter(|_| settings.has_outside_clients);
-        let entrances: BTreeSet<Ipv4Addr> =
-            routes.flat_map(|it| it.entrances(settings.nodes)).map(|it| *it.ip()).collect();
+        let mut entrances: BTreeSet<Ipv4Addr> = BTreeSet::new();
+        if settings.has_outside_clients {
+            entrances.extend(
+                services.routes.iter().flat_map(|it| it.entrances(settings.nodes)).map(|it| *it.ip()),
+            );
+        }
         let is_same = has_same_pods && self.entrances == entrances;
         if self.policies.step(runtime) | self.namespaces.step(runtime) || !is_same {
             self.entrances = entrances;

@@ -105,19 +105,24 @@ impl<'a> Rules<'a> {
         let is_meant =
             |it: &&Endpoint| peers.is_empty() || peers.iter().any(|peer| self.is_meant(peer, policy, it));
         let pods = self.endpoints.iter().filter(is_meant).map(|it| (it.address..=it.address, &*it.pod));
-        let blocks = peers.iter().flat_map(|peer| addresses_in(&peer["ipBlock"]));
+        let mut others = Vec::from_iter(peers.iter().flat_map(|peer| addresses_in(&peer["ipBlock"])));
+        if peers.is_empty() {
+            others.push(EVERYWHERE);
+        }
         // The clients stand for an application, which is not in the manifests and so has no labels that a rule could select.
-        let clients = self.entrances.iter().map(|ip| *ip..=*ip).chain([CLIENTS]).filter(|_| is_inbound);
-        let others = blocks.chain(peers.is_empty().then_some(EVERYWHERE)).chain(clients);
+        if is_inbound {
+            others.extend(self.entrances.iter().map(|ip| *ip..=*ip));
+            others.push(CLIENTS);
+        }
         let permits = |(addresses, peer): (Addresses, &Value)| {
             let ports = ports_of(rule, if is_inbound { pod } else { peer }).into_iter();
             ports.map(move |(protocol, ports)| Permit::new(addresses.clone(), protocol, ports))
         };
-        pods.chain(others.map(|addresses| (addresses, &Value::Null))).flat_map(permits).collect()
+        pods.chain(others.into_iter().map(|addresses| (addresses, &Value::Null))).flat_map(permits).collect()
     }
 
     pub(super) fn filter_of(&self, Endpoint { pod, node_address, .. }: &Endpoint) -> Filter {
-        let permits = |(is_inbound, field): (bool, &str)| {
+        let permits = |is_inbound: bool, field: &str| {
             let policies = Some(self.isolating(pod, is_inbound)).filter(|all| !all.is_empty())?;
             // No policy blocks the traffic between a pod and its node, so probes always arrive.
             let of_node = |(_, protocol)| Permit::new(*node_address..=*node_address, protocol, 0..=u16::MAX);
@@ -129,7 +134,8 @@ impl<'a> Rules<'a> {
             Some(permits)
         };
         let mut filter = Filter::default();
-        [filter.inbound, filter.outbound] = [(true, "ingress"), (false, "egress")].map(permits);
+        filter.inbound = permits(true, "ingress");
+        filter.outbound = permits(false, "egress");
         filter
     }
 }

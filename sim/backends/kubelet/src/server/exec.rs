@@ -119,7 +119,10 @@ impl Exec {
     }
 
     fn write(&self, channel: u8, bytes: &[u8], output: &mut Vec<u8>) {
-        for part in bytes.chunks(FRAME_MAX).filter(|_| self.channels.contains(&channel)) {
+        if !self.channels.contains(&channel) {
+            return;
+        }
+        for part in bytes.chunks(FRAME_MAX) {
             match &self.framing {
                 Framing::Spdy(spdy) => spdy.write(channel, part, output),
                 Framing::WebSocket(_) => WebSocket::write(channel, part, output),

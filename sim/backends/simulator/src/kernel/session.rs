@@ -434,7 +434,10 @@ impl<S: System> Kernel<S> {
         if self.processes[node].class.is_client() {
             return self.tcp_user_timeout;
         }
-        S::user_timeout(kind).filter(|_| side == Side::Dialler).map(|span| span.as_micros() as u64)
+        if side != Side::Dialler {
+            return None;
+        }
+        S::user_timeout(kind).map(|span| span.as_micros() as u64)
     }
 
     /// Starts retransmitting data that has arrived but whose acknowledgement cannot return. This is modelled
@@ -612,7 +615,9 @@ impl<S: System> Kernel<S> {
         let conn = self.conn(id);
         let receiver = conn.end(to).map(|end| end.node);
         let sender = conn.end(to.other()).map(|end| end.node);
-        if let (Some(from), Some(to)) = (sender, receiver) {
+        if let Some(from) = sender
+            && let Some(to) = receiver
+        {
             let from = NodeIndex(from);
             let to = NodeIndex(to);
             self.happenings.push(Happening::Message { sent: SimTime(sent), from, to, label });
@@ -732,8 +737,10 @@ impl<S: System> Kernel<S> {
 
     pub(super) fn retransmit(&mut self, id: ConnId, from: Side) {
         // Data that was queued during a dial is not retransmitted. It is sent when the dial is answered.
-        let unanswered = from == Side::Dialler && !self.conn(id).answered;
-        let Some(pair) = self.pair(id, from).filter(|_| !unanswered) else { return };
+        if from == Side::Dialler && !self.conn(id).answered {
+            return;
+        }
+        let Some(pair) = self.pair(id, from) else { return };
         let host_answers = self.hosts[usize::from(pair.1.0)].running;
         let last_arrival = self.conn(id).end(from).map_or(0, |end| end.last_arrival);
         if last_arrival >= self.now && self.has_gap(id, from) {

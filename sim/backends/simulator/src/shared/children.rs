@@ -58,7 +58,8 @@ impl Children {
             None => (0, NOT_FOUND),
         };
         *run += 1;
-        let renames = self.programs.get(path).and_then(|program| program.renames).filter(|_| code == 0);
+        let renames =
+            if code == 0 { self.programs.get(path).and_then(|program| program.renames) } else { None };
         let renames =
             renames.and_then(|(name, to)| Some((arguments.get(name)?.clone(), ip(arguments.get(to)?)?)));
         let due = now + takes;

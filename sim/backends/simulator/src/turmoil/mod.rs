@@ -644,7 +644,9 @@ impl<S: System> Turmoil<S> {
                 self.names.borrow_mut().everywhere(&name, Resolution::Ip(ip));
             }
             let process = self.process(over.node.0);
-            if let (true, Some(handle)) = (process.incarnation == over.incarnation, &process.handle) {
+            if process.incarnation == over.incarnation
+                && let Some(handle) = &process.handle
+            {
                 handle.child_ended(over.child, over.ended);
             }
         }

@@ -164,7 +164,7 @@ impl Linux {
     ) -> Result<SocketAddr, Errno> {
         let mut from = self.net.source_address(socket, to).map_err(errno_of)?;
         let is_open = self.net.local_address(socket).is_some_and(|local| local.ip() != from.ip());
-        let for_groups = self.multicast_source(id).filter(|_| to.ip().is_multicast() && is_open);
+        let for_groups = if to.ip().is_multicast() && is_open { self.multicast_source(id) } else { None };
         if let Some(ip) = chosen.or(for_groups).filter(|ip| ip.is_ipv4() == to.is_ipv4()) {
             from.set_ip(
                 Some(ip).filter(|ip| self.net.holds(self.host_of_file(id), *ip)).ok_or(Errno::NETUNREACH)?,

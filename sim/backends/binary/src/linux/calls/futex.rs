@@ -11,8 +11,11 @@ use rustix::io::Errno;
 
 impl Linux {
     pub(super) fn futex_key(&self, id: ProcessId, address: u64, is_private: bool) -> Channel {
+        if is_private {
+            return Channel::Futex(FutexKey::Private(id, address));
+        }
         let process = &self.processes[id];
-        let mut mappings = process.shared_mappings.iter().filter(|_| !is_private);
+        let mut mappings = process.shared_mappings.iter();
         Channel::Futex(match mappings.find(|mapping| (mapping.start..mapping.end).contains(&address)) {
             Some(mapping) => FutexKey::Shared(
                 self.stores.key(process.node),
@@ -74,7 +77,7 @@ impl Linux {
         timeout_of: fn(u64) -> Timeout,
     ) -> Reply {
         let has_waited = call.timeout.is_some();
-        let (word, given) = self.copied_futex().filter(|_| !has_waited).unzip();
+        let (word, given) = if has_waited { (None, None) } else { self.copied_futex().unzip() };
         let timeout = call.timeout(|| match given {
             _ if time == 0 => Ok(Timeout::Never),
             Some([seconds, fraction]) => nanos(seconds, fraction, SECOND).map(timeout_of),

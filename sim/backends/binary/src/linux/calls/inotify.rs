@@ -192,7 +192,7 @@ impl Linux {
                 self.tell_watches(node, *folder, IN_DELETE | self.kind_of(node, *inode), (0, name));
             }
             ([(source, from, swapped), (target, to, Some(moved))], [_, replaced]) => {
-                let replaced = replaced.filter(|_| swapped.is_none());
+                let replaced = if swapped.is_none() { *replaced } else { None };
                 self.report_move(node, *moved, [(*source, from), (*target, to)], replaced);
                 swapped
                     .iter()

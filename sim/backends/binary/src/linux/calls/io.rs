@@ -138,7 +138,9 @@ impl Linux {
                     self.charge_read(call.thread, inode, length);
                     self.weigh_input(call, id, &buffers, length);
                 }
-                if let (Kind::Regular { offset, .. }, None) = (&mut self.files[id].kind, at) {
+                if at.is_none()
+                    && let Kind::Regular { offset, .. } = &mut self.files[id].kind
+                {
                     *offset += length as u64;
                 }
                 length
@@ -304,7 +306,10 @@ impl Linux {
             };
         }
         self.touch(call, inode);
-        if let (Kind::Regular { offset, .. }, None, false) = (&mut self.files[id].kind, at, fails) {
+        if at.is_none()
+            && !fails
+            && let Kind::Regular { offset, .. } = &mut self.files[id].kind
+        {
             *offset = start + call.progress as u64;
         }
         if is_synced {
@@ -505,7 +510,9 @@ impl Linux {
                 let base = if whence == SEEK_CUR { *position as i64 } else { 0 };
                 let target = base.checked_add(distance).filter(|target| *target >= 0 && whence <= SEEK_CUR);
                 *position = target.ok_or(Errno::INVAL)? as usize;
-                entries.take_if(|_| whence == SEEK_SET && distance == 0);
+                if whence == SEEK_SET && distance == 0 {
+                    *entries = None;
+                }
                 return Ok(*position as u64);
             }
             Kind::Device(..)

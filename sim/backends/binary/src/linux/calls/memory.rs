@@ -69,7 +69,7 @@ impl Linux {
                 if writes && is_sealed {
                     return Err(Errno::PERM.into());
                 }
-                let writer = id.filter(|_| is_shared && can_write && !is_sealed);
+                let writer = if is_shared && can_write && !is_sealed { id } else { None };
                 let address =
                     if address == 0 && path == b"/etc/ld.so.cache" { LOADER_CACHE } else { address };
                 let start =

@@ -189,12 +189,14 @@ impl Linux {
             let earlier = call.progress;
             call.progress += length;
             if !waits_for_all || length == 0 || !files.is_empty() || call.progress == buffers.len() {
+                let from = match peer {
+                    Some(peer) if !is_empty || earlier > 0 => Address::Unix(peer),
+                    _ => Address::Unspecified,
+                };
                 return Ok(Received {
                     length: earlier + length,
                     whole: earlier + whole,
-                    from: peer
-                        .filter(|_| !is_empty || earlier > 0)
-                        .map_or(Address::Unspecified, Address::Unix),
+                    from,
                     files,
                     control: self.credentials(id).into_iter().collect(),
                 });

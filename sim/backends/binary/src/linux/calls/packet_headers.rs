@@ -16,7 +16,7 @@ impl Linux {
         given: &[ControlMessage],
         datagram: &mut Datagram,
     ) -> Result<(), Errno> {
-        let (level, hop_message, hop_options, class) = match datagram.to.is_ipv4() {
+        let (level, hop_message, [unicast_hops, multicast_hops], class) = match datagram.to.is_ipv4() {
             true => (IP, IP_TTL, [IP_TTL, IP_MULTICAST_TTL], IP_TOS),
             false => (IPV6, IPV6_HOPLIMIT, [IPV6_UNICAST_HOPS, IPV6_MULTICAST_HOPS], IPV6_TCLASS),
         };
@@ -25,7 +25,8 @@ impl Linux {
             let chosen = chosen.map(|(name, data)| value_of(*name, data)).transpose()?.flatten();
             Ok(chosen.unwrap_or(self.int_option(id, (level, option)) as u8))
         };
-        datagram.hop_limit = field(hop_message, hop_options[usize::from(datagram.to.ip().is_multicast())])?;
+        let hop_option = if datagram.to.ip().is_multicast() { multicast_hops } else { unicast_hops };
+        datagram.hop_limit = field(hop_message, hop_option)?;
         datagram.traffic_class = field(class, class)?;
         Ok(())
     }

@@ -123,7 +123,10 @@ impl Linux {
     /// The place of a new name. Only that of a new folder may end with a slash.
     fn vacancy(&mut self, call: &Call, at: At, is_directory: bool) -> Result<(InodeId, Vec<u8>), Errno> {
         let name = self.last_name(call, at)?;
-        let place = name.place.filter(|_| name.target.is_none()).ok_or(Errno::EXIST)?;
+        if name.target.is_some() {
+            return Err(Errno::EXIST);
+        }
+        let place = name.place.ok_or(Errno::EXIST)?;
         let is_removed = self.stores[call.node].tree.inode(place.0).links == 0;
         if is_removed || name.ends_with_slash && !is_directory { Err(Errno::NOENT) } else { Ok(place) }
     }
@@ -244,8 +247,11 @@ impl Linux {
             Target::Proc(name) => format!("/proc{name}").into(),
             _ => path.clone(),
         });
-        self.opened_at_start
-            .extend(shown.iter().filter(|_| self.learns_passwords).map(|it| (call.node, it.clone())));
+        if self.learns_passwords
+            && let Some(shown) = &shown
+        {
+            self.opened_at_start.insert((call.node, shown.clone()));
+        }
         let kind = match target {
             _ if flags & O_DIRECTORY != 0 && !is_directory => return Err(Errno::NOTDIR.into()),
             _ if flags & O_PATH != 0 => Kind::Path(target),
@@ -488,8 +494,10 @@ impl Linux {
         let tree = &self.stores[call.node].tree;
         let is_directory = tree.directory(moved).is_some();
         // A slash asks for a folder: under the new name, the one that a swap takes from there, or else the one that moves.
-        let target_is_directory =
-            replaced.filter(|_| swaps).map_or(is_directory, |it| tree.directory(it).is_some());
+        let target_is_directory = match replaced {
+            Some(replaced) if swaps => tree.directory(replaced).is_some(),
+            _ => is_directory,
+        };
         match replaced {
             None if swaps || tree.inode(target).links == 0 => Err(Errno::NOENT),
             Some(_) if keeps => Err(Errno::EXIST),

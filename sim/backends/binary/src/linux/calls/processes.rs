@@ -80,9 +80,10 @@ impl Linux {
                 .write_optional(if flags & CLONE_PARENT_SETTID == 0 { 0 } else { parent_tid }, &tid);
             call.progress = thread.tid as usize;
         }
-        let child =
-            self.process_numbered(call.node, call.progress as i32).filter(|_| flags & CLONE_VFORK != 0);
-        if child.is_some_and(|child| self.processes[child].borrows_memory) {
+        if flags & CLONE_VFORK != 0
+            && let Some(child) = self.process_numbered(call.node, call.progress as i32)
+            && self.processes[child].borrows_memory
+        {
             return Err(self.wait_for(call, &[Channel::Children(call.process)], OnSignal::Defer));
         }
         Ok(call.progress as u64)

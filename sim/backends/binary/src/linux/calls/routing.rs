@@ -126,10 +126,14 @@ impl Linux {
             (RTM_GETLINK, true) => (RTM_NEWLINK, self.interfaces(host).iter().map(link_message).collect()),
             (RTM_GETLINK, false) => (RTM_NEWLINK, vec![link_message(&self.named_link(host, request)?)]),
             (RTM_GETADDR, true) => {
-                let ipv4 = self.addresses(host);
-                let ipv6 = self.ipv6_addresses(host);
-                let ipv6 = ipv6.iter().filter(|_| family != AF_INET).map(ipv6_address_message);
-                (RTM_NEWADDR, ipv4.iter().filter(|_| wants_ipv4).map(address_message).chain(ipv6).collect())
+                let mut messages = Vec::new();
+                if wants_ipv4 {
+                    messages.extend(self.addresses(host).iter().map(address_message));
+                }
+                if family != AF_INET {
+                    messages.extend(self.ipv6_addresses(host).iter().map(ipv6_address_message));
+                }
+                (RTM_NEWADDR, messages)
             }
             (RTM_GETROUTE, true) if wants_ipv4 => (RTM_NEWROUTE, self.routes(host)),
             (RTM_GETROUTE, false) if family == AF_INET => {
@@ -232,7 +236,10 @@ impl Linux {
     /// The address that `RTM_NEWADDR` describes.
     fn wanted_address(&mut self, host: HostIndex, request: &Request) -> Result<InterfaceAddress, Halt> {
         let [_, prefix, flags, scope] = bytes_at(request.body, 0)?;
-        let ip = ip_detail(request, IFA_LOCAL)?.filter(|_| prefix <= 32).ok_or(Errno::INVAL)?;
+        let ip = ip_detail(request, IFA_LOCAL)?.ok_or(Errno::INVAL)?;
+        if prefix > 32 {
+            return Err(Errno::INVAL.into());
+        }
         let interface = self.interface_at(host, word_at(request.body, 4)?)?;
         let label = detail(request, IFA_LABEL).map_or(interface.name.as_bytes(), until_zero).to_vec();
         if label.len() >= IFNAMSIZ as usize {

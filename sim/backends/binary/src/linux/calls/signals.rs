@@ -136,10 +136,12 @@ impl Linux {
         receivers.retain(|receiver| self.may_signal(call, *receiver, signal));
         permit(!receivers.is_empty() || target == -1)?;
         let info = self.sent_by(call, signal, SI_USER as i32);
-        receivers
-            .into_iter()
-            .filter(|_| signal != 0)
-            .for_each(|receiver| self.send_signal(receiver, None, info));
+        // The signal 0 only asks whether a receiver exists.
+        if signal != 0 {
+            for receiver in receivers {
+                self.send_signal(receiver, None, info);
+            }
+        }
         Ok(0)
     }
 

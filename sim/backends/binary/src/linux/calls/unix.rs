@@ -218,9 +218,10 @@ impl Linux {
 
     pub(super) fn shutdown_unix(&mut self, id: FileId, reads: bool, writes: bool) {
         let UnixSocket { ends: Ends { input, output }, socket_type, .. } = *self.unix_socket(id);
+        let input = if reads { input } else { None };
         // The peer of a datagram socket is not told that no more will come.
-        let output = output.filter(|_| writes && socket_type != SOCK_DGRAM);
-        for pipe in input.filter(|_| reads).into_iter().chain(output) {
+        let output = if writes && socket_type != SOCK_DGRAM { output } else { None };
+        for pipe in input.into_iter().chain(output) {
             self.pipes[pipe].is_shut = true;
             self.notify(Channel::PipeData(pipe));
             self.notify(Channel::PipeRoom(pipe));

@@ -97,7 +97,10 @@ impl Linux {
         let volume = |mount: &crate::Mount| {
             let name = super::file_systems::volume_name(mount)?;
             let is_named = matches!(name, VolumeName::Named(_));
-            let root = *self.volumes.get(&name).filter(|_| is_named || !mount.is_read_only)?;
+            if !is_named && mount.is_read_only {
+                return None;
+            }
+            let root = *self.volumes.get(&name)?;
             let is_folder =
                 matches!(self.stores[node].tree.inode(root).body, crate::linux::fs::Body::Directory(_));
             is_folder.then(|| Volume { root, path: mount.target.clone(), is_named })

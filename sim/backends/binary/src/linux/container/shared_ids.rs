@@ -24,9 +24,10 @@ pub(in crate::linux) struct SharedIds {
 impl Linux {
     /// Starts the `pause` of a container's pod, if the sandbox asks for one and the pod has none yet.
     pub(super) fn start_pause(&mut self, node: usize) {
-        let owner =
-            self.sandbox(node).and_then(|it| it.pause_owner).filter(|_| self.pause_of(node).is_none());
-        let Some((user, group)) = owner else { return };
+        let Some((user, group)) = self.sandbox(node).and_then(|it| it.pause_owner) else { return };
+        if self.pause_of(node).is_some() {
+            return;
+        }
         let credentials = Credentials::new(Owner { user, group }, Vec::new(), 0);
         let pause = self.processes.insert(Process {
             executable: PAUSE.into(),
@@ -98,7 +99,8 @@ impl Linux {
         reader: ProcessId,
         link: &Target,
     ) -> Result<Option<Target>, Errno> {
-        let (Target::Proc(path), own) = (link, self.processes[reader].node) else { return Ok(None) };
+        let Target::Proc(path) = link else { return Ok(None) };
+        let own = self.processes[reader].node;
         let subject = self.proc_subject(reader, path);
         let Some((id, rest)) =
             subject.filter(|(id, _)| self.processes[*id].node != own || self.is_pause(*id))

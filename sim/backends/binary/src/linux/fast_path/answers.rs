@@ -100,9 +100,10 @@ impl Linux {
         let key = |address| Channel::Futex(FutexKey::Private(self.threads[id].process, address));
         let mut at = field::FUTEXES;
         for (channel, waiters) in self.waiters.range(key(0)..=key(u64::MAX)) {
-            let (Channel::Futex(FutexKey::Private(_, address)), ..field::NATIVE_DATA) = (channel, at) else {
+            let Channel::Futex(FutexKey::Private(_, address)) = channel else { return None };
+            if at >= field::NATIVE_DATA {
                 return None;
-            };
+            }
             self.supervisor.page.set(at, *address);
             self.supervisor.page.set(at + 8, waiters.len() as u64);
             at += 16;

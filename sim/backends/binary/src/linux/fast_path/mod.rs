@@ -105,8 +105,10 @@ impl Linux {
         let thread = &mut self.threads[id];
         let process = &mut self.processes[owner];
         // A site that is not patched would not take the offer.
-        thread.fast_path.reading = read_ahead::Reading::after(call, thread.fast_path.reading)
-            .filter(|_| thread.tracee.next_instruction().is_none());
+        thread.fast_path.reading = match read_ahead::Reading::after(call, thread.fast_path.reading) {
+            Some(reading) if thread.tracee.next_instruction().is_none() => Some(reading),
+            _ => None,
+        };
         let Some(returns_to) = thread.tracee.next_instruction() else { return };
         // Memory that is only borrowed belongs to another process.
         if process.borrows_memory {
@@ -115,7 +117,10 @@ impl Linux {
         let calls = process.fast_path.sites.entry(returns_to).or_default();
         *calls = calls.saturating_add(1);
         let is_due = (*calls).is_multiple_of(PATCH_AFTER) && (*calls / PATCH_AFTER).is_power_of_two();
-        let Some(trampolines) = process.fast_path.trampolines.as_mut().filter(|_| is_due) else { return };
+        if !is_due {
+            return;
+        }
+        let Some(trampolines) = &mut process.fast_path.trampolines else { return };
         let memory = thread.tracee.memory();
         if !UNPATCHED.iter().any(|it| it.id() as u64 == call.number)
             && trampolines.patch_in_place(memory, returns_to, call.number).is_some()
@@ -192,9 +197,11 @@ impl Linux {
 
     /// Takes the stub's copy of the span if there is one, and otherwise reads it at `address`.
     pub(super) fn span_of_sleep(&self, call: &Call, address: u64) -> rustix::io::Result<u64> {
-        match self.copied_futex().filter(|_| call.number == Sysno::nanosleep.id() as u64) {
-            Some((_, [_, nanos])) => Ok(nanos.min(super::SECOND)),
-            None => super::abi::read_timespec(call.memory, address),
+        match self.copied_futex() {
+            Some((_, [_, nanos])) if call.number == Sysno::nanosleep.id() as u64 => {
+                Ok(nanos.min(super::SECOND))
+            }
+            _ => super::abi::read_timespec(call.memory, address),
         }
     }
 

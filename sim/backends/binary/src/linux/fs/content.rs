@@ -159,7 +159,9 @@ impl Content {
 
     /// Closes the real file until it is needed again.
     pub fn close(&mut self) {
-        self.handle.take_if(|_| !matches!(self.source, Source::Memory(_)));
+        if !matches!(self.source, Source::Memory(_)) {
+            self.handle = None;
+        }
     }
 
     pub fn delete(self) {

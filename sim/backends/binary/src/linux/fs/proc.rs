@@ -189,11 +189,13 @@ impl Linux {
     pub fn proc_names(&self, reader: ProcessId, path: &str) -> Vec<String> {
         if let Some((id, rest)) = self.proc_subject(reader, path) {
             let process = &self.processes[id];
+            let container_links: &[&str] =
+                if self.is_container(process.node) { &["environ", "root"] } else { &[] };
             return match rest {
                 "" => PROCESS_FILES
                     .iter()
                     .chain(&["cwd", "exe", "fd", "task"])
-                    .chain(["environ", "root"].iter().filter(|_| self.is_container(process.node)))
+                    .chain(container_links)
                     .map(|name| (*name).to_owned())
                     .collect(),
                 "fd" => process.descriptors.open().map(|(number, _)| number.to_string()).collect(),

@@ -26,7 +26,7 @@ impl Linux {
     fn holder_of(&self, node: usize, path: &str) -> HostIndex {
         let host = self.nodes[node].host;
         let is_own = OF_NAMESPACES.iter().any(|it| path.starts_with(it));
-        self.pod_machines.get(&host).copied().filter(|_| !is_own).unwrap_or(host)
+        if is_own { host } else { self.pod_machines.get(&host).copied().unwrap_or(host) }
     }
 
     pub(in crate::linux) fn setting(&self, node: usize, path: &str) -> Option<&str> {
@@ -59,7 +59,8 @@ impl Linux {
         let (path, first) = sysctls::find(path).ok_or(Errno::INVAL)?;
         // A text stays a text, even if it has been given a value that looks like a number.
         let is_text = first.starts_with(char::is_alphabetic);
-        let value = changed(self.setting(node, path).filter(|_| !is_text).unwrap_or(first), text)?;
+        let present = if is_text { first } else { self.setting(node, path).unwrap_or(first) };
+        let value = changed(present, text)?;
         if !sysctls::is_simulated(path, &value) {
             return Err(self.refuse(cases::TCP_RETRIES));
         }

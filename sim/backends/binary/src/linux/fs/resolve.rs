@@ -109,7 +109,10 @@ impl Linux {
                 return Err(Errno::ISDIR);
             }
             let follows = !is_last || wants_directory || matches!(follow, Follow::Yes | Follow::ToCreate);
-            let Some(target) = found.target.as_ref().filter(|_| follows) else { continue };
+            if !follows {
+                continue;
+            }
+            let Some(target) = &found.target else { continue };
             self.check_inspection(process, target)?;
             if let Some(foreign) = self.follow_foreign_link(process, target)? {
                 limits.check_link(target)?;

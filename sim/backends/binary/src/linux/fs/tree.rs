@@ -357,7 +357,11 @@ impl Tree {
 
     /// The parent of a directory and its name there, unless it is the root of a file system.
     pub(super) fn place_of(&self, id: InodeId) -> Option<(InodeId, &[u8])> {
-        self.directory(id).filter(|_| self.inode(id).file_system != id).map(|it| (it.parent, &it.name[..]))
+        let directory = self.directory(id)?;
+        if self.inode(id).file_system == id {
+            return None;
+        }
+        Some((directory.parent, &directory.name))
     }
 
     /// Whether `inner` is the directory `outer` or lies below it.

@@ -424,7 +424,10 @@ impl BinaryWorld {
 
     fn announce_checks(&mut self) {
         let passed_at = self.application.repeaters.iter().map(|it| it.passed_at).min().flatten();
-        let passed_at = passed_at.filter(|_| !self.awaits_container()).map(|at| self.time_of_run(at));
+        let passed_at = match passed_at {
+            Some(at) if !self.awaits_container() => Some(self.time_of_run(at)),
+            _ => None,
+        };
         self.shared.happenings.push(Happening::Checked { passed_at });
     }
 }

@@ -109,7 +109,11 @@ impl Driver {
             _ => None,
         });
         let next = look_ups.chain(self.client.state().wake_at().map(|at| at.as_nanos() as u64)).min();
-        progress.wake_at = next.filter(|_| std::mem::replace(&mut self.planned_wake, next) != next);
+        progress.wake_at = None;
+        if next.is_some() && next != self.planned_wake {
+            self.planned_wake = next;
+            progress.wake_at = next;
+        }
         progress
     }
 

@@ -69,7 +69,10 @@ impl Shared {
             is_down && !managed.is_job && managed.spec.gateway == own.spec.gateway
         };
         let free = Vec::from_iter(self.movable().map(|(other, _)| other).filter(is_free));
-        free.iter().filter(|_| free.contains(&node)).map(|other| self.members[*other].host).collect()
+        if !free.contains(&node) {
+            return Vec::new();
+        }
+        free.iter().map(|other| self.members[*other].host).collect()
     }
 
     /// The container that had the address gets this one's, and chooses again when it starts.

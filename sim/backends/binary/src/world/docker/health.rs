@@ -31,7 +31,10 @@ impl BinaryWorld {
     /// The check of a running container, and whether that is still starting within its start period.
     fn health_check_of(&self, node: usize) -> Option<(HealthCheck, bool)> {
         let managed = &self.shared.containers[&node];
-        let check = managed.spec.health_check.clone().filter(|_| self.takes_commands(node))?;
+        let check = managed.spec.health_check.clone()?;
+        if !self.takes_commands(node) {
+            return None;
+        }
         let is_early =
             u128::from(self.shared.linux.now() - managed.started_at) < check.start_period.as_nanos();
         Some((check, is_early && managed.health.verdict.is_none()))

@@ -176,7 +176,7 @@ impl BinaryWorld {
                     }
                 }
             }
-            if let Some(time) = self.managed(node).first_start.take_if(|_| is_due) {
+            if is_due && let Some(time) = self.managed(node).first_start.take() {
                 // Docker registers the names before it starts the process, so containers that start together find each other.
                 self.managed(node).is_attached = true;
                 self.plan_after(time, Task::Start(node));
@@ -186,7 +186,8 @@ impl BinaryWorld {
 
     fn meets(&self, node: usize, condition: Condition) -> Result<bool, String> {
         let managed = &self.shared.containers[&node];
-        match (condition, managed.exit.filter(|_| managed.is_finished)) {
+        let final_exit = if managed.is_finished { managed.exit } else { None };
+        match (condition, final_exit) {
             (Condition::Started, _) => Ok(self.programs[&node].starts > 0 && managed.first_start.is_none()),
             (Condition::Completed, Some(Exit::Code(0))) => Ok(true),
             (_, Some(exit)) => Err(format!("ended with {exit}")),

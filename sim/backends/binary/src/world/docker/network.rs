@@ -66,13 +66,14 @@ impl Shared {
         let address = |node: usize| address_in(self.names.look_up(asker, zone, &self.members[node].name).0);
         let named = self.attached().filter(|node| self.is_called(*node, &name, asker));
         let addresses: Vec<Ipv4Addr> = named.filter_map(address).map(|ip| self.moved(ip)).collect();
-        // Docker passes a name that it does not know on to the host's name server.
-        let of_host = self.containers.values().next().filter(|_| addresses.is_empty());
-        (
-            addresses,
-            self.names.look_up(asker, zone, "").1
-                + of_host.map_or(Duration::ZERO, |it| it.spec.failed_look_up),
-        )
+        let (_, mut delay) = self.names.look_up(asker, zone, "");
+        // Docker passes a name that it does not know on to the host's DNS server.
+        if addresses.is_empty()
+            && let Some(container) = self.containers.values().next()
+        {
+            delay += container.spec.failed_look_up;
+        }
+        (addresses, delay)
     }
 
     /// The answer to a reverse look-up.

@@ -63,8 +63,9 @@ struct PodContainer {
     stop_signal: Option<u8>,
     exit: Option<Exit>,
     is_held: bool,
-    /// The output of this container, and of the one before it.
-    outputs: [Output; 2],
+    output: Output,
+    /// The output of the container that this one has replaced, which `kubectl logs --previous` shows.
+    previous_output: Output,
     /// The role and the other states that it has announced last.
     facts: Vec<(Shard, Observation)>,
 }
@@ -130,7 +131,7 @@ impl Shared {
 
     pub(super) fn keep_pod_output(&mut self, node: usize, line: &str) {
         if let Some(container) = self.pods.as_mut().and_then(|pods| pods.containers.get_mut(&node)) {
-            container.outputs[0].push(std::time::Duration::from_nanos(self.linux.now()), line);
+            container.output.push(std::time::Duration::from_nanos(self.linux.now()), line);
         }
     }
 

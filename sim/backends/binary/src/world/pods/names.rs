@@ -19,7 +19,8 @@ type Reply<T> = (u8, Vec<T>, Duration);
 impl Shared {
     /// Whether a look-up goes to a pod of the name server whose machine is lost, suspended or cut off.
     fn meets_lost_name_server(&self, asker: HostIndex) -> bool {
-        let (Some(pods), now) = (&self.pods, Duration::from_nanos(self.linux.now())) else { return false };
+        let Some(pods) = &self.pods else { return false };
+        let now = Duration::from_nanos(self.linux.now());
         // A resolver sends its questions for A and AAAA together from one socket, so both reach the same pod.
         let choice = StableHasher::digest(&(pods.seed, asker.0, now.as_millis() as u64));
         let placement = StableHasher::digest(&("name servers", pods.seed));

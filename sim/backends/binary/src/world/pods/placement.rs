@@ -77,7 +77,8 @@ impl Shared {
     }
 
     fn renew_link_faults(&mut self) {
-        let (Some(pods), net) = (&self.pods, &mut self.linux.net) else { return };
+        let Some(pods) = &self.pods else { return };
+        let net = &mut self.linux.net;
         pods.link_faults.iter().for_each(|(fault, _)| net.heal(*fault));
         for (fault, action) in &pods.link_faults {
             match action {
@@ -119,9 +120,9 @@ impl Shared {
     }
 
     pub(super) fn distribute(&mut self, from: HostIndex, translations: &Translations) -> bool {
-        let (Some(pods), net, mut is_complete) = (&mut self.pods, &mut self.linux.net, true) else {
-            return true;
-        };
+        let Some(pods) = &mut self.pods else { return true };
+        let net = &mut self.linux.net;
+        let mut is_complete = true;
         for host in (0..self.hosts.len() as u16).map(HostIndex) {
             if net.is_cut((pods.machine_of(host), from)) {
                 is_complete = false;
@@ -131,7 +132,9 @@ impl Shared {
             }
         }
         for (address, backends) in translations.iter() {
-            if let (IpAddr::V4(ip), [backend]) = (address.ip(), &backends[..]) {
+            if let IpAddr::V4(ip) = address.ip()
+                && let [backend] = &backends[..]
+            {
                 // The ports of a machine lead to different pods.
                 match net.host_at(address.ip()) {
                     Some(_) => _ = pods.node_ports.insert(*address, *backend),

@@ -137,7 +137,8 @@ impl Runtime for BinaryWorld {
     }
 
     fn output(&self, node: usize, is_previous: bool) -> &Output {
-        &self.shared.pod_container(node).expect("it is a node of a slot").outputs[usize::from(is_previous)]
+        let container = self.shared.pod_container(node).expect("it is a node of a slot");
+        if is_previous { &container.previous_output } else { &container.output }
     }
 
     fn transfer(&mut self, handle: Handle) -> &mut Transfer {
@@ -222,8 +223,8 @@ impl Runtime for BinaryWorld {
     fn start_container(&mut self, node: usize, sandbox: Sandbox, command: Command) {
         let stop_signal = crate::signal_number(&sandbox.image.config.stop_signal);
         let container = self.shared.pods().containers.entry(node).or_default();
-        let outputs = [Output::default(), std::mem::take(&mut container.outputs[0])];
-        *container = PodContainer { command, stop_signal, outputs, ..PodContainer::default() };
+        let previous_output = std::mem::take(&mut container.output);
+        *container = PodContainer { command, stop_signal, previous_output, ..PodContainer::default() };
         self.shared.linux.replace_container(node, sandbox);
         self.start(node, Data::Kept);
     }

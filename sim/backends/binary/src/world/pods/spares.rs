@@ -107,16 +107,16 @@ impl Shared {
 
     /// Translates an action of the harness. A slot and its spare share their clock's faults, so that a successor inherits them.
     pub(super) fn actions_for(&self, action: &Action) -> Vec<Action> {
-        let (Some(pods), mut action) = (&self.pods, action.clone()) else { return vec![action.clone()] };
+        let mut action = action.clone();
+        let Some(pods) = &self.pods else { return vec![action] };
         let hosts = |(main, spare): (&usize, &usize)| (self.members[*main].host, self.members[*spare].host);
         if let Action::Clock(host, fault) = action
             && let Some((main, spare)) = pods.spares.iter().map(hosts).find(|it| host == it.0 || host == it.1)
         {
-            return [main, spare]
-                .into_iter()
-                .filter(|_| host == main)
-                .map(|it| Action::Clock(it, fault))
-                .collect();
+            if host != main {
+                return Vec::new();
+            }
+            return vec![Action::Clock(main, fault), Action::Clock(spare, fault)];
         }
         pods.exchanges.action(&mut action);
         vec![action]

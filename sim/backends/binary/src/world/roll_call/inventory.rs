@@ -54,13 +54,17 @@ impl Inventories {
     }
 
     fn add_checksums(&mut self, at: usize, checksums: &Checksums) {
-        let latest = &mut self.checksums.entry(at).or_default()[usize::from(self.is_restored)];
+        let [before, after] = self.checksums.entry(at).or_default();
+        let latest = if self.is_restored { after } else { before };
         let changed = latest.iter().filter(|(name, sum)| checksums.get(*name).is_some_and(|it| it != *sum));
         self.changing.extend(changed.map(|(name, _)| name.clone()));
-        // A restore may still be filling a table, which is no sign of a writer.
-        let counts = self.answers.get(&at).filter(|_| self.is_restored);
         latest.clone_from(checksums);
-        latest.retain(|name, _| counts.is_none_or(|[first, now]| first.get(name) == now.get(name)));
+        // A restore may still be filling a table, which is no sign of a writer.
+        if self.is_restored
+            && let Some([first, now]) = self.answers.get(&at)
+        {
+            latest.retain(|name, _| first.get(name) == now.get(name));
+        }
     }
 
     /// Returns a table that no writer changes, and whose rows differ after the restore although their number is the same.

@@ -141,7 +141,9 @@ impl BinaryWorld {
         let mut troubles = Vec::new();
         for Attendance { workload, trouble, is_only_unready } in pods.unwrap_or_default() {
             let flaw = trouble.map(|(what, node)| (node, what));
-            troubles.extend(flaw.clone().filter(|_| !is_only_unready));
+            if !is_only_unready {
+                troubles.extend(flaw.clone());
+            }
             groups.entry(workload).or_default().push(flaw);
         }
         for flaw in troubles.into_iter().chain(self.roll.members.shortfalls(groups, !self.has_had_fault)) {

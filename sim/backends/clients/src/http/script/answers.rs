@@ -181,7 +181,7 @@ impl Predicate {
         let is_bare =
             !text.starts_with('"') && self.operand().is_some_and(|it| it.variables().next().is_some());
         let operand: Option<Value> =
-            serde_json::from_str(&text).ok().filter(|_| !is_bare || !value.is_string());
+            if is_bare && value.is_string() { None } else { serde_json::from_str(&text).ok() };
         let operand = operand.unwrap_or_else(|| text.into());
         Some(match (self, value) {
             (Predicate::Exists, _) => true,

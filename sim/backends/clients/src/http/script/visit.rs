@@ -130,7 +130,8 @@ impl Attempt<'_> {
         let may_see_login = is_open_to_all || url.mentions(&LOGIN_PAGES) || url.mentions(&LOGOUT_PAGES);
         for _ in 0..REDIRECTS_MAX {
             let response = self.exchange(&url, message.clone(), step).await?;
-            let location = response.header("location").filter(|_| REDIRECTS.contains(&response.status));
+            let location =
+                if REDIRECTS.contains(&response.status) { response.header("location") } else { None };
             let Some(next) = location.and_then(|it| url.join(it)) else { return Ok((url, response)) };
             // A form that has stored nothing answers with the same status as one that has.
             if next.mentions(&LOGIN_PAGES) && !may_see_login {

@@ -222,7 +222,8 @@ impl History {
         let mut parts = Vec::new();
         let whole = range.start.div_ceil(PAGE)..range.end / PAGE;
         let mut hole_ends = 0;
-        for page in self.allocated.within(pages_of(&existing)).filter(|_| !existing.is_empty()) {
+        let pages = if existing.is_empty() { 0..0 } else { pages_of(&existing) };
+        for page in self.allocated.within(pages) {
             let part = clip(&existing, page);
             // At each start, etcd cuts off 64 MB that it has allocated and never written.
             if part.end <= hole_ends && !self.pages.contains_key(&page) {
@@ -406,9 +407,11 @@ impl History {
             if let Some(older) = older {
                 let older = without(&present, &changes[older..]);
                 let sectors = bytes.chunks_mut(SECTOR as usize).zip(older.chunks(SECTOR as usize));
-                sectors
-                    .filter(|_| random.chance(1, 2))
-                    .for_each(|(sector, older)| sector.copy_from_slice(older));
+                for (sector, older) in sectors {
+                    if random.chance(1, 2) {
+                        sector.copy_from_slice(older);
+                    }
+                }
             }
             cache.write(page * PAGE, &bytes[..size])?;
         }

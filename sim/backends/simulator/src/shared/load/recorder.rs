@@ -203,7 +203,9 @@ impl Recorder {
     pub fn acknowledged_appends(&self) -> Acknowledged {
         let mut acknowledged = Vec::new();
         for operation in &self.records.history.operations {
-            if let (Action::Append(value), Outcome::Ok(_)) = (operation.action, &operation.outcome) {
+            if let Action::Append(value) = operation.action
+                && matches!(operation.outcome, Outcome::Ok(_))
+            {
                 let value = value as usize;
                 acknowledged.resize(acknowledged.len().max(value + 1), false);
                 acknowledged[value] = true;

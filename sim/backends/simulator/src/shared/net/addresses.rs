@@ -154,7 +154,8 @@ impl Net {
     }
 
     fn unused_on_bridge(&self, from: HostIndex, to: SocketAddr) -> Option<Ipv4Addr> {
-        let (IpAddr::V4(ip), (prefix, gateway)) = (to.ip(), self.host(from).bridge?) else { return None };
+        let (prefix, gateway) = self.host(from).bridge?;
+        let IpAddr::V4(ip) = to.ip() else { return None };
         let own = self.host(from).ip.to_bits();
         let mask = host_bits(prefix);
         let is_of_bridge = ip.to_bits() ^ own <= mask && ip != gateway && ip.to_bits() != own | mask;

@@ -174,7 +174,10 @@ impl Net {
         if self.is_forgotten(to) {
             return;
         }
-        let Some(stream) = self.stream(to).filter(|_| self.is_running(self.sockets[to].host)) else { return };
+        let Some(stream) = self.stream(to) else { return };
+        if !self.is_running(self.sockets[to].host) {
+            return;
+        }
         // The socket may have begun another connection since, and one that has ended in order cannot break any more.
         let is_meant = if from.is_some() { stream.peer == from } else { stream.connecting };
         let error = match stream {

@@ -142,7 +142,10 @@ impl Net {
     pub(super) fn dialling(&self, id: SocketId) -> Option<(HostIndex, SocketAddr)> {
         let socket = self.sockets.get(id)?;
         let State::Stream(stream) = &socket.state else { return None };
-        Some((socket.host, stream.backend.or(socket.remote).filter(|_| stream.connecting && !stream.broken)?))
+        if !stream.connecting || stream.broken {
+            return None;
+        }
+        Some((socket.host, stream.backend.or(socket.remote)?))
     }
 
     pub(super) fn send_syn(&mut self, id: SocketId, attempt: u8) {

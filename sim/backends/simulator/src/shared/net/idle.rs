@@ -62,9 +62,10 @@ impl Net {
         if stream.is_forgotten || self.gateways.is_empty() {
             return stream.is_forgotten;
         }
-        let Some((peer, path)) = stream.peer.zip(stream.path).filter(|_| stream.is_open()) else {
+        if !stream.is_open() {
             return false;
-        };
+        }
+        let Some((peer, path)) = stream.peer.zip(stream.path) else { return false };
         let heard = stream.heard.max(self.stream(peer).map_or(0, |other| other.heard));
         let has_expired = |it: &&Gateway| it.pairs.contains(&path.hosts) && heard + it.timeout < self.now;
         let Some(fault) = self.gateways.iter().find(has_expired).map(|gateway| gateway.fault) else {

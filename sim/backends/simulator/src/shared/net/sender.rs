@@ -296,7 +296,11 @@ impl Sender {
             is_ambiguous |= first.is_repeated;
         }
         // Only the timestamp that the peer returns says which copy of a repeated packet has arrived.
-        self.round_trip.measure(now - first_sent.filter(|_| !is_ambiguous).unwrap_or(newest.at));
+        let sent_at = match first_sent {
+            Some(first_sent) if !is_ambiguous => first_sent,
+            _ => newest.at,
+        };
+        self.round_trip.measure(now - sent_at);
         self.buffer.advance(((next - self.acknowledged) as usize).min(self.buffer.len()));
         self.acknowledged = next;
         self.doublings = 0;

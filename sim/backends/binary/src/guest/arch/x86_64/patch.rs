@@ -41,8 +41,10 @@ impl Trampolines {
     pub fn move_call(&mut self, memory: Memory, returns_to: u64) -> Option<u64> {
         let site = returns_to.checked_sub(2 + NEIGHBOURHOOD)? + NEIGHBOURHOOD;
         let around = memory.read(site - NEIGHBOURHOOD, 2 * NEIGHBOURHOOD as usize).ok()?;
-        let size =
-            2 + movable_bytes(&around[NEIGHBOURHOOD as usize..]).filter(|_| !is_jumped_into(&around))?;
+        let size = 2 + movable_bytes(&around[NEIGHBOURHOOD as usize..])?;
+        if is_jumped_into(&around) {
+            return None;
+        }
         let original = &around[NEIGHBOURHOOD as usize..][..size];
         let at = self.take_near(site)?;
         // lea rcx, [rip + 6]; jmp [rip + 13]
