@@ -1,7 +1,7 @@
 //! Converts between BSON and JSON. Binary data is written from `{"$binary": TEXT}`, and read as a text.
 
 use crate::failure::text;
-use serde_json::{Map, Value};
+use serde_json::{Map, Number, Value};
 
 pub(super) const BINARY: &str = "$binary";
 /// These keys mark a number of 64 bits, and a text of 16 bytes that is a UUID.
@@ -19,7 +19,7 @@ pub(crate) fn document<'a>(fields: impl IntoIterator<Item = (&'a str, &'a Value)
         let (kind, content) = match value {
             Value::Null => (0x0a, Vec::new()),
             Value::Bool(flag) => (0x08, vec![u8::from(*flag)]),
-            Value::Number(number) => (0x10, (number.as_i64().unwrap_or(0) as i32).to_le_bytes().to_vec()),
+            Value::Number(number) => narrowest(number),
             Value::String(text) => (0x02, counted(text.len() + 1, &[text.as_bytes(), &[0]])),
             Value::Array(items) => {
                 let names = Vec::from_iter((0..items.len()).map(|at| at.to_string()));
@@ -28,13 +28,30 @@ pub(crate) fn document<'a>(fields: impl IntoIterator<Item = (&'a str, &'a Value)
             Value::Object(inner) => match inner.iter().next().map(|(name, it)| (&**name, it)) {
                 Some((BINARY, Value::String(text))) => (0x05, counted(text.len(), &[&[0], text.as_bytes()])),
                 Some((UUID, Value::String(text))) => (0x05, counted(text.len(), &[&[4], text.as_bytes()])),
-                Some((LONG, number)) => (0x12, number.as_i64().unwrap_or(0).to_le_bytes().to_vec()),
+                Some((LONG, Value::Number(number))) => wide(number),
                 _ => (0x03, document(Vec::from_iter(inner.iter().map(|(name, it)| (&**name, it))))),
             },
         };
         body.extend([&[kind], name.as_bytes(), &[0], &content].concat());
     }
     counted(body.len() + 5, &[&body, &[0]])
+}
+
+/// Returns the type and the bytes of a number in the narrowest type that holds it, as MongoDB's drivers choose it.
+fn narrowest(number: &Number) -> (u8, Vec<u8>) {
+    match number.as_i64().map(i32::try_from) {
+        Some(Ok(small)) => (0x10, small.to_le_bytes().to_vec()),
+        _ => wide(number),
+    }
+}
+
+/// Returns the type and the bytes of a number in 64 bits. BSON has no unsigned type, so an integer above `i64::MAX` becomes the
+/// nearest double.
+fn wide(number: &Number) -> (u8, Vec<u8>) {
+    match number.as_i64() {
+        Some(integer) => (0x12, integer.to_le_bytes().to_vec()),
+        None => (0x01, number.as_f64().unwrap_or(f64::NAN).to_le_bytes().to_vec()),
+    }
 }
 
 pub(super) fn parse(mut bytes: &[u8]) -> Option<Value> {
@@ -64,6 +81,7 @@ fn fields(bytes: &mut &[u8], depth: usize) -> Option<Vec<(String, Value)>> {
 fn value(kind: u8, bytes: &mut &[u8], depth: usize) -> Option<Value> {
     let mut eight = || bytes.split_off(..8)?.first_chunk().copied();
     Some(match kind {
+        // Servers send whole numbers as doubles, such as `ok: 1.0`, and the client uses no fraction.
         0x01 => (f64::from_le_bytes(eight()?) as i64).into(),
         0x09 | 0x11 | 0x12 => i64::from_le_bytes(eight()?).into(),
         0x02 => {
@@ -94,6 +112,25 @@ mod tests {
     #[test]
     fn a_document_is_written_as_the_specification_shows_it() {
         assert_eq!(document([("hello", &json!("world"))]), b"\x16\0\0\0\x02hello\0\x06\0\0\0world\0\0");
+    }
+
+    #[test]
+    fn a_number_is_written_in_a_type_that_keeps_its_value() {
+        let written = |number: Value| {
+            let bytes = document([("n", &number)]);
+            // The length, the type and the name come before the content, and a zero after it.
+            (bytes[4], bytes[7..bytes.len() - 1].to_vec())
+        };
+        for small in [i32::MIN, -1, i32::MAX] {
+            assert_eq!(written(json!(small)), (0x10, small.to_le_bytes().to_vec()));
+        }
+        for large in [i64::MIN, i64::from(i32::MIN) - 1, i64::from(i32::MAX) + 1, i64::MAX] {
+            assert_eq!(written(json!(large)), (0x12, large.to_le_bytes().to_vec()));
+        }
+        assert_eq!(written(json!({ LONG: 1 })), (0x12, 1_i64.to_le_bytes().to_vec()));
+        // The specification shows this fraction.
+        assert_eq!(written(json!(5.05)), (0x01, b"\x33\x33\x33\x33\x33\x33\x14\x40".to_vec()));
+        assert_eq!(written(json!(u64::MAX)), (0x01, 2_f64.powi(64).to_le_bytes().to_vec()));
     }
 
     #[test]
