@@ -197,8 +197,8 @@ fn without_a_quorum_writes_are_unknown_or_refused_and_never_acknowledged() {
     }
     cluster.settle();
     // The unknown write was in the log of a member that may lead again, or be overruled: either is right.
-    let Outcome::List(values) = cluster.read() else { return };
-    assert!(matches!(*values, [] | [1]));
+    let read = cluster.read();
+    assert!(read == list(&[]) || read == list(&[1]), "the read gave {read:?}");
 }
 
 #[test]
