@@ -54,14 +54,14 @@ pub struct Costs {
     pub arguments: Vec<String>,
     /// Parts of the paths of its logs. A real log holds only recent writes, so the marks in it cost nothing.
     pub logs: Vec<String>,
-    pub steps: Vec<Step>,
+    pub steps: Vec<CalculatedWork>,
     /// The facts that the records get.
     pub known: DataUse,
 }
 
 /// Work whose length is calculated, because no system call shows its bytes. The thread that begins it stands still for that time.
 #[derive(Clone, Debug)]
-pub struct Step {
+pub struct CalculatedWork {
     pub kind: WorkKind,
     pub begins: Trigger,
     /// The program that does it, unless that is the server.
@@ -69,6 +69,9 @@ pub struct Step {
     pub bytes: u64,
     pub rate: u64,
 }
+
+/// Another name of [`CalculatedWork`].
+pub type Step = CalculatedWork;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trigger {

@@ -5,6 +5,7 @@
 mod calls;
 mod containers;
 mod containment;
+mod costs;
 mod disks;
 mod engines;
 mod faults;

@@ -61,6 +61,10 @@ struct Stretch {
     lifted: Vec<u64>,
 }
 
+/// The bounds of the sleep of a thread that spins.
+const SHORTEST_SLEEP: std::time::Duration = std::time::Duration::from_micros(10);
+const LONGEST_SLEEP: std::time::Duration = std::time::Duration::from_millis(1);
+
 impl Linux {
     /// Runs a real thread to its next stop. [`Stop::Busy`] means that it waits in a loop. Nothing else that happens here may be
     /// visible in the simulation, because it depends on the host's speed and on earlier runs.
@@ -97,8 +101,7 @@ impl Linux {
     /// How long a spinning thread sleeps. It is longer the longer the thread spins, so that a long wait stays affordable.
     pub(super) fn spin_sleep(&mut self, id: ThreadId) -> super::calls::Call {
         self.meet(cases::BUSY_WAIT);
-        let busy_for = self.threads[id].busy_since.map_or(0, |since| self.now - since);
-        self.sleeping_call(id, (busy_for / 100).clamp(10_000, 1_000_000))
+        self.back_off(id, SHORTEST_SLEEP, LONGEST_SLEEP)
     }
 
     /// A loop may release and take a mutex in each turn, and sleep where it holds it. The thread that it has woken must therefore run
@@ -107,8 +110,8 @@ impl Linux {
         let id = call.thread;
         let has_woken = call.number == crate::guest::Sysno::futex as u64 && result > 0;
         if has_woken && std::mem::take(&mut self.threads[id].has_spun) {
-            self.threads[id].call = Some(self.sleeping_call(id, 10_000));
-            self.supervisor.page.set(field::CALLS_LEFT, 0);
+            self.threads[id].call = Some(self.sleeping_call(id, SHORTEST_SLEEP));
+            self.preempt();
         }
     }
 

@@ -137,6 +137,11 @@ impl Machine {
     }
 
     pub(super) fn end_slice(&mut self, now: u64) {
+        debug_assert!(
+            self.monotonic(now) >= self.shown,
+            "the monotonic clock of {} has gone back",
+            self.name
+        );
         self.shown = self.monotonic(now);
     }
 
@@ -226,6 +231,7 @@ impl Linux {
 
     /// Lets time pass, delivers the packets that are due, and fires the timers.
     pub fn advance(&mut self, now: u64) {
+        debug_assert!(self.schedule.running.is_none(), "timers and packets are due only between slices");
         self.now = self.now.max(now);
         self.net.advance(self.now / 1_000);
         self.notify_sockets();
@@ -242,7 +248,7 @@ impl Linux {
         match alarm {
             Alarm::Timeout(thread) => self.unblock(thread, Wake::Timer),
             Alarm::Scheduled(thread) => self.enqueue(thread),
-            Alarm::Sent(file) => self.release_connection(file),
+            Alarm::Sent(file) => self.end_throttling(file),
             Alarm::Aio(process, number) => self.device_answered(process, number),
             Alarm::Watchdog(node) => {
                 self.events.extend(self.machine_of(node).has_power.then_some(Event::WatchdogExpired { node }))

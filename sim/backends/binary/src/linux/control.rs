@@ -190,7 +190,7 @@ impl Linux {
             busy_loops: Vec::new(),
             new_busy_loop: None,
             false_alarms: BTreeMap::new(),
-            meter: Default::default(),
+            costs: Default::default(),
             census: Default::default(),
             supervisor: Supervisor::new()?,
             folder,

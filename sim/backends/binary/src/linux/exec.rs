@@ -14,7 +14,7 @@ use rustix::io::Errno;
 /// Linux follows this many interpreters of scripts.
 const SCRIPTS_MAX: usize = 4;
 /// The virtual time that starting a program takes. A script that starts programs in a loop would otherwise take none.
-const START_NANOS: u64 = 1_000_000;
+const START_TIME: std::time::Duration = std::time::Duration::from_millis(1);
 
 /// The arguments of `execve`.
 #[derive(Default)]
@@ -79,7 +79,7 @@ impl Linux {
         process.started_with = exec.into();
         let pid = process.pid;
         let thread = self.add_thread(id, tracee, pid, mask);
-        self.threads[thread].call = Some(self.sleeping_call(thread, START_NANOS));
+        self.threads[thread].call = Some(self.sleeping_call(thread, START_TIME));
         for (found, base) in [(Some(program), loaded.base), (interpreter, loaded.interpreter_base)] {
             let Some(Found { executable, path, .. }) = found else { continue };
             for segment in

@@ -36,7 +36,7 @@ pub struct OpenFile {
     pub socket: SocketOptions,
     /// If it reads a named pipe that had no writer when it was opened: how many that had had. It reports no hang-up until one more.
     pub writers_before: Option<u32>,
-    pub passage: super::costs::Passage,
+    pub costs: super::costs::FileCosts,
     references: u32,
     /// The epoll instances that have this file in their interest list.
     pub watched_by: Vec<(FileId, super::epoll::Key)>,
@@ -228,7 +228,7 @@ impl Linux {
     pub(super) fn open_file(&mut self, process: ProcessId, kind: Kind, flags: u32) -> FileId {
         let node = self.processes[process].node;
         let file = OpenFile {
-            passage: Default::default(),
+            costs: Default::default(),
             kind,
             flags,
             node,
@@ -376,7 +376,7 @@ impl Linux {
             Kind::Tcp(socket) | Kind::Datagram(socket) => {
                 let ready = self.net.readiness(*socket);
                 when(ready.readable, READABLE)
-                    | when(ready.writable && !file.passage.is_held, WRITABLE)
+                    | when(ready.writable && !file.costs.is_throttled, WRITABLE)
                     | when(ready.read_closed, POLLRDHUP)
                     | when(ready.hung_up, POLLHUP)
                     | when(ready.error, POLLERR)

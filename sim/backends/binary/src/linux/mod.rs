@@ -43,6 +43,7 @@ mod snapshot;
 mod strace;
 mod table;
 mod traps;
+mod true_time;
 mod waiting;
 
 pub use clocks::TimerKey;
@@ -163,7 +164,7 @@ pub struct Linux {
     /// The nodes and paths of the files that containers have opened during that time, which show their libraries.
     pub opened_at_start: std::collections::BTreeSet<(usize, Vec<u8>)>,
     usage: crate::Usage,
-    meter: costs::Meter,
+    costs: costs::CostModel,
     census: census::Census,
     /// The busy loops that are known, and the one that has ended this run.
     pub busy_loops: Vec<crate::KnownLoop>,

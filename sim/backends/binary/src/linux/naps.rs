@@ -8,6 +8,7 @@ use super::calls::Call;
 use super::{Linux, SECOND, ThreadId};
 use crate::guest::Sysno;
 use crate::guest::layout::{TIMER_SLACK, field};
+use std::time::Duration;
 
 /// The work that a wake-up causes in the background, such as the search for changed pages, must not be put off for long.
 const NAPS_FOR: u64 = SECOND / 10;
@@ -39,17 +40,18 @@ impl Linux {
         };
         let slept = span + self.supervisor.page.get(field::NAP_SLACK).min(SECOND);
         self.set_now(self.now + slept);
-        self.book_nap(call.thread, slept);
+        self.book_nap(call.thread, Duration::from_nanos(slept));
         self.trace_call(call, 0);
         self.threads[call.thread].tracee.set_result(0);
         true
     }
 
     /// Keeps a nap that has just ended out of the thread's CPU time.
-    pub(super) fn book_nap(&mut self, id: ThreadId, slept: u64) {
-        self.schedule.slice_began = self.now.min(self.schedule.slice_began + slept);
-        let thread = &mut self.threads[id];
-        thread.busy_since = Some(self.now);
-        thread.cpu_time_at_rest = thread.cpu_time;
+    pub(super) fn book_nap(&mut self, id: ThreadId, slept: Duration) {
+        let now = self.true_time();
+        self.schedule.slice_began = now.min(self.schedule.slice_began + slept);
+        let cpu = &mut self.threads[id].cpu;
+        cpu.begin_wait();
+        cpu.begin_running(now);
     }
 }

@@ -66,7 +66,7 @@ pub struct Process {
     pub arguments: (u64, usize),
     /// On the machine's monotonic clock.
     pub started: u64,
-    pub cpu_time: u64,
+    pub cpu_time: std::time::Duration,
     /// The start and the end of the heap of `brk`.
     pub heap: (u64, u64),
     /// It is null while the process has no program.
@@ -114,19 +114,14 @@ pub struct Thread {
     /// The address of the list of the robust mutexes that it holds.
     pub robust_list: u64,
     pub scheduling: Scheduling,
-    /// The virtual time that it has run for.
-    pub cpu_time: u64,
-    /// Since when it has run without waiting for anything.
-    pub busy_since: Option<u64>,
-    /// Its `cpu_time` when it last waited for something.
-    pub cpu_time_at_rest: u64,
+    pub cpu: super::scheduler::CpuUsage,
     /// When it last passed the breakpoint of a busy loop, and how often it has done so at that moment.
     pub turns: (u64, u32),
     /// The loop in which it was made to sleep.
     pub spin: Option<crate::guest::loops::Spin>,
     /// It has slept in a busy loop without `pause`, and has neither waited nor woken another thread since.
     pub has_spun: bool,
-    pub debt: super::costs::Debt,
+    pub costs: super::costs::ThreadCosts,
     pub fast_path: fast_path::ThreadState,
 }
 
@@ -168,7 +163,7 @@ impl Process {
             name: Vec::new(),
             arguments: (0, 0),
             started: 0,
-            cpu_time: 0,
+            cpu_time: std::time::Duration::ZERO,
             heap: (0, 0),
             memory: MemoryId::default(),
             shared_mappings: Vec::new(),
@@ -300,11 +295,9 @@ impl Linux {
             clear_tid: 0,
             robust_list: 0,
             scheduling: Scheduling::default(),
-            cpu_time: 0,
-            busy_since: None,
+            cpu: Default::default(),
             has_spun: false,
-            debt: Default::default(),
-            cpu_time_at_rest: 0,
+            costs: Default::default(),
             turns: (0, 0),
             spin: None,
             fast_path: Default::default(),

@@ -1,7 +1,16 @@
 //! Runs threads, one at a time. A thread runs until it waits or its time slice ends. Slices are counted in system calls and
 //! clock readings, never in real time, so the host's load cannot change a run.
+//!
+//! A thread is always in exactly one of these states:
+//!
+//! - It is *running*.
+//! - It is *runnable*, in the queue from which the seed picks the next thread.
+//! - It is *blocked* in a call, until a channel, a timeout or a signal wakes it (see `waiting`).
+//! - It is *delayed* by a busy machine or by its I/O, until its `Alarm::Scheduled` makes it runnable.
+//! - It is *parked*, because it would run but its node is paused or its process is stopped.
 
 use super::calls::{Call, Halt};
+use super::true_time::TrueTime;
 use super::{Linux, SECOND, ThreadId};
 use crate::guest::Stop;
 use crate::guest::arch::CounterRead;
@@ -10,11 +19,12 @@ use firedrill_contract::{ChaCha8Rng, Random, stream};
 use firedrill_simulator::shared::net::Net;
 use linux_raw_sys::general::{SIGKILL, SIGTRAP};
 use std::io;
+use std::time::Duration;
 
 const SLICE_CALLS: u64 = 200;
 const SLICE_READINGS: u64 = 2_000;
 /// A thread whose system calls have taken this much virtual time without one wait is taken to poll, and is slowed down.
-const POLLS_AFTER: u64 = SECOND / 2;
+const POLLS_AFTER: Duration = Duration::from_millis(500);
 
 /// How the seed varies the order of threads.
 #[derive(Clone)]
@@ -24,8 +34,35 @@ pub(super) struct Schedule {
     shuffles: bool,
     /// One slice in this many ends after a few calls; none if zero.
     short_slice_in: u64,
-    /// The virtual time at which the latest slice began, plus the naps in it.
-    pub(super) slice_began: u64,
+    /// The time at which the latest slice began, plus the naps in it.
+    pub(super) slice_began: TrueTime,
+    /// The thread that has the present slice. It is `None` between slices.
+    pub(super) running: Option<ThreadId>,
+}
+
+/// The virtual CPU time of a thread, from which the scheduler also tells whether the thread polls.
+#[derive(Clone, Copy, Default)]
+pub struct CpuUsage {
+    /// The sum of its finished slices.
+    pub(super) total: Duration,
+    total_at_last_wait: Duration,
+    /// The time since which it has not waited for anything. The sleeps that the scheduler imposes do not count as waits.
+    busy_since: Option<TrueTime>,
+}
+
+impl CpuUsage {
+    pub(super) fn begin_running(&mut self, now: TrueTime) {
+        self.busy_since.get_or_insert(now);
+    }
+
+    pub(super) fn begin_wait(&mut self) {
+        self.busy_since = None;
+        self.total_at_last_wait = self.total;
+    }
+
+    fn is_polling(&self) -> bool {
+        self.total - self.total_at_last_wait > POLLS_AFTER
+    }
 }
 
 impl Schedule {
@@ -35,7 +72,7 @@ impl Schedule {
         net.split_segments(if random.chance(1, 4) { 50_000 } else { 0 });
         let shuffles = random.chance(1, 2);
         let short_slice_in = [0, 0, 32, 4][random.between(0, 3) as usize];
-        Schedule { random, shuffles, short_slice_in, slice_began: 0 }
+        Schedule { random, shuffles, short_slice_in, slice_began: TrueTime::default(), running: None }
     }
 }
 
@@ -48,6 +85,7 @@ enum Next {
 
 impl Linux {
     pub(super) fn enqueue(&mut self, thread: ThreadId) {
+        debug_assert!(!self.runnable.contains(&thread), "a thread is queued twice");
         self.runnable.push_back(thread);
     }
 
@@ -60,34 +98,25 @@ impl Linux {
     pub fn run_slice(&mut self, until: Option<u64>) -> bool {
         let Some(id) = self.next_thread() else { return false };
         let node = self.threads[id].node;
-        let started = self.now;
-        self.begin_slice(node);
+        self.begin_slice(id);
         self.time_readings(id);
         self.allow_naps(id, until);
-        self.threads[id].busy_since.get_or_insert(started);
         if let Err(error) = self.run_thread(id) {
             self.abandon(id, &error.to_string());
         }
-        let now = self.now;
-        let used = self.time_in_slice();
-        self.machine_mut(node).end_slice(now);
-        if self.supervisor.page.get(field::READINGS_LEFT) != SLICE_READINGS {
-            self.count_clock_reading(node);
-        }
-        if let Some(thread) = self.threads.get_mut(id) {
-            thread.cpu_time += used;
-            self.processes[thread.process].cpu_time += used;
-        }
+        self.end_slice(id, node);
         self.take_census_if_due();
         true
     }
 
+    /// Takes threads from the queue until one can run. Those that cannot become delayed or parked.
     fn next_thread(&mut self) -> Option<ThreadId> {
         loop {
             let last = self.runnable.len().checked_sub(1)? as u64;
             let at = if self.schedule.shuffles { self.schedule.random.between(0, last) } else { 0 };
             let id = self.runnable.remove(at as usize)?;
-            if !self.threads.contains_key(id) || self.postpones(id) {
+            // A thread that has ended stays in the queue until it is drawn.
+            if !self.threads.contains_key(id) || self.sleep_if_delayed(id) {
                 continue;
             }
             let thread = &self.threads[id];
@@ -96,20 +125,37 @@ impl Linux {
                 return Some(id);
             }
             node.parked.push(id);
-            node.paused_by.clone().into_iter().for_each(|fault| self.count_effect(fault));
+            for fault in node.paused_by.clone() {
+                self.count_effect(fault);
+            }
         }
     }
 
     /// The CPU time of the running slice, which is booked only at its end. The CPU clocks must include it, because MySQL
     /// does not start until two readings in a row have differed.
-    pub(super) fn time_in_slice(&self) -> u64 {
-        self.now - self.schedule.slice_began
+    pub(super) fn time_in_slice(&self) -> Duration {
+        self.true_time().since(self.schedule.slice_began)
     }
 
-    fn begin_slice(&mut self, node: usize) {
+    /// Ends the running slice after the present call.
+    pub(super) fn preempt(&mut self) {
+        self.supervisor.page.set(field::CALLS_LEFT, 0);
+    }
+
+    fn begin_slice(&mut self, id: ThreadId) {
+        debug_assert!(self.schedule.running.is_none(), "only one thread runs at a time");
+        debug_assert!(!self.threads[id].is_blocked, "a blocked thread was in the queue");
+        debug_assert!(self.schedule.slice_began <= self.true_time(), "time has gone back");
         let now = self.now;
-        self.schedule.slice_began = now;
-        self.disk_history.iter_mut().for_each(|history| history.slice_began = now);
+        let node = self.threads[id].node;
+        self.schedule.running = Some(id);
+        self.schedule.slice_began = TrueTime(now);
+        self.threads[id].cpu.begin_running(TrueTime(now));
+        if let Some(history) = &mut self.disk_history {
+            history.slice_began = now;
+        }
+
+        // The guest reads its clocks without the supervisor, by adding these offsets to true time.
         let machine = self.machine_mut(node);
         machine.tune(now);
         let monotonic = machine.monotonic(now).wrapping_sub(now);
@@ -123,20 +169,39 @@ impl Linux {
         page.set(field::CALLS_LEFT, calls);
     }
 
+    /// Books the time of the slice. The thread may have ended in it, so the caller names its node.
+    fn end_slice(&mut self, id: ThreadId, node: usize) {
+        debug_assert_eq!(self.schedule.running, Some(id));
+        self.schedule.running = None;
+        let now = self.now;
+        self.machine_mut(node).end_slice(now);
+        if self.supervisor.page.get(field::READINGS_LEFT) != SLICE_READINGS {
+            self.count_clock_reading(node);
+        }
+        let used = self.time_in_slice();
+        if let Some(thread) = self.threads.get_mut(id) {
+            thread.cpu.total += used;
+            self.processes[thread.process].cpu_time += used;
+        }
+    }
+
+    /// Alternates between the thread and its system calls, until it waits, ends, is stopped or has used up its slice.
     fn run_thread(&mut self, id: ThreadId) -> io::Result<()> {
         loop {
+            // The call is either new, or one in which the thread has waited and that is now tried again.
             if let Some(call) = self.threads[id].call.take()
                 && let Next::Rest = self.serve(call)?
             {
                 return Ok(());
             }
             if self.supervisor.page.get(field::CALLS_LEFT) as i64 <= 0 {
-                if self.threads[id].cpu_time - self.threads[id].cpu_time_at_rest > POLLS_AFTER {
+                if self.threads[id].cpu.is_polling() {
                     self.threads[id].call = Some(self.yield_for_clock(id));
                 }
                 self.enqueue(id);
                 return Ok(());
             }
+            // A signal may end the thread or stop its process.
             let is_stopped = |linux: &Linux| linux.processes[linux.threads[id].process].is_stopped;
             if !is_stopped(self) {
                 self.deliver_signals(id)?;
@@ -157,10 +222,12 @@ impl Linux {
 
     /// Lets the real thread run until it needs the supervisor, and notes what it needs.
     fn run_to_stop(&mut self, id: ThreadId) -> io::Result<()> {
+        debug_assert_eq!(self.schedule.running, Some(id), "guest code runs only in its thread's slice");
         self.supervisor.page.set(field::NOW, self.now);
         self.offer(id);
         let stop = self.run_past_untimed_calls(id);
         self.replay_served_calls(id);
+        // A faulty guest can overwrite the shared page, so the time that it reports is bounded.
         self.set_now(self.supervisor.page.get(field::NOW).min(self.now + SECOND));
         self.usage.stops += 1;
         match stop? {
@@ -196,6 +263,7 @@ impl Linux {
         }
     }
 
+    /// Moves time forward within a slice. An earlier time is ignored, so time never goes back.
     pub(super) fn set_now(&mut self, now: u64) {
         self.now = self.now.max(now);
         self.net.set_now(self.now / 1_000);
@@ -211,10 +279,14 @@ impl Linux {
     /// A thread that reads the clock again and again either computes or polls. It sleeps for about the time that the readings
     /// take on a real machine, and for longer the longer it goes on, so that a loop that waits for minutes stays affordable.
     fn yield_for_clock(&mut self, id: ThreadId) -> Call {
-        const SHORTEST: u64 = 200_000;
-        const LONGEST: u64 = 50_000_000;
-        let busy_for = self.threads[id].busy_since.map_or(0, |since| self.now - since);
-        self.sleeping_call(id, (busy_for / 100).clamp(SHORTEST, LONGEST))
+        self.back_off(id, Duration::from_micros(200), Duration::from_millis(50))
+    }
+
+    /// Returns a call that sleeps for a hundredth of the time for which the thread has not waited, within these bounds.
+    pub(super) fn back_off(&self, id: ThreadId, shortest: Duration, longest: Duration) -> Call {
+        let busy_for =
+            self.threads[id].cpu.busy_since.map_or(Duration::ZERO, |since| self.true_time().since(since));
+        self.sleeping_call(id, (busy_for / 100).clamp(shortest, longest))
     }
 
     /// Runs the handler of a call, and gives the thread its result.
@@ -239,13 +311,7 @@ impl Linux {
             }
             Err(Halt::Host(error)) => return Err(error),
             Err(halt @ (Halt::Block | Halt::Yield)) => {
-                let thread = &mut self.threads[id];
-                if call.number != CALL_YIELD {
-                    thread.busy_since = None;
-                    thread.cpu_time_at_rest = thread.cpu_time;
-                    thread.has_spun = false;
-                }
-                thread.call = Some(call);
+                self.suspend_call(call);
                 if matches!(halt, Halt::Yield) {
                     self.enqueue(id);
                 }
@@ -259,12 +325,23 @@ impl Linux {
         };
         self.trace_call(&call, result);
         if self.stops_after(&call, result) {
-            self.supervisor.page.set(field::CALLS_LEFT, 0);
+            self.preempt();
         }
         let Some(thread) = self.threads.get_mut(id) else { return Ok(Next::Rest) };
         thread.tracee.set_result(result as u64);
         self.step_aside_after_wake(&call, result);
         Ok(Next::Run)
+    }
+
+    /// Keeps a call that cannot finish yet for the next slice of its thread.
+    fn suspend_call(&mut self, call: Call) {
+        let thread = &mut self.threads[call.thread];
+        // A sleep that the scheduler has imposed does not show that the thread has stopped polling.
+        if call.number != CALL_YIELD {
+            thread.cpu.begin_wait();
+            thread.has_spun = false;
+        }
+        thread.call = Some(call);
     }
 
     fn report_unsupported(&mut self, call: &Call, what: &str, name: Option<&str>) {

@@ -191,7 +191,7 @@ impl Linux {
             threads: Default::default(),
             usage: Usage::default(),
             false_alarms: BTreeMap::new(),
-            meter: self.meter.clone(),
+            costs: self.costs.clone(),
             census: self.census.for_copy(),
             supervisor: self.supervisor.copy()?,
             folder: RunFolder::create()?,

@@ -12,7 +12,7 @@ use std::io;
 use std::path::Path;
 
 const TURNS_BEFORE_SLEEP: u32 = 4;
-const SLEEP_NANOS: u64 = 500_000;
+const SLEEP_TIME: std::time::Duration = std::time::Duration::from_micros(500);
 
 #[derive(Clone, Copy)]
 pub enum Trap {
@@ -105,7 +105,7 @@ impl Linux {
                 step_over(tracee, address, original)?;
                 if self.has_turned_enough(id) {
                     self.threads[id].has_spun = true;
-                    self.threads[id].call = Some(self.sleeping_call(id, SLEEP_NANOS));
+                    self.threads[id].call = Some(self.sleeping_call(id, SLEEP_TIME));
                 }
             }
         }

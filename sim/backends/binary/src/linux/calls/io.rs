@@ -136,7 +136,7 @@ impl Linux {
                 if length > 0 {
                     self.report_use(call.node, inode, IN_ACCESS);
                     self.charge_read(call.thread, inode, length);
-                    self.weigh_input(call, id, &buffers, length);
+                    self.charge_marks_read(call, id, &buffers, length);
                 }
                 if at.is_none()
                     && let Kind::Regular { offset, .. } = &mut self.files[id].kind
@@ -208,7 +208,7 @@ impl Linux {
             Kind::Output { job, is_error } => {
                 let bytes = buffers.read(CHUNK)?;
                 call.note_written(&bytes);
-                self.begin_logged_steps(call, &bytes);
+                self.charge_work_of_log_line(call, &bytes);
                 let length = bytes.len();
                 self.events.push(Event::Output { job, is_error, bytes });
                 length
@@ -298,7 +298,7 @@ impl Linux {
             call.note_written(&bytes);
             self.storage(call.node).write(inode, start + call.progress as u64, &bytes)?;
             self.charge_write(call.thread, inode, bytes.len());
-            self.weigh_output(call, id, &bytes);
+            self.charge_marks_written(call, id, &bytes);
             call.progress += bytes.len();
             bytes = match length - call.progress {
                 0 => Vec::new(),
@@ -467,7 +467,7 @@ impl Linux {
             call.note_written(&bytes);
             call.progress += bytes.len();
             self.push_to_pipe(pipe, &bytes, files);
-            self.weigh_output(call, id, &bytes);
+            self.charge_marks_written(call, id, &bytes);
             if call.progress >= total {
                 return Ok(call.progress);
             }

@@ -185,7 +185,7 @@ impl Linux {
                     Err(Halt::Errno(_) | Halt::Restart) if call.progress > 0 => (0, 0, Vec::new()),
                     result => result?,
                 };
-            self.weigh_input(call, id, &buffers.skip(call.progress), length);
+            self.charge_marks_read(call, id, &buffers.skip(call.progress), length);
             let earlier = call.progress;
             call.progress += length;
             if !waits_for_all || length == 0 || !files.is_empty() || call.progress == buffers.len() {
@@ -231,7 +231,7 @@ impl Linux {
                 return Ok(length);
             }
             self.net.consume(socket, length);
-            self.weigh_input(call, id, &rest, length);
+            self.charge_marks_read(call, id, &rest, length);
             call.progress += length;
             if flags & MSG_WAITALL == 0 || length == 0 || call.progress == buffers.len() {
                 return Ok(call.progress);
@@ -283,7 +283,7 @@ impl Linux {
         match sent {
             Ok(length) => {
                 call.note_written(&bytes[..length]);
-                self.weigh_sent(call, id, &bytes[..length]);
+                self.charge_marks_sent(call, id, &bytes[..length]);
                 call.progress += length;
             }
             Err(ErrorKind::WouldBlock) => {}

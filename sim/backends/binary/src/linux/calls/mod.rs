@@ -197,7 +197,8 @@ impl Linux {
     }
 
     /// A call that only sleeps, and leaves the thread's registers alone.
-    pub(super) fn sleeping_call(&self, thread: ThreadId, nanos: u64) -> Call {
+    pub(super) fn sleeping_call(&self, thread: ThreadId, span: std::time::Duration) -> Call {
+        let nanos = super::true_time::nanos_of(span);
         Call::new(&self.threads[thread], thread, CALL_YIELD, [nanos, 0, 0, 0, 0, 0])
     }
 

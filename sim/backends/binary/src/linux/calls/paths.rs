@@ -218,7 +218,7 @@ impl Linux {
         if let Some(Target::Inode(inode)) = target
             && flags & O_ACCMODE != O_RDONLY
         {
-            self.begin_steps_of_file(call, inode, &path);
+            self.charge_work_of_open(call, inode, &path);
         }
         let is_new = target.is_none();
         call.opens_empty_file = is_new || flags & O_TRUNC != 0;

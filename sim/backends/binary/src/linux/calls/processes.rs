@@ -54,7 +54,7 @@ impl Linux {
                 self.pidfd_open(call, self.threads[child].tid, 0)?;
             }
             if flags & CLONE_VM == 0 {
-                self.begin_steps_of_fork(call);
+                self.charge_work_of_fork(call);
             }
             self.threads[child].scheduling = self.threads[call.thread].scheduling;
             if flags & CLONE_THREAD == 0 {

@@ -89,7 +89,7 @@ impl Linux {
             Err(error) => return Err(errno_of(error).into()),
         };
         call.note_written(&bytes[..length]);
-        self.weigh_sent(call, id, &bytes[..length]);
+        self.charge_marks_sent(call, id, &bytes[..length]);
         Ok(length)
     }
 }

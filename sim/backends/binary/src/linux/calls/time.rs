@@ -2,6 +2,7 @@
 
 use super::{Call, Halt, Reply};
 use crate::linux::abi::{encode, timespec_of, timeval_of};
+use crate::linux::true_time::nanos_of;
 use crate::linux::waiting::{OnSignal, Timeout};
 use crate::linux::{Linux, SECOND};
 use linux_raw_sys::general::*;
@@ -39,8 +40,8 @@ impl Linux {
         match kind {
             ClockKind::Wall => self.wall(call.node).max(0) as u64,
             ClockKind::Monotonic => self.monotonic(call.node),
-            ClockKind::ThreadCpu => self.threads[call.thread].cpu_time + self.time_in_slice(),
-            ClockKind::ProcessCpu => self.processes[call.process].cpu_time + self.time_in_slice(),
+            ClockKind::ThreadCpu => nanos_of(self.threads[call.thread].cpu.total + self.time_in_slice()),
+            ClockKind::ProcessCpu => nanos_of(self.processes[call.process].cpu_time + self.time_in_slice()),
         }
     }
 

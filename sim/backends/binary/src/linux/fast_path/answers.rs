@@ -142,7 +142,7 @@ impl Linux {
             Sysno::close => {
                 _ = habits.last_used.map(|it| self.replace_descriptor(process, it as usize, None))
             }
-            Sysno::nanosleep => self.book_nap(id, detail as u64),
+            Sysno::nanosleep => self.book_nap(id, std::time::Duration::from_nanos(detail as u64)),
             _ => {}
         }
     }
