@@ -695,6 +695,8 @@ impl<S: System> World for Kernel<S> {
     fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool {
         while self.happenings.is_empty() {
             let Some((at, next)) = self.queue.next() else { return false };
+            debug_assert!(at >= self.now, "an event was scheduled for {at} µs, and it is {} µs", self.now);
+            debug_assert!(self.scratch.is_empty(), "the effects of the previous event were not executed");
             self.now = at;
             match next {
                 Next::Flight(flight) => self.land(flight),

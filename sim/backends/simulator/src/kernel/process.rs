@@ -120,6 +120,7 @@ impl<S: System> Process<S> {
         effects: &mut Vec<Effect<S>>,
         handler: impl FnOnce(&mut dyn Node<S>, &mut Cx<'_, S>),
     ) {
+        debug_assert!(effects.is_empty(), "a step begins before the effects of another are executed");
         let Some(machine) = &mut self.machine else { return };
         let index = self.host;
         let look_up = move |name: &str| looked_up(names.look_up(index, &host.zone, name));

@@ -53,6 +53,9 @@ impl<S: System> Kernel<S> {
     /// The process handles one input.
     pub(super) fn take(&mut self, node: u16, input: Input<S>) {
         let at = usize::from(node);
+        debug_assert!(self.processes[at].is_up(), "an input has outlived its process");
+        debug_assert!(!self.processes[at].is_held(), "a paused or blocked process handles an input");
+        debug_assert!(self.processes[at].busy_until <= self.now, "a busy process handles an input");
         match input {
             Input::Open(session, opened) => {
                 trace!(self, OPEN, node, digest_of(&session), "{session:?} opens: {opened:?}");
