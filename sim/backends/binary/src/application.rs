@@ -30,7 +30,7 @@ pub struct Application {
 pub struct Check {
     /// The name of the service that it tests.
     pub service: String,
-    pub way: Way,
+    pub way: CheckMethod,
     /// The longest time that it has taken without a fault.
     pub usual: Duration,
     /// Whether a wrong answer breaks safety.
@@ -60,9 +60,12 @@ pub enum Work {
     Command(usize, Command),
 }
 
+/// The released name of [`CheckMethod`].
+pub use CheckMethod as Way;
+
 #[derive(Clone)]
 #[non_exhaustive]
-pub enum Way {
+pub enum CheckMethod {
     /// A new client of HTTP with these settings carries out an append.
     Request(Settings),
     /// In the words of the command, `{{ value }}` is a new number each time.
@@ -87,7 +90,7 @@ pub struct Managed {
 const VALUES: [&str; 2] = ["{{ value }}", "{{value}}"];
 
 impl Check {
-    pub fn new(service: String, way: Way) -> Check {
+    pub fn new(service: String, way: CheckMethod) -> Check {
         Check { service, way, usual: Duration::ZERO, is_invariant: false, pace: Pace::default() }
     }
 
@@ -96,7 +99,7 @@ impl Check {
         expect(dead_code)
     )]
     pub(crate) fn is_command(&self) -> bool {
-        matches!(self.way, Way::Command(..))
+        matches!(self.way, CheckMethod::Command(..))
     }
 
     /// Commands without a value of their own often share their data, and so must not run at the same time.
@@ -106,7 +109,8 @@ impl Check {
     )]
     pub(crate) fn can_burst(&self) -> bool {
         let has_value = |word: &String| VALUES.iter().any(|it| word.contains(it));
-        let is_shared = matches!(&self.way, Way::Command(_, command) if !command.words.iter().any(has_value));
+        let is_shared =
+            matches!(&self.way, CheckMethod::Command(_, command) if !command.words.iter().any(has_value));
         !is_shared && !self.is_invariant && self.pace.pause.is_none()
     }
 
@@ -114,15 +118,15 @@ impl Check {
     pub fn work(&self, value: u64) -> Work {
         let value = value.to_string();
         match self.way.clone() {
-            Way::Request(settings) => {
+            CheckMethod::Request(settings) => {
                 let operation = Operation { key: "check".to_owned(), action: Action::Append(value) };
                 Work::Request(settings, Request::Perform(operation))
             }
-            Way::Visit(visitor) => Work::Request(
+            CheckMethod::Visit(visitor) => Work::Request(
                 Settings::new(Protocol::Http(Default::default())),
                 Request::Visit(visitor.into(), value),
             ),
-            Way::Command(node, mut command) => {
+            CheckMethod::Command(node, mut command) => {
                 for word in &mut command.words {
                     *word = word.replace(VALUES[0], &value).replace(VALUES[1], &value);
                 }
@@ -135,7 +139,7 @@ impl Check {
     #[doc(hidden)]
     pub fn take_answer(&mut self, answer: Result<Reply, Failure>) -> Outcome {
         match (answer, &mut self.way) {
-            (Ok(Reply::Visited(outcome, session)), Way::Visit(visitor)) => {
+            (Ok(Reply::Visited(outcome, session)), CheckMethod::Visit(visitor)) => {
                 visitor.session = *session;
                 outcome
             }

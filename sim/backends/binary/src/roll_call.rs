@@ -11,7 +11,7 @@ use std::rc::Rc;
 #[non_exhaustive]
 pub struct Question {
     pub node: usize,
-    pub way: Way,
+    pub way: QuestionRoute,
     /// The flaw that a bad answer shows. It continues a sentence that begins with the member's name.
     pub flaw: String,
     /// Whether the lack of an answer is a flaw even before the first fault.
@@ -19,9 +19,13 @@ pub struct Question {
     pub read: Rc<dyn Fn(&str) -> Answer>,
 }
 
+/// The released name of [`QuestionRoute`].
+pub use QuestionRoute as Way;
+
+/// How a question reaches its member.
 #[derive(Clone)]
 #[non_exhaustive]
-pub enum Way {
+pub enum QuestionRoute {
     /// The member is asked on its own machine.
     Ask(Query),
     /// A new client carries out this request from the clients' machines.
@@ -67,13 +71,18 @@ impl Question {
     pub fn about_inventory(node: usize, client: Settings, server: firedrill_clients::Address) -> Question {
         Question::new(
             node,
-            Way::Connect(client, Request::Inventory(server)),
+            QuestionRoute::Connect(client, Request::Inventory(server)),
             firedrill_checkers::record::Sentence::LacksOwnData.wording(),
             |_| Answer::Counted(0),
         )
     }
 
-    pub fn new(node: usize, way: Way, flaw: &str, read: impl Fn(&str) -> Answer + 'static) -> Question {
+    pub fn new(
+        node: usize,
+        way: QuestionRoute,
+        flaw: &str,
+        read: impl Fn(&str) -> Answer + 'static,
+    ) -> Question {
         Question { node, way, flaw: flaw.to_owned(), needs_answer: false, read: Rc::new(read) }
     }
 }

@@ -41,7 +41,7 @@ const SYNCS: [&str; 8] = ["fsync", "fdatasync", "o_sync", "o_dsync", "msync", "f
 
 /// One step of `programs/sequence.c`, which explains the fields.
 #[derive(Clone, Copy)]
-struct Step {
+struct FileOperation {
     call: &'static str,
     name: usize,
     from: u64,
@@ -49,7 +49,7 @@ struct Step {
     mark: char,
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for FileOperation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{},{},{},{},{}", self.call, self.name, self.from, self.count, self.mark)
     }
@@ -90,7 +90,7 @@ fn pick<T: Copy>(choices: &[T], random: &mut ChaCha8Rng) -> T {
 }
 
 /// Returns steps that all succeed, and the same steps with what Linux or another program may do between them at any time.
-fn sequence(seed: u64) -> (Vec<Step>, Vec<Step>) {
+fn sequence(seed: u64) -> (Vec<FileOperation>, Vec<FileOperation>) {
     let random = &mut stream(seed, 0, 0, 0);
     let mut steps = Vec::new();
     let mut disturbed = Vec::new();
@@ -117,16 +117,16 @@ fn sequence(seed: u64) -> (Vec<Step>, Vec<Step>) {
             "unlink" => files[name] = None,
             _ => {}
         }
-        let step = Step { call, name, from, count, mark };
+        let step = FileOperation { call, name, from, count, mark };
         steps.push(step);
         disturbed.push(step);
         // Linux writes back the file or its first pages, or the journal commits, or both.
         if files[name].is_some() && random.chance(1, 3) {
             let count = pick(&[0, 0, 0, 4, 8], random);
-            disturbed.push(Step { call: "range", from: 0, count, ..step });
+            disturbed.push(FileOperation { call: "range", from: 0, count, ..step });
         }
         if random.chance(1, 4) {
-            disturbed.push(Step { call: "folder", ..step });
+            disturbed.push(FileOperation { call: "folder", ..step });
         }
     }
     (steps, disturbed)
@@ -148,7 +148,7 @@ fn on_ext4(orders: impl IntoIterator<Item = String>) -> Vec<State> {
 /// What the device held after a call that emptied its cache.
 struct Stored {
     state: State,
-    call: Step,
+    call: FileOperation,
     /// The file that the call was about, unless it was about a folder or everything.
     subject: Option<char>,
     /// All that programs had seen until then.
@@ -174,7 +174,7 @@ impl Stored {
 
     /// Whether a page was stored on purpose, if it was stored.
     fn covers(&self, file: char, page: usize) -> bool {
-        let Step { call, from, count, .. } = self.call;
+        let FileOperation { call, from, count, .. } = self.call;
         match call {
             "syncfs" => true,
             // When a length changes, ext4 clears the rest of the last block, and happens to write it with the next commit.
@@ -200,8 +200,8 @@ struct Record {
 }
 
 impl Record {
-    fn of(steps: &[Step]) -> Record {
-        let is_sync = |step: &Step| SYNCS.contains(&step.call) && step.call != "range";
+    fn of(steps: &[FileOperation]) -> Record {
+        let is_sync = |step: &FileOperation| SYNCS.contains(&step.call) && step.call != "range";
         let mut orders = vec!["show".to_owned()];
         for step in steps {
             orders.extend([step.to_string(), "show".to_owned()]);
@@ -211,7 +211,7 @@ impl Record {
         let mut next = || states.next().unwrap();
         let mut seen = vec![next()];
         // The preparation ends with `syncfs`.
-        let call = Step { call: "syncfs", ..steps[0] };
+        let call = FileOperation { call: "syncfs", ..steps[0] };
         let mut stored = vec![Stored { state: seen[0].clone(), call, subject: None, seen: seen.clone() }];
         for step in steps {
             let state = next();
@@ -272,9 +272,13 @@ impl Record {
 }
 
 /// Cuts the power after the steps again and again, until it has left all wanted states. Returns all that it has left.
-fn simulated(steps: &[Step], disk_mode: DiskMode, wanted: &BTreeSet<State>) -> (BTreeSet<State>, usize) {
+fn simulated(
+    steps: &[FileOperation],
+    disk_mode: DiskMode,
+    wanted: &BTreeSet<State>,
+) -> (BTreeSet<State>, usize) {
     let words: Vec<String> =
-        ["cycle".to_owned()].into_iter().chain(steps.iter().map(Step::to_string)).collect();
+        ["cycle".to_owned()].into_iter().chain(steps.iter().map(FileOperation::to_string)).collect();
     let cycle = program(&sequence_program(), &Vec::from_iter(words.iter().map(String::as_str)));
     let mut stage = Stage::with(vec![cycle], 1, Deployment { disk_mode, ..Deployment::default() });
     let mut states = BTreeSet::new();
@@ -313,7 +317,7 @@ struct Comparison {
 fn compare(seed: u64) -> Comparison {
     let (steps, disturbed) = sequence(seed);
     let record = Record::of(&steps);
-    let orders = disturbed.iter().map(Step::to_string).chain(["lose-power".to_owned()]);
+    let orders = disturbed.iter().map(FileOperation::to_string).chain(["lose-power".to_owned()]);
     let real = BTreeSet::from_iter(on_ext4(orders).into_iter().chain([record.left.clone()]));
     let mut found = Comparison { real_states: real.len(), ..Comparison::default() };
     // ext4 must keep its own promises, or else they were read wrongly.
@@ -336,7 +340,7 @@ fn compare(seed: u64) -> Comparison {
             _ => {}
         }
     }
-    let text = |steps: &[Step]| Vec::from_iter(steps.iter().map(Step::to_string)).join(" ");
+    let text = |steps: &[FileOperation]| Vec::from_iter(steps.iter().map(FileOperation::to_string)).join(" ");
     for difference in &found.differences {
         println!("seed {seed}: {difference}\n  steps: {}\n  disturbed: {}", text(&steps), text(&disturbed));
     }

@@ -7,7 +7,7 @@
 
 use super::table::cases;
 use super::{Linux, ThreadId};
-use crate::guest::arch::{INSTRUCTION_MAX, Step, step_in_generated_code};
+use crate::guest::arch::{INSTRUCTION_MAX, StepOutcome, step_in_generated_code};
 use crate::guest::{Area, Effect, Fault, Site, Stop};
 use linux_raw_sys::general::SIGSEGV;
 use std::io;
@@ -36,15 +36,19 @@ impl Linux {
         let steps = std::mem::take(&mut self.memory_mut(process).steps_left);
         for left in (1..steps.saturating_sub(VISIT)).rev() {
             let step = step_in_generated_code(&mut self.threads[id].tracee, &mut self.supervisor.page)?;
-            if let Step::Asks(Site { effect: Effect::Asks(question), length, .. }) = step {
+            if let StepOutcome::Asks(Site { effect: Effect::Asks(question), length, .. }) = step {
                 self.answer(id, question, length);
             }
             let stop = match step {
-                Step::Asks(Site { effect: Effect::ReadsCounter(read), .. }) => Some(Stop::Counter(read)),
-                Step::Done | Step::Asks(_) if is_inside(self.threads[id].tracee.pc()) => continue,
-                Step::Done | Step::Asks(_) => None,
-                Step::Stops => Some(self.run_real_thread(id)?),
-                Step::Lost => break,
+                StepOutcome::Asks(Site { effect: Effect::ReadsCounter(read), .. }) => {
+                    Some(Stop::Counter(read))
+                }
+                StepOutcome::Done | StepOutcome::Asks(_) if is_inside(self.threads[id].tracee.pc()) => {
+                    continue;
+                }
+                StepOutcome::Done | StepOutcome::Asks(_) => None,
+                StepOutcome::Stops => Some(self.run_real_thread(id)?),
+                StepOutcome::Lost => break,
             };
             self.memory_mut(process).steps_left = left;
             return self.change_areas(id, &withheld).map(|()| stop);

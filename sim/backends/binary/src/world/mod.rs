@@ -115,7 +115,7 @@ enum Task {
         chore: docker::Chore,
     },
     Orchestrate,
-    Check(application::Step),
+    Check(application::CheckTask),
     /// The roll call with this number waits no longer for answers.
     EndRollCall(u64),
     /// Keeps time from jumping past a moment for which a caller waits.

@@ -49,7 +49,7 @@ impl Key {
 
 #[derive(Clone)]
 pub(super) struct Asked {
-    way: Way,
+    transport: QueryTransport,
     reply: Vec<u8>,
 }
 
@@ -71,7 +71,7 @@ fn first_line(text: &str) -> Option<String> {
 }
 
 #[derive(Clone)]
-enum Way {
+enum QueryTransport {
     /// The request is taken when it has been sent.
     Socket {
         socket: SocketId,
@@ -186,10 +186,10 @@ impl BinaryWorld {
     }
 
     fn pose(&mut self, key: Key, query: Query, patience: Duration) -> Result<(), String> {
-        let way = match query {
+        let transport = match query {
             Query::Exchange { port, request, is_complete } if self.shared.real_time.is_some() => {
                 let to = Address { host: self.shared.present_ip(key.node).to_string(), port };
-                Way::Stream {
+                QueryTransport::Stream {
                     ticket: self.shared.real_time().connect(None, to),
                     request: Some(request),
                     is_complete,
@@ -201,25 +201,25 @@ impl BinaryWorld {
                 let socket = net.tcp_socket(self.shared.members[key.node].host, owner::MONITOR);
                 // A dial that cannot begin gets no answer, and is given up later.
                 let _ = net.connect(socket, to);
-                Way::Socket { socket, request: Some(request), is_complete }
+                QueryTransport::Socket { socket, request: Some(request), is_complete }
             }
             Query::Role { port, settings } => {
                 self.ask_for_role(key, (port, settings), PATIENCE);
-                Way::BuiltIn { has_answered: false }
+                QueryTransport::BuiltIn { has_answered: false }
             }
             Query::Secured { port, request, is_complete, tls } => {
                 self.ask_secured(key, (port, tls), request, is_complete);
-                Way::Secured
+                QueryTransport::Secured
             }
             Query::Log => return Ok(()),
             Query::Command(command) => {
                 let started = self.shared.start_command(key.node, &command);
                 let job = started.map_err(|error| format!("cannot run `{}`: {error}", command.program()))?;
                 self.jobs.insert(job, Purpose::Query(key));
-                Way::Job(job)
+                QueryTransport::Job(job)
             }
         };
-        self.queries.insert(key, Asked { way, reply: Vec::new() });
+        self.queries.insert(key, Asked { transport, reply: Vec::new() });
         self.plan_after(patience, Task::GiveUp(key));
         Ok(())
     }
@@ -270,8 +270,8 @@ impl BinaryWorld {
 
     pub(super) fn exchange_changed(&mut self, changed: SocketId) {
         let net = &mut self.shared.linux.net;
-        let is_it = |(_, asked): &(&Key, &mut Asked)| matches!(asked.way, Way::Socket { socket, .. } if socket == changed);
-        let Some((key, Asked { way: Way::Socket { request, is_complete, .. }, reply })) =
+        let is_it = |(_, asked): &(&Key, &mut Asked)| matches!(asked.transport, QueryTransport::Socket { socket, .. } if socket == changed);
+        let Some((key, Asked { transport: QueryTransport::Socket { request, is_complete, .. }, reply })) =
             self.queries.iter_mut().find(is_it)
         else {
             return;
@@ -293,8 +293,8 @@ impl BinaryWorld {
     }
 
     pub(super) fn real_exchange_changed(&mut self, changed: Ticket) {
-        let is_it = |(_, asked): &(&Key, &mut Asked)| matches!(asked.way, Way::Stream { ticket, .. } if ticket == changed);
-        let Some((key, Asked { way: Way::Stream { request, is_complete, .. }, reply })) =
+        let is_it = |(_, asked): &(&Key, &mut Asked)| matches!(asked.transport, QueryTransport::Stream { ticket, .. } if ticket == changed);
+        let Some((key, Asked { transport: QueryTransport::Stream { request, is_complete, .. }, reply })) =
             self.queries.iter_mut().find(is_it)
         else {
             return;
@@ -329,7 +329,8 @@ impl BinaryWorld {
             (Some(_), Ok(_)) => {}
         }
         if let Some(asked) = self.queries.get_mut(&key) {
-            *asked = Asked { way: Way::BuiltIn { has_answered: true }, reply: text.into_bytes() };
+            *asked =
+                Asked { transport: QueryTransport::BuiltIn { has_answered: true }, reply: text.into_bytes() };
             self.finish_query(key, Some(reply.is_ok()));
         }
     }
@@ -341,14 +342,16 @@ impl BinaryWorld {
     }
 
     fn close_query(&mut self, key: Key) -> Option<Vec<u8>> {
-        let Asked { way, reply } = self.queries.remove(&key)?;
-        match way {
-            Way::Socket { socket, .. } => self.shared.linux.net.close(socket),
-            Way::Stream { ticket, .. } => self.shared.real_time().close(ticket),
-            Way::Secured => self.stop_built_in(User::Secured(key)),
-            Way::BuiltIn { has_answered: true } => {}
-            Way::BuiltIn { has_answered: false } => self.stop_built_in(User::Monitor(key.of_all_rounds())),
-            Way::Job(job) => {
+        let Asked { transport, reply } = self.queries.remove(&key)?;
+        match transport {
+            QueryTransport::Socket { socket, .. } => self.shared.linux.net.close(socket),
+            QueryTransport::Stream { ticket, .. } => self.shared.real_time().close(ticket),
+            QueryTransport::Secured => self.stop_built_in(User::Secured(key)),
+            QueryTransport::BuiltIn { has_answered: true } => {}
+            QueryTransport::BuiltIn { has_answered: false } => {
+                self.stop_built_in(User::Monitor(key.of_all_rounds()))
+            }
+            QueryTransport::Job(job) => {
                 self.jobs.remove(&job);
                 self.shared.linux.kill(key.node, Some(job));
             }

@@ -1,6 +1,6 @@
 //! Tests the outcomes that the clients of NATS, RabbitMQ and Bolt draw from unusual replies.
 
-use super::script::{End, Step, accept, answer, end};
+use super::script::{End, ServerAction, accept, answer, end};
 use super::{operation, read_list, settings};
 use crate::{Action, Protocol, Reply, Request};
 
@@ -14,7 +14,7 @@ fn method(class: u8, method: u8, arguments: &[u8]) -> Vec<u8> {
 
 #[test]
 fn rabbitmq_must_confirm_a_message_that_it_has_routed() {
-    let after = |steps: &[Step]| {
+    let after = |steps: &[ServerAction]| {
         let opening = [
             accept("a:1"),
             answer("AMQP", method(10, 10, &[])),
@@ -27,19 +27,22 @@ fn rabbitmq_must_confirm_a_message_that_it_has_routed() {
         end(&settings(Protocol::Amqp, &["a:1"]), append(), &[&opening, steps].concat())
     };
     assert_eq!(after(&[answer("k1 7", method(60, 80, &[]))]), End::Ok(Reply::Done));
-    assert!(matches!(after(&[Step::Last("k1 7", method(60, 120, &[]))]), End::Unknown(_)));
+    assert!(matches!(after(&[ServerAction::Last("k1 7", method(60, 120, &[]))]), End::Unknown(_)));
     // The server also confirms a message that it has returned.
     let returned = [method(60, 50, &[]), method(60, 80, &[])].concat();
-    assert!(matches!(after(&[answer("k1 7", returned), Step::Last("quorum", Vec::new())]), End::Failed(_)));
+    assert!(matches!(
+        after(&[answer("k1 7", returned), ServerAction::Last("quorum", Vec::new())]),
+        End::Failed(_)
+    ));
 }
 
 #[test]
 fn nats_says_when_it_demands_tls_or_refuses_a_login() {
-    let denial = |steps: &[Step]| match end(&settings(Protocol::Nats, &["a:1"]), append(), steps) {
+    let denial = |steps: &[ServerAction]| match end(&settings(Protocol::Nats, &["a:1"]), append(), steps) {
         End::Failed(failure) if failure.cause.is_denial() => failure.reason,
         other => panic!("{other:?}"),
     };
-    let greeting = |info: &str| Step::Accept("a:1", format!("INFO {info}\r\n").into_bytes());
+    let greeting = |info: &str| ServerAction::Accept("a:1", format!("INFO {info}\r\n").into_bytes());
     assert_eq!(denial(&[greeting(r#"{"tls_required":true}"#)]), "a:1: the server demands TLS");
     let refusal = answer("CONNECT", "-ERR 'Authorization Violation'\r\n");
     assert!(denial(&[greeting(r#"{"nonce":"a"}"#), refusal.clone()]).contains("NKeys"));
@@ -54,8 +57,8 @@ fn bolt_connects_to_the_writer_of_the_table_even_if_that_is_out_of_reach() {
         accept("a:1"),
         answer("", [0, 0, 4, 4]),
         answer("basic", success(b"\xa0")),
-        Step::Last("a:1", success(table)),
-        Step::Refuse("inside:2"),
+        ServerAction::Last("a:1", success(table)),
+        ServerAction::Refuse("inside:2"),
     ];
     let End::Failed(failure) = end(&settings(Protocol::BoltRouting, &["a:1"]), append(), &steps) else {
         panic!()
@@ -75,9 +78,9 @@ fn nats_reads_in_batches_and_takes_no_error_for_the_end() {
     let inbox = crate::scram::md5_in_hex(&crate::io::Io::new(1).nonce());
     let reply =
         |request: u8, body: &str| format!("MSG _INBOX.{inbox}.{request} 1 {}\r\n{body}\r\n", body.len());
-    let read = |last: &str, then: Step| {
+    let read = |last: &str, then: ServerAction| {
         let steps = [
-            Step::Accept("a:1", b"INFO {}\r\n".to_vec()),
+            ServerAction::Accept("a:1", b"INFO {}\r\n".to_vec()),
             answer("CONNECT", "PONG\r\n"),
             answer("last_by_subj", reply(1, last)),
             then,

@@ -1,6 +1,6 @@
 //! Tests the client whose HTTP requests a description gives.
 
-use super::script::{End, Step, accept, answer, end, play, response};
+use super::script::{End, ServerAction, accept, answer, end, play, response};
 use super::{login, operation, read_list, settings, write};
 use crate::http::{Endpoint, Extraction, Meaning, Message, Pattern};
 use crate::{Action, Cause, Protocol, Reply, Request, Settings};
@@ -43,7 +43,7 @@ fn a_body_ends_by_its_length_by_its_last_chunk_or_with_the_connection() {
         answer("", chunked),
         answer("", "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 3\r\n\r\n1,2"),
         accept("a:1"),
-        Step::Last("", b"HTTP/1.0 200 OK\r\n\r\n[1, \"2\"]".to_vec()),
+        ServerAction::Last("", b"HTTP/1.0 200 OK\r\n\r\n[1, \"2\"]".to_vec()),
     ];
     let ends = play(&service("read_list", Extraction::Body), &vec![read_list(); 4], &script);
     assert!(ends.iter().all(|end| *end == list(&["1", "2"])), "{ends:?}");

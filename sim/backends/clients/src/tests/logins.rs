@@ -1,7 +1,7 @@
 //! Tests the logins against results of other implementations.
 
 use super::script::postgresql::{error, message};
-use super::script::{End, Step, accept, answer, end, mysql, response};
+use super::script::{End, ServerAction, accept, answer, end, mysql, response};
 use super::{login, settings, write};
 use crate::mysql::rsa::PublicKey;
 use crate::scram;
@@ -19,7 +19,7 @@ fn with_password(protocol: Protocol) -> Settings {
 }
 
 /// The reason for which a script's login is denied.
-fn denial(protocol: Protocol, script: &[Step]) -> String {
+fn denial(protocol: Protocol, script: &[ServerAction]) -> String {
     match end(&with_password(protocol), write(), script) {
         End::Failed(failure) if failure.cause == Cause::Denied => failure.reason,
         other => panic!("{other:?}"),
@@ -57,7 +57,7 @@ fn rsa_gives_a_text_that_openssl_has_decrypted() {
 
 #[test]
 fn postgresql_answers_each_method_or_names_it() {
-    let asks = |request: &[u8], next: &[Step]| {
+    let asks = |request: &[u8], next: &[ServerAction]| {
         denial(
             Protocol::Postgresql,
             &[&[accept("a:1"), answer("app", message(b'R', request))], next].concat(),

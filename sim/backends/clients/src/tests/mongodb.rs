@@ -1,6 +1,6 @@
 //! Tests the logins and the outcomes of the client of MongoDB.
 
-use super::script::{End, Step, accept, answer, end};
+use super::script::{End, ServerAction, accept, answer, end};
 use super::{login, settings, write};
 use crate::io::Io;
 use crate::mongodb::bson;
@@ -8,17 +8,17 @@ use crate::{Cause, Protocol, Reply, Settings, scram};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::{Value, json};
 
-fn reply(command: &'static str, fields: Value) -> Step {
+fn reply(command: &'static str, fields: Value) -> ServerAction {
     let body = bson::document(fields.as_object().unwrap().iter().map(|(name, value)| (&**name, value)));
     let header = [21 + body.len() as u32, 1, 1, 2013, 0].map(u32::to_le_bytes).concat();
     answer(command, [header, vec![0], body].concat())
 }
 
-fn hello() -> Step {
+fn hello() -> ServerAction {
     reply("isMaster", json!({ "ok": 1, "ismaster": true }))
 }
 
-fn after(password: &str, steps: &[Step]) -> End {
+fn after(password: &str, steps: &[ServerAction]) -> End {
     let settings = Settings { login: login("app", password), ..settings(Protocol::Mongodb, &["a:1"]) };
     end(&settings, write(), &[&[accept("a:1"), hello()], steps].concat())
 }

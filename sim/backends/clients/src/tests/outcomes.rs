@@ -1,11 +1,11 @@
 //! Tests that replies are read in any pieces, and that a write counts as failed only if it certainly had no effect.
 
-use super::script::{End, Step, accept, answer, end, mysql, play, postgresql, response};
+use super::script::{End, ServerAction, accept, answer, end, mysql, play, postgresql, response};
 use super::{operation, read_list, settings, write};
 use crate::{Action, Cause, Protocol, Reply, Request, Role, Settings};
 
 /// Each protocol with the steps up to its first operation.
-fn opened(name: &str) -> (Settings, Vec<Step>) {
+fn opened(name: &str) -> (Settings, Vec<ServerAction>) {
     let (protocol, steps) = match name {
         "redis" => (Protocol::Redis, vec![accept("a:1")]),
         "postgresql" => (Protocol::Postgresql, vec![accept("a:1"), answer("", postgresql::welcome())]),
@@ -15,7 +15,7 @@ fn opened(name: &str) -> (Settings, Vec<Step>) {
     (settings(protocol, &["a:1"]), steps)
 }
 
-fn after(name: &str, request: Request, steps: &[Step]) -> End {
+fn after(name: &str, request: Request, steps: &[ServerAction]) -> End {
     let (settings, opening) = opened(name);
     end(&settings, request, &[&opening, steps].concat())
 }
@@ -61,12 +61,18 @@ fn only_errors_that_rule_out_an_effect_fail_a_write() {
 fn a_write_without_an_answer_is_unknown_and_one_without_a_connection_has_failed() {
     for name in ["redis", "postgresql", "mysql", "etcd"] {
         assert!(matches!(after(name, write(), &[answer("", "")]), End::Unknown(_)), "{name}");
-        assert!(matches!(after(name, write(), &[Step::Last("", Vec::new())]), End::Unknown(_)), "{name}");
-        assert!(matches!(end(&opened(name).0, write(), &[Step::Refuse("a:1")]), End::Failed(_)), "{name}");
+        assert!(
+            matches!(after(name, write(), &[ServerAction::Last("", Vec::new())]), End::Unknown(_)),
+            "{name}"
+        );
+        assert!(
+            matches!(end(&opened(name).0, write(), &[ServerAction::Refuse("a:1")]), End::Failed(_)),
+            "{name}"
+        );
     }
     // PostgreSQL has committed when it is stopped while it waits for a synchronous replica.
     let End::Unknown(failure) =
-        after("postgresql", write(), &[Step::Last("insert", postgresql::error("57P01"))])
+        after("postgresql", write(), &[ServerAction::Last("insert", postgresql::error("57P01"))])
     else {
         panic!("the outcome is not unknown");
     };
@@ -148,7 +154,7 @@ fn a_compare_and_set_tells_a_mismatch() {
 fn the_reply_of_another_protocol_is_a_denial() {
     for (protocol, script) in [
         (Protocol::Postgresql, vec![accept("a:1"), answer("", "-ERR unknown command\r\n")]),
-        (Protocol::Mysql, vec![Step::Accept("a:1", b"SSH-2.0-OpenSSH\r\n".to_vec())]),
+        (Protocol::Mysql, vec![ServerAction::Accept("a:1", b"SSH-2.0-OpenSSH\r\n".to_vec())]),
         (Protocol::Redis, vec![accept("a:1"), answer("", response(400, ""))]),
         (Protocol::Etcd, vec![accept("a:1"), answer("", "-ERR unknown command\r\n")]),
     ] {
@@ -217,7 +223,7 @@ fn a_copy_is_read_again_if_the_kept_session_has_died_unnoticed() {
     let read = || Request::ReadAt("a:1".parse().unwrap(), operation(Action::Read));
     let session =
         || vec![accept("a:1"), answer("", postgresql::welcome()), answer("", postgresql::row(&["7"]))];
-    let script = [session(), vec![Step::Last("", Vec::new())], session()].concat();
+    let script = [session(), vec![ServerAction::Last("", Vec::new())], session()].concat();
     let ends = play(&settings(Protocol::Postgresql, &["a:1"]), &[read(), read()], &script);
     assert_eq!(ends[1], End::Ok(Reply::Value(Some("7".to_owned()))));
 }

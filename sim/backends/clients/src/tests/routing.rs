@@ -1,12 +1,12 @@
 //! Tests how clients find the server for an operation.
 
-use super::script::{End, Step, accept, answer, end, mysql, play, postgresql};
+use super::script::{End, ServerAction, accept, answer, end, mysql, play, postgresql};
 use super::{login, operation, settings, write};
 use crate::{Action, Protocol, Reply, Request};
 
 const DONE: End = End::Ok(Reply::Done);
 
-fn inserted() -> Vec<Step> {
+fn inserted() -> Vec<ServerAction> {
     vec![answer("insert", postgresql::ready(&[postgresql::message(b'C', b"INSERT 0 1\0")]))]
 }
 
@@ -14,7 +14,7 @@ fn inserted() -> Vec<Step> {
 fn postgresql_passes_over_a_dead_server_and_a_replica_and_then_keeps_its_session() {
     let settings = settings(Protocol::Postgresql, &["a:1", "b:1", "c:1"]);
     let search =
-        [vec![Step::Refuse("a:1")], postgresql::session("b:1", "t"), postgresql::session("c:1", "f")];
+        [vec![ServerAction::Refuse("a:1")], postgresql::session("b:1", "t"), postgresql::session("c:1", "f")];
     assert_eq!(
         play(&settings, &[write(), write()], &[search.concat(), inserted(), inserted()].concat()),
         [DONE, DONE]
@@ -83,7 +83,7 @@ fn a_sentinel_client_checks_the_role_and_asks_again_after_a_refusal() {
     };
     let joins = |address, role| vec![accept(address), answer("ROLE", format!("*1\r\n+{role}\r\n"))];
     let script = [
-        vec![Step::Refuse("s:2")],
+        vec![ServerAction::Refuse("s:2")],
         asks('a'),
         joins("a:1", "master"),
         vec![answer("SET", "-READONLY no\r\n")],

@@ -9,7 +9,7 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What the servers do with the next connection or message of the client.
 #[derive(Clone)]
-pub(super) enum Step {
+pub(super) enum ServerAction {
     /// The client connects to this address, and gets this greeting.
     Accept(&'static str, Vec<u8>),
     Refuse(&'static str),
@@ -19,12 +19,12 @@ pub(super) enum Step {
     Last(&'static str, Vec<u8>),
 }
 
-pub(super) fn accept(address: &'static str) -> Step {
-    Step::Accept(address, Vec::new())
+pub(super) fn accept(address: &'static str) -> ServerAction {
+    ServerAction::Accept(address, Vec::new())
 }
 
-pub(super) fn answer(wanted: &'static str, reply: impl AsRef<[u8]>) -> Step {
-    Step::Answer(wanted, reply.as_ref().to_vec())
+pub(super) fn answer(wanted: &'static str, reply: impl AsRef<[u8]>) -> ServerAction {
+    ServerAction::Answer(wanted, reply.as_ref().to_vec())
 }
 
 /// How a request has ended.
@@ -44,7 +44,7 @@ impl End {
 }
 
 /// Runs the requests with replies in one piece, and again with replies that are split at every byte.
-pub(super) fn play(settings: &Settings, requests: &[Request], script: &[Step]) -> Vec<End> {
+pub(super) fn play(settings: &Settings, requests: &[Request], script: &[ServerAction]) -> Vec<End> {
     let ends = [usize::MAX, 1, 3].map(|piece| {
         let client = Client::new(settings.clone(), 1);
         let mut stage =
@@ -59,13 +59,13 @@ pub(super) fn play(settings: &Settings, requests: &[Request], script: &[Step]) -
 }
 
 /// The end of a single request.
-pub(super) fn end(settings: &Settings, request: Request, script: &[Step]) -> End {
+pub(super) fn end(settings: &Settings, request: Request, script: &[ServerAction]) -> End {
     play(settings, &[request], script).remove(0)
 }
 
 struct Stage {
     client: Client,
-    script: VecDeque<Step>,
+    script: VecDeque<ServerAction>,
     now: Duration,
     piece: usize,
 }
@@ -111,9 +111,11 @@ impl Stage {
         };
         let step = self.script.pop_front().unwrap_or_else(|| panic!("the script has no step for the {seen}"));
         let (kind, wanted, reply) = match &step {
-            Step::Accept(to, greeting) => ("connection", to, greeting.as_slice()),
-            Step::Refuse(to) => ("connection", to, &[][..]),
-            Step::Answer(text, reply) | Step::Last(text, reply) => ("message", text, reply.as_slice()),
+            ServerAction::Accept(to, greeting) => ("connection", to, greeting.as_slice()),
+            ServerAction::Refuse(to) => ("connection", to, &[][..]),
+            ServerAction::Answer(text, reply) | ServerAction::Last(text, reply) => {
+                ("message", text, reply.as_slice())
+            }
         };
         assert!(
             seen.starts_with(kind) && seen.contains(wanted),
@@ -121,17 +123,17 @@ impl Stage {
         );
         pieces.extend(reply.chunks(self.piece).map(|piece| (id, Some(piece.to_vec()))));
         match step {
-            Step::Accept(..) => self.client.deliver(id, Event::Connected),
-            Step::Refuse(_) => self.client.deliver(id, Event::Ended(ErrorKind::ConnectionRefused)),
-            Step::Last(..) => pieces.push_back((id, None)),
-            Step::Answer(..) => {}
+            ServerAction::Accept(..) => self.client.deliver(id, Event::Connected),
+            ServerAction::Refuse(_) => self.client.deliver(id, Event::Ended(ErrorKind::ConnectionRefused)),
+            ServerAction::Last(..) => pieces.push_back((id, None)),
+            ServerAction::Answer(..) => {}
         }
     }
 }
 
 /// Messages of PostgreSQL.
 pub(super) mod postgresql {
-    use super::{Step, accept, answer};
+    use super::{ServerAction, accept, answer};
 
     pub(in crate::tests) fn message(tag: u8, body: &[u8]) -> Vec<u8> {
         [&[tag][..], &(body.len() as u32 + 4).to_be_bytes(), body].concat()
@@ -159,14 +161,14 @@ pub(super) mod postgresql {
     }
 
     /// A login without a password, and the question for the role.
-    pub(in crate::tests) fn session(address: &'static str, in_recovery: &str) -> Vec<Step> {
+    pub(in crate::tests) fn session(address: &'static str, in_recovery: &str) -> Vec<ServerAction> {
         vec![accept(address), answer("postgres", welcome()), answer("recovery", row(&[in_recovery, "off"]))]
     }
 }
 
 /// Packets of MySQL.
 pub(super) mod mysql {
-    use super::{Step, answer};
+    use super::{ServerAction, answer};
 
     pub(in crate::tests) fn packet(number: u8, payload: &[u8]) -> Vec<u8> {
         [&payload.len().to_le_bytes()[..3], &[number], payload].concat()
@@ -189,13 +191,13 @@ pub(super) mod mysql {
     }
 
     /// The salt is `abcdefghijklmnopqrst`.
-    pub(in crate::tests) fn greeting(address: &'static str, plugin: &str) -> Step {
+    pub(in crate::tests) fn greeting(address: &'static str, plugin: &str) -> ServerAction {
         let parts =
             [&b"\x0a9.6\0idid"[..], b"abcdefgh\0", &[1; 18], b"ijklmnopqrst\0", plugin.as_bytes(), b"\0"];
-        Step::Accept(address, packet(0, &parts.concat()))
+        ServerAction::Accept(address, packet(0, &parts.concat()))
     }
 
-    pub(in crate::tests) fn login(address: &'static str) -> Vec<Step> {
+    pub(in crate::tests) fn login(address: &'static str) -> Vec<ServerAction> {
         vec![
             greeting(address, "mysql_native_password"),
             answer("root", ok(2, 0)),
@@ -203,7 +205,7 @@ pub(super) mod mysql {
         ]
     }
 
-    pub(in crate::tests) fn session(address: &'static str, read_only: &str) -> Vec<Step> {
+    pub(in crate::tests) fn session(address: &'static str, read_only: &str) -> Vec<ServerAction> {
         [login(address), vec![answer("read_only", rows(&[&["read_only", read_only]]))]].concat()
     }
 }

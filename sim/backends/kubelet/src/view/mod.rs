@@ -26,7 +26,7 @@ trait Field<'a> {
 
     /// Notes for each field below the value whether it has an example there.
     #[cfg(test)]
-    fn survey(_: &Value, _: &mut tests::Examples) {}
+    fn collect_examples(_: &Value, _: &mut tests::Examples) {}
 }
 
 pub(crate) type List<'a, T> = std::iter::Map<std::slice::Iter<'a, Value>, fn(&'a Value) -> T>;
@@ -55,7 +55,7 @@ macro_rules! views {
             }
 
             #[cfg(test)]
-            fn survey(value: &Value, examples: &mut super::tests::Examples) {$(
+            fn collect_examples(value: &Value, examples: &mut super::tests::Examples) {$(
                 examples.note::<$type>(stringify!($view::$field), super::below(value, &[$($key),*]));
             )*}
         }
@@ -109,8 +109,8 @@ impl<'a, T: Field<'a>> Field<'a> for Option<T> {
     }
 
     #[cfg(test)]
-    fn survey(value: &Value, examples: &mut tests::Examples) {
-        T::survey(value, examples);
+    fn collect_examples(value: &Value, examples: &mut tests::Examples) {
+        T::collect_examples(value, examples);
     }
 }
 
@@ -124,7 +124,7 @@ impl<'a, T: Field<'a>> Field<'a> for List<'a, T> {
     }
 
     #[cfg(test)]
-    fn survey(value: &Value, examples: &mut tests::Examples) {
-        value.items().iter().for_each(|item| T::survey(item, examples));
+    fn collect_examples(value: &Value, examples: &mut tests::Examples) {
+        value.items().iter().for_each(|item| T::collect_examples(item, examples));
     }
 }

@@ -12,7 +12,7 @@ pub(super) struct Examples(BTreeMap<&'static str, bool>);
 impl Examples {
     pub(super) fn note<'a, T: Field<'a>>(&mut self, field: &'static str, value: &Value) {
         *self.0.entry(field).or_default() |= T::fits(value);
-        T::survey(value, self);
+        T::collect_examples(value, self);
     }
 }
 
@@ -22,9 +22,9 @@ fn example() -> Value {
 
 fn fields_without_example(pod: &Value) -> Vec<String> {
     let mut examples = Examples::default();
-    Pod::survey(pod, &mut examples);
-    Pod(pod).containers().for_each(|container| Container::survey(container.0, &mut examples));
-    Condition::survey(Pod(pod).condition("Ready").0, &mut examples);
+    Pod::collect_examples(pod, &mut examples);
+    Pod(pod).containers().for_each(|container| Container::collect_examples(container.0, &mut examples));
+    Condition::collect_examples(Pod(pod).condition("Ready").0, &mut examples);
     examples.0.iter().filter(|(_, is_found)| !**is_found).map(|(field, _)| field.replace(' ', "")).collect()
 }
 

@@ -79,7 +79,7 @@ pub trait Roles: Copy {
 }
 
 /// The outcome of one instruction of generated code.
-pub enum Step {
+pub enum StepOutcome {
     Done,
     /// The instruction stops the thread at once if that continues.
     Stops,
@@ -89,8 +89,8 @@ pub enum Step {
     Lost,
 }
 
-impl Step {
-    fn of(has_stepped: bool) -> Step {
-        if has_stepped { Step::Done } else { Step::Stops }
+impl StepOutcome {
+    fn of(has_stepped: bool) -> StepOutcome {
+        if has_stepped { StepOutcome::Done } else { StepOutcome::Stops }
     }
 }

@@ -87,7 +87,7 @@ struct Open {
 
 /// Something that is planned for a check, by its index, or for an attempt, by its number.
 #[derive(Clone)]
-pub(super) enum Step {
+pub(super) enum CheckTask {
     Round(usize),
     Late(u64),
     GiveUp(u64),
@@ -129,11 +129,11 @@ impl BinaryWorld {
 
     pub(super) fn begin_checks(&mut self) {
         for check in 0..self.application.repeaters.len() {
-            self.plan(self.shared.linux.origin + SECOND / 2, Task::Check(Step::Round(check)));
+            self.plan(self.shared.linux.origin + SECOND / 2, Task::Check(CheckTask::Round(check)));
             self.shared.happenings.push(Happening::Checked { passed_at: None });
         }
         if !self.application.plan.watched.is_empty() {
-            self.plan(self.shared.linux.origin + SECOND / 2, Task::Check(Step::Watch));
+            self.plan(self.shared.linux.origin + SECOND / 2, Task::Check(CheckTask::Watch));
         }
     }
 
@@ -196,16 +196,18 @@ impl BinaryWorld {
         }
     }
 
-    pub(super) fn take_step(&mut self, step: Step) {
+    pub(super) fn take_step(&mut self, step: CheckTask) {
         match step {
-            Step::Round(check) => self.begin_round(check),
-            Step::Late(number) => {
+            CheckTask::Round(check) => self.begin_round(check),
+            CheckTask::Late(number) => {
                 if let Some(&Open { check, began, .. }) = self.application.open.get(&number) {
                     self.see_result(check, began, false);
                 }
             }
-            Step::GiveUp(number) => self.end_attempt(number, Outcome::Failed("no answer in time".to_owned())),
-            Step::Watch => self.watch_containers(),
+            CheckTask::GiveUp(number) => {
+                self.end_attempt(number, Outcome::Failed("no answer in time".to_owned()))
+            }
+            CheckTask::Watch => self.watch_containers(),
         }
     }
 
@@ -217,7 +219,7 @@ impl BinaryWorld {
         let own = &mut tested.repeaters[check];
         let allowed_at = plan.pace.next_after(Duration::from_nanos(own.last_round)).as_nanos() as u64;
         if now < allowed_at {
-            return self.plan(allowed_at, Task::Check(Step::Round(check)));
+            return self.plan(allowed_at, Task::Check(CheckTask::Round(check)));
         }
         let is_request = !plan.is_command();
         // A long outage is measured to a small part of its length. Otherwise requests would pile up, and commands cost much CPU time.
@@ -252,7 +254,7 @@ impl BinaryWorld {
         if is_examined {
             self.examine_members();
         }
-        self.plan(now + pause, Task::Check(Step::Round(check)));
+        self.plan(now + pause, Task::Check(CheckTask::Round(check)));
     }
 
     fn begin_attempt(&mut self, open: Open) {
@@ -262,8 +264,8 @@ impl BinaryWorld {
         let work = check.work(number);
         let [late, deadline] = <[u64; 2]>::from(check.limits()).map(|limit| open.began + limit);
         self.application.open.insert(number, open);
-        self.plan(late, Task::Check(Step::Late(number)));
-        self.plan(deadline, Task::Check(Step::GiveUp(number)));
+        self.plan(late, Task::Check(CheckTask::Late(number)));
+        self.plan(deadline, Task::Check(CheckTask::GiveUp(number)));
         match work {
             Work::Request(settings, request) => {
                 self.request_for_check(number, settings, request, deadline + SECOND)

@@ -1,7 +1,7 @@
 //! Judges each container that uses the database by its own state, because no check may reach it. A container stalls from the moment
 //! in which it exits or waits on a dead connection, until it hears from the database or has been calm for a while.
 
-use super::Step;
+use super::CheckTask;
 use super::diagnosis::Found;
 use crate::Exit;
 use crate::linux::{Held, SECOND};
@@ -50,7 +50,7 @@ impl BinaryWorld {
         if awaited != self.awaits_container() {
             self.announce_checks();
         }
-        self.plan(self.shared.linux.now() + SECOND, Task::Check(Step::Watch));
+        self.plan(self.shared.linux.now() + SECOND, Task::Check(CheckTask::Watch));
     }
 
     pub(super) fn running_successor(&self, member: usize) -> usize {

@@ -17,11 +17,11 @@ const OUTPUT_MAX: usize = 1 << 20;
 #[derive(Clone)]
 pub(super) struct Open {
     pub(super) transfer: Transfer,
-    way: Way,
+    channel: TransferChannel,
 }
 
 #[derive(Clone)]
-enum Way {
+enum TransferChannel {
     /// The socket, and the bytes that it has not taken yet.
     Socket(SocketId, Vec<u8>),
     Listener(SocketId),
@@ -54,13 +54,13 @@ fn serve(
 }
 
 impl BinaryWorld {
-    fn add_transfer(&mut self, way: Way, transfer: Transfer) -> Handle {
+    fn add_transfer(&mut self, channel: TransferChannel, transfer: Transfer) -> Handle {
         if transfer.end.is_some() {
             self.wake_orchestrator();
         }
         let pods = self.shared.pods();
         pods.last_handle += 1;
-        pods.transfers.insert(Handle(pods.last_handle), Open { transfer, way });
+        pods.transfers.insert(Handle(pods.last_handle), Open { transfer, channel });
         Handle(pods.last_handle)
     }
 
@@ -74,32 +74,37 @@ impl BinaryWorld {
     pub(super) fn open_listener(&mut self, node: usize, port: u16) -> Handle {
         let (net, socket) = self.new_socket(node);
         let result = net.bind(socket, ([0; 4], port).into()).and_then(|_| net.listen(socket, usize::MAX));
-        self.add_transfer(Way::Listener(socket), result.err().map(Transfer::failed).unwrap_or_default())
+        self.add_transfer(
+            TransferChannel::Listener(socket),
+            result.err().map(Transfer::failed).unwrap_or_default(),
+        )
     }
 
     pub(super) fn accept_transfer(&mut self, listener: Handle) -> Option<Handle> {
-        let Way::Listener(listener) = self.shared.pods().transfers[&listener].way else { return None };
+        let TransferChannel::Listener(listener) = self.shared.pods().transfers[&listener].channel else {
+            return None;
+        };
         let socket = self.shared.linux.net.accept(listener).ok()?;
-        let handle = self.add_transfer(Way::Socket(socket, Vec::new()), Transfer::default());
+        let handle = self.add_transfer(TransferChannel::Socket(socket, Vec::new()), Transfer::default());
         self.connection_changed(socket);
         Some(handle)
     }
 
     pub(super) fn write_transfer(&mut self, handle: Handle, bytes: &[u8]) {
-        match self.shared.pods().transfers.get_mut(&handle).map(|open| &mut open.way) {
-            Some(&mut Way::Socket(socket, ref mut unsent)) => {
+        match self.shared.pods().transfers.get_mut(&handle).map(|open| &mut open.channel) {
+            Some(&mut TransferChannel::Socket(socket, ref mut unsent)) => {
                 unsent.extend(bytes);
                 self.connection_changed(socket);
             }
-            Some(&mut Way::AttachedJob(job)) => self.shared.linux.write_input(job, bytes),
+            Some(&mut TransferChannel::AttachedJob(job)) => self.shared.linux.write_input(job, bytes),
             _ => {}
         }
     }
 
     pub(super) fn end_transfer_input(&mut self, handle: Handle) -> bool {
-        match self.shared.pods().transfers[&handle].way {
-            Way::AttachedJob(job) => self.shared.linux.close_input(job),
-            Way::Socket(socket, ref unsent) if unsent.is_empty() => {
+        match self.shared.pods().transfers[&handle].channel {
+            TransferChannel::AttachedJob(job) => self.shared.linux.close_input(job),
+            TransferChannel::Socket(socket, ref unsent) if unsent.is_empty() => {
                 _ = self.shared.linux.net.shutdown(socket, false, true)
             }
             _ => return false,
@@ -110,48 +115,52 @@ impl BinaryWorld {
     pub(super) fn open_connection(&mut self, from: usize, to: SocketAddrV4, bytes: Vec<u8>) -> Handle {
         let (net, socket) = self.new_socket(from);
         let transfer = net.connect(socket, to.into()).err().map(Transfer::failed).unwrap_or_default();
-        self.add_transfer(Way::Socket(socket, bytes), transfer)
+        self.add_transfer(TransferChannel::Socket(socket, bytes), transfer)
     }
 
     pub(super) fn open_command(&mut self, node: usize, words: Vec<String>, is_attached: bool) -> Handle {
         if self.shared.is_in_pod(node) && self.shared.linux.is_paused(node) {
             let refusal = std::io::Error::other("the container is paused");
-            return self.add_transfer(Way::NotStarted, Transfer::failed(refusal));
+            return self.add_transfer(TransferChannel::NotStarted, Transfer::failed(refusal));
         }
         let command = self.on_node(node, Command::new(words));
         match self.shared.linux.start_job(node, &command, is_attached) {
             Ok(job) => {
-                let way = if is_attached { Way::AttachedJob(job) } else { Way::Job(job) };
-                let handle = self.add_transfer(way, Transfer { has_begun: true, ..Transfer::default() });
+                let channel =
+                    if is_attached { TransferChannel::AttachedJob(job) } else { TransferChannel::Job(job) };
+                let handle = self.add_transfer(channel, Transfer { has_begun: true, ..Transfer::default() });
                 self.jobs.insert(job, Purpose::Transfer(handle));
                 handle
             }
-            Err(error) => self.add_transfer(Way::NotStarted, Transfer::failed(error)),
+            Err(error) => self.add_transfer(TransferChannel::NotStarted, Transfer::failed(error)),
         }
     }
 
     pub(super) fn job_of(&self, handle: Handle) -> Option<JobId> {
-        match self.shared.pods.as_ref()?.transfers.get(&handle)?.way {
-            Way::Job(job) | Way::AttachedJob(job) => Some(job),
+        match self.shared.pods.as_ref()?.transfers.get(&handle)?.channel {
+            TransferChannel::Job(job) | TransferChannel::AttachedJob(job) => Some(job),
             _ => None,
         }
     }
 
     pub(super) fn close_transfer(&mut self, handle: Handle) {
-        match self.shared.pods().transfers.remove(&handle).map(|open| open.way) {
-            Some(Way::Socket(socket, _) | Way::Listener(socket)) => self.shared.linux.net.close(socket),
-            Some(Way::Job(job) | Way::AttachedJob(job)) => {
+        match self.shared.pods().transfers.remove(&handle).map(|open| open.channel) {
+            Some(TransferChannel::Socket(socket, _) | TransferChannel::Listener(socket)) => {
+                self.shared.linux.net.close(socket)
+            }
+            Some(TransferChannel::Job(job) | TransferChannel::AttachedJob(job)) => {
                 self.jobs.remove(&job);
                 self.shared.linux.kill_leader(job);
             }
-            Some(Way::NotStarted) | None => {}
+            Some(TransferChannel::NotStarted) | None => {}
         }
     }
 
     pub(in crate::world) fn connection_changed(&mut self, changed: SocketId) {
-        for Open { transfer, way } in self.shared.pods.iter_mut().flat_map(|pods| pods.transfers.values_mut())
+        for Open { transfer, channel } in
+            self.shared.pods.iter_mut().flat_map(|pods| pods.transfers.values_mut())
         {
-            if let Way::Socket(socket, unsent) = way
+            if let TransferChannel::Socket(socket, unsent) = channel
                 && *socket == changed
                 && transfer.end.is_none()
             {
@@ -164,8 +173,8 @@ impl BinaryWorld {
     }
 
     pub(in crate::world) fn read_transfer_output(&mut self, handle: Handle, is_error: bool, bytes: &[u8]) {
-        let Some(Open { transfer, way }) = self.shared.pods().transfers.get_mut(&handle) else { return };
-        if matches!(way, Way::AttachedJob(_)) {
+        let Some(Open { transfer, channel }) = self.shared.pods().transfers.get_mut(&handle) else { return };
+        if matches!(channel, TransferChannel::AttachedJob(_)) {
             let output = if is_error { &mut transfer.errors } else { &mut transfer.bytes };
             output.extend(bytes);
             self.wake_orchestrator();

@@ -1,7 +1,7 @@
 //! Compares the user's own data in each data node with its state before the first fault. The workload checks only its own keys, so it
 //! would pass a backup of the wrong database.
 
-use crate::roll_call::{Answer, Question, Way};
+use crate::roll_call::{Answer, Question, QuestionRoute};
 use crate::world::BinaryWorld;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
@@ -145,7 +145,7 @@ impl BinaryWorld {
 }
 
 pub(super) fn is_inventory(question: &Question) -> bool {
-    matches!(question.way, Way::Connect(_, Request::Inventory(_)))
+    matches!(question.way, QuestionRoute::Connect(_, Request::Inventory(_)))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ mod members;
 
 use super::built_in::User;
 use super::{BinaryWorld, Task};
-use crate::roll_call::{Answer, Question, Way};
+use crate::roll_call::{Answer, Question, QuestionRoute};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_simulator::world::{Data, Happening};
 use std::collections::BTreeMap;
@@ -86,9 +86,9 @@ impl RollCall {
                 .map(|first| format!("{flaw} ({count}, and {first} at the start)")),
             Answer::Useless(quote) => {
                 first.or(self.questions[at].needs_answer.then_some(0)).map(|_| match self.questions[at].way {
-                    Way::Connect(..) => format!("{flaw} ({quote})"),
-                    Way::Ask(_) if quote.is_empty() => "does not answer".to_owned(),
-                    Way::Ask(_) => format!("does not answer ({quote})"),
+                    QuestionRoute::Connect(..) => format!("{flaw} ({quote})"),
+                    QuestionRoute::Ask(_) if quote.is_empty() => "does not answer".to_owned(),
+                    QuestionRoute::Ask(_) => format!("does not answer ({quote})"),
                 })
             }
         }
@@ -113,8 +113,8 @@ impl BinaryWorld {
             let node = self.shared.counterpart(question.node);
             match question.way.clone() {
                 _ if self.programs[&node].job.is_none() => self.take_roll_answer(ticket, Err(String::new())),
-                Way::Ask(query) => self.ask_in_roll_call(node, query, ticket),
-                Way::Connect(settings, request) => {
+                QuestionRoute::Ask(query) => self.ask_in_roll_call(node, query, ticket),
+                QuestionRoute::Connect(settings, request) => {
                     self.request_in_roll_call(client, settings, request, ticket)
                 }
             }
@@ -183,7 +183,8 @@ mod tests {
 
     #[test]
     fn a_count_or_a_silence_is_a_flaw_only_in_comparison_with_the_start() {
-        let question = Question::new(0, Way::Ask(Query::Log), "lacks peers", |_| Answer::Counted(0));
+        let question =
+            Question::new(0, QuestionRoute::Ask(Query::Log), "lacks peers", |_| Answer::Counted(0));
         let mut roll = RollCall::new(vec![question.clone(), question]);
         let silence = || Answer::Useless(String::new());
         for count in [1, 2, 1] {

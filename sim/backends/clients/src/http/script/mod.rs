@@ -20,15 +20,17 @@ use std::time::Duration;
 #[non_exhaustive]
 pub struct Script {
     /// These requests are sent before the first attempt, and again when the application has forgotten the visitor.
-    pub login: Vec<Step>,
-    pub repeated: Vec<Step>,
+    pub login: Vec<ScriptedRequest>,
+    pub repeated: Vec<ScriptedRequest>,
     pub variables: Variables,
 }
+
+pub use ScriptedRequest as Step;
 
 /// One request, with the demands on its answer.
 #[derive(Clone, Default)]
 #[non_exhaustive]
-pub struct Step {
+pub struct ScriptedRequest {
     pub method: String,
     pub url: Text,
     pub headers: Vec<(String, Text)>,
@@ -76,7 +78,7 @@ impl Visitor {
     }
 }
 
-impl Step {
+impl ScriptedRequest {
     /// Returns all texts in which variables can stand.
     pub fn texts(&self) -> impl Iterator<Item = &Text> {
         let expected = self.asserts.iter().filter_map(|it| it.predicate.operand());

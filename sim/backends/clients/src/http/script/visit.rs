@@ -1,7 +1,7 @@
 //! Makes one attempt of a check: logs in if necessary, sends the requests, and judges their answers.
 
 use super::answers::{cookie_in, plain};
-use super::{Assert, Outcome, Session, Source, Step, Url, Variables, Visitor};
+use super::{Assert, Outcome, ScriptedRequest, Session, Source, Url, Variables, Visitor};
 use crate::http::link::{Link, Message, Response};
 use crate::io::Io;
 use crate::tls::Tls;
@@ -76,7 +76,7 @@ impl Visitor {
     }
 }
 
-fn message_of(step: &Step, variables: &Variables) -> Result<Message, Outcome> {
+fn message_of(step: &ScriptedRequest, variables: &Variables) -> Result<Message, Outcome> {
     let mut headers =
         Vec::from_iter(step.headers.iter().map(|(name, it)| (name.clone(), it.fill(variables))));
     if let Some((name, _)) = headers.iter().find(|(_, value)| value.contains(['\r', '\n'])) {
@@ -99,7 +99,7 @@ fn redirect(message: &mut Message, status: u16, is_same_server: bool) {
 }
 
 impl Attempt<'_> {
-    async fn take_all(&mut self, steps: &[Step]) -> Result<(), Outcome> {
+    async fn take_all(&mut self, steps: &[ScriptedRequest]) -> Result<(), Outcome> {
         for (at, step) in steps.iter().enumerate() {
             let mut variables = self.given.clone();
             let uuid = format!("{at:08}-0000-4000-8000-{:0>12}", variables["value"]);
@@ -119,7 +119,11 @@ impl Attempt<'_> {
     }
 
     /// Sends a request, and returns the last answer with its address.
-    async fn fetch(&mut self, step: &Step, variables: &Variables) -> Result<(Url, Response), Outcome> {
+    async fn fetch(
+        &mut self,
+        step: &ScriptedRequest,
+        variables: &Variables,
+    ) -> Result<(Url, Response), Outcome> {
         let invalid = || Outcome::Failed("a variable or a redirect gives no valid URL".to_owned());
         let mut url = Url::parse(&step.url.fill(variables)).ok_or_else(invalid)?;
         let mut message = message_of(step, variables)?;
@@ -150,7 +154,12 @@ impl Attempt<'_> {
         Err(Outcome::Failed(format!("{}: more than {REDIRECTS_MAX} redirects", url.server)))
     }
 
-    async fn exchange(&mut self, url: &Url, mut message: Message, step: &Step) -> Result<Response, Outcome> {
+    async fn exchange(
+        &mut self,
+        url: &Url,
+        mut message: Message,
+        step: &ScriptedRequest,
+    ) -> Result<Response, Outcome> {
         let host = &url.server.host;
         let given = message.headers.extract_if(.., |(name, _)| name.eq_ignore_ascii_case("cookie"));
         let kept = self.session.cookies.iter().filter(|((own, _), _)| own == host);
@@ -194,7 +203,12 @@ impl Attempt<'_> {
         format!("status {} `{}`", response.status, self.excerpt(&response.body))
     }
 
-    fn judge_status(&mut self, step: &Step, response: &Response, place: &str) -> Result<(), Outcome> {
+    fn judge_status(
+        &mut self,
+        step: &ScriptedRequest,
+        response: &Response,
+        place: &str,
+    ) -> Result<(), Outcome> {
         let status = response.status;
         let expected = step.status.clone().unwrap_or(200..=399);
         let target =
@@ -218,7 +232,7 @@ impl Attempt<'_> {
     /// Takes the captures, and tests the asserts.
     fn read(
         &mut self,
-        step: &Step,
+        step: &ScriptedRequest,
         (url, response): (&Url, &Response),
         mut variables: Variables,
     ) -> Result<(), String> {
