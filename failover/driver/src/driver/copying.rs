@@ -61,7 +61,7 @@ impl<S: System> Copying<S> {
     pub fn next(&mut self, outbox: &Outbox, now: LocalTime) -> Option<S::Message> {
         if !outbox.has_room() {
             self.waits.get_or_insert(now);
-            outbox.tell_of_room();
+            outbox.report_room();
             return None;
         }
         self.waits = None;

@@ -145,14 +145,14 @@ struct OutboxState {
     /// What the driver met when it wrote: the end of the session.
     error: Option<io::Error>,
     /// The driver wants to know when there is room.
-    tells_of_room: bool,
+    reports_room: bool,
 }
 
 impl Outbox {
     pub fn new(all: Held) -> Outbox {
         let pieces = VecDeque::new();
         let waiting = Share::new(all);
-        let state = OutboxState { pieces, waiting, closing: false, error: None, tells_of_room: false };
+        let state = OutboxState { pieces, waiting, closing: false, error: None, reports_room: false };
         let writer = RefCell::new(None);
         Outbox { state: RefCell::new(state), writer, work: Notify::new(), closed: Notify::new() }
     }
@@ -188,7 +188,7 @@ impl Outbox {
         let mut state = self.state.borrow_mut();
         let Some(Writer { half, place }) = &mut *writer else { return false };
         // Only the task can wait for a link, and tell of room.
-        if state.tells_of_room || !place.gate.is_open(place.outward) || place.forgotten() {
+        if state.reports_room || !place.gate.is_open(place.outward) || place.forgotten() {
             return false;
         }
         place.says();
@@ -215,8 +215,8 @@ impl Outbox {
     }
 
     /// Let the session's task tell the driver once there is room.
-    pub fn tell_of_room(&self) {
-        self.state.borrow_mut().tells_of_room = true;
+    pub fn report_room(&self) {
+        self.state.borrow_mut().reports_room = true;
     }
 
     /// No more will be pushed: end the stream after what is there.
@@ -249,8 +249,8 @@ impl Outbox {
         let mut state = self.state.borrow_mut();
         let waiting = state.waiting.bytes() - bytes;
         state.waiting.set(waiting);
-        let tells = state.tells_of_room && waiting < ROOM;
-        state.tells_of_room &= !tells;
+        let tells = state.reports_room && waiting < ROOM;
+        state.reports_room &= !tells;
         tells
     }
 }
@@ -358,7 +358,7 @@ impl Place {
     }
 
     /// The session is over by an error.
-    pub async fn tell_failed(&self, error: &io::Error) {
+    pub async fn report_failure(&self, error: &io::Error) {
         if let Some(refusal) = Refusal::of(error) {
             self.tell(SessionEvent::Refused(self.outward.1, refusal)).await;
         }
@@ -388,7 +388,7 @@ pub(super) async fn serve(stream: Stream, outbox: Rc<Outbox>, place: Place) {
             place.tell(SessionEvent::Closed(Closed::Eof)).await;
             let _ = tokio::time::timeout(LINGER, writing).await;
         }
-        End::Written(Err(error)) | End::Read(Err(error)) => place.tell_failed(&error).await,
+        End::Written(Err(error)) | End::Read(Err(error)) => place.report_failure(&error).await,
         End::GivenUp => {
             place.tell(SessionEvent::Closed(Closed::Timeout)).await;
             // TCP does not tell the peer: that learns it when it next speaks.

@@ -190,7 +190,7 @@ async fn dial_and_serve(dial: Dial, outbox: Rc<Outbox>, mut place: Place) {
             place.tell(SessionEvent::Open).await;
             session::serve(stream, outbox, place).await;
         }
-        Ok(Err(error)) => place.tell_failed(&error).await,
+        Ok(Err(error)) => place.report_failure(&error).await,
         Err(_) => place.tell(SessionEvent::Closed(Closed::Timeout)).await,
     }
 }

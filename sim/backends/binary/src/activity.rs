@@ -148,14 +148,14 @@ impl Drop for Listed {
     fn drop(&mut self) {
         let Some(own) = self.0.take() else { return };
         OWN.set(None);
-        let tell = |stopped| LISTENER.get().inspect(|listener| listener(stopped));
+        let notify = |stopped| LISTENER.get().inspect(|listener| listener(stopped));
         // The program may exit as soon as the list is empty, so a stopped run is reported while it is still listed.
         let last = (std::thread::panicking() && is_stopped()).then(|| locked(&own).clone());
         if last.is_some() {
-            tell(last.as_ref());
+            notify(last.as_ref());
         }
         locked(&ALL).retain(|other| !Arc::ptr_eq(other, &own));
-        tell(None);
+        notify(None);
     }
 }
 

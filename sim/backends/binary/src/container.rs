@@ -15,7 +15,7 @@ pub struct Container {
     pub health_check: Option<HealthCheck>,
     pub restart: Restart,
     pub stop_signal: u8,
-    /// The names that lead to it on each of its networks, in small letters. A reverse look-up gives the first one.
+    /// The names that lead to it on each of its networks, in small letters. A reverse lookup gives the first one.
     pub networks: BTreeMap<String, Vec<String>>,
     pub prefix_length: u8,
     /// Docker chooses its address, and may choose another at a restart.
@@ -33,7 +33,7 @@ pub struct Container {
     pub domain: String,
     /// The time from the decision to start it until its process runs.
     pub start_time: Duration,
-    /// The time that the host's name server needs to say that it does not know a name.
+    /// The time that the host's DNS server needs to say that it does not know a name.
     pub failed_look_up: Duration,
     /// The container whose network it shares.
     pub network_owner: Option<usize>,

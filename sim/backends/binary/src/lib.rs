@@ -85,7 +85,7 @@ pub struct Deployment {
     /// Whether the watcher begins only when all programs are ready and have formed their cluster.
     #[doc(hidden)]
     pub watches_after_forming: bool,
-    /// The questions that a roll call asks. A watcher may replace them.
+    /// The questions that a recovery check asks. A watcher may replace them.
     pub questions: Vec<roll_call::Question>,
     /// The ways in which an operator sends commands in the Redis protocol. A watcher may replace them.
     #[doc(hidden)]

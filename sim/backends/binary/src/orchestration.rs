@@ -18,10 +18,10 @@ use std::time::Duration;
 /// The time since 1970 at which a world begins, unless it has another date.
 pub const EPOCH: Duration = Duration::from_micros(firedrill_simulator::kernel::clock::EPOCH_MICROS as u64);
 
-/// The address of the name server on every host.
+/// The address of the DNS server on every host.
 pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
 
-/// The address at which filters see the name server, whose pods have none of their own.
+/// The address at which filters see the DNS server, whose pods have none of their own.
 pub const NAME_SERVER_POD: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 53);
 
 /// With an orchestrator, the world starts only the clients by itself.
@@ -34,7 +34,7 @@ pub struct Orchestration {
     pub agents: BTreeSet<usize>,
     /// For a node of a slot, the same node of a spare slot, in which a successor can run while the old pod still does.
     pub spares: BTreeMap<usize, usize>,
-    /// A machine that is cut off from this node gets no answers to its look-ups.
+    /// A machine that is cut off from this node gets no answers to its lookups.
     pub name_server: usize,
     /// With a node here, the clients and the probes are outside the cluster, and so are the requests that a watcher sends from that node.
     /// The final reads stay inside.
@@ -63,8 +63,8 @@ pub trait Orchestrator: Any {
     /// Returns all records of a name, or `None` if the name does not exist.
     fn look_up(&mut self, name: &str, now: Duration, is_for_pod: bool) -> Option<Vec<Record>>;
 
-    /// Returns the agent whose machine gets a look-up, if the name server runs in pods. `placement` is a random number that is the same
-    /// for a whole run, and `choice` is one for this look-up.
+    /// Returns the agent whose machine gets a lookup, if the DNS server runs in pods. `placement` is a random number that is the same
+    /// for a whole run, and `choice` is one for this lookup.
     fn name_server(&self, _placement: u64, _choice: u64, _now: Duration) -> Option<usize> {
         None
     }
@@ -72,7 +72,7 @@ pub trait Orchestrator: Any {
     /// Returns another node and command for an operator's words, if these are not meant to run in their target.
     fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)>;
 
-    /// Takes the roles from the orchestrator of a run, which continues from this one's survey.
+    /// Takes the roles from the orchestrator of a run, which continues from this one's discovery.
     #[doc(hidden)]
     fn learn_roles(&mut self, _of_run: &dyn Orchestrator) {}
 
@@ -82,7 +82,7 @@ pub trait Orchestrator: Any {
     }
 }
 
-/// The state of a pod in a roll call.
+/// The state of a pod in a recovery check.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Attendance {
@@ -265,7 +265,7 @@ pub trait Runtime {
     /// Says which translated addresses are node ports or load balancers.
     fn set_entrances(&mut self, _addresses: BTreeSet<SocketAddr>) {}
 
-    /// Limits the connections and datagrams of a slot, including its look-ups, until it is placed again.
+    /// Limits the connections and datagrams of a slot, including its lookups, until it is placed again.
     fn set_filter(&mut self, _slot: usize, _filter: Filter) {}
 
     /// Returns the traffic that filters have dropped since the last call. No step follows when they drop some.

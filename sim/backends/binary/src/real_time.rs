@@ -1,6 +1,6 @@
 //! Lets a real engine run the containers of a world, in real time.
 //!
-//! The world keeps its clients, monitors and roll calls, so both kinds of runs are observed by the same code. It only gives the
+//! The world keeps its clients, monitors and recovery checks, so both kinds of runs are observed by the same code. It only gives the
 //! engine orders and follows its news. It opens no socket itself.
 
 use crate::{Command, Running};
@@ -22,7 +22,7 @@ pub trait ContainerEngine {
     fn order(&mut self, order: Order);
 
     /// Waits for news, at most until this time.
-    fn next(&mut self, until: Duration) -> Option<News>;
+    fn next(&mut self, until: Duration) -> Option<EngineEvent>;
 
     fn running(&mut self, node: usize) -> Vec<Running>;
 
@@ -51,7 +51,10 @@ pub enum Order {
     Cut(BTreeSet<(usize, usize)>),
 }
 
-pub enum News {
+/// The released name of [`EngineEvent`].
+pub use EngineEvent as News;
+
+pub enum EngineEvent {
     Started(usize, Option<Ipv4Addr>),
     Printed {
         node: usize,

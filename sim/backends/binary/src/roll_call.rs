@@ -1,4 +1,4 @@
-//! Describes the questions by which a roll call learns whether a member is a part of its cluster.
+//! Describes the questions by which a recovery check learns whether a member is a part of its cluster.
 
 use crate::Query;
 use firedrill_clients::{Request, Settings};
@@ -6,15 +6,15 @@ use std::rc::Rc;
 
 /// A question about one member.
 ///
-/// A server may hide a command, or demand TLS. So a question without an answer shows a flaw only if it had one before the first fault.
+/// A server may hide a command, or demand TLS. So a question without an answer shows a problem only if it had one before the first fault.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Question {
     pub node: usize,
     pub way: QuestionRoute,
-    /// The flaw that a bad answer shows. It continues a sentence that begins with the member's name.
+    /// The problem that a bad answer shows. It continues a sentence that begins with the member's name.
     pub flaw: String,
-    /// Whether the lack of an answer is a flaw even before the first fault.
+    /// Whether the lack of an answer is a problem even before the first fault.
     pub needs_answer: bool,
     pub read: Rc<dyn Fn(&str) -> Answer>,
 }
@@ -38,9 +38,9 @@ pub enum QuestionRoute {
 pub enum Answer {
     /// The reply says nothing about the member, as a refused login does. The text quotes it.
     Useless(String),
-    /// The reply shows the flaw in these words.
+    /// The reply shows the problem in these words.
     Bad(String),
-    /// The reply shows the flaw if this number is lower than before the first fault.
+    /// The reply shows the problem if this number is lower than before the first fault.
     Counted(u64),
 }
 

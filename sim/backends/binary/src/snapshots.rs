@@ -87,7 +87,7 @@ impl Snapshots {
         deployment: Deployment,
     ) -> Result<crate::Report, Error> {
         #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-        return self.0.survey(crate::world::divide(layout, settings, None, deployment).0);
+        return self.0.discover(crate::world::divide(layout, settings, None, deployment).0);
         #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
         Err(Error::Platform)
     }

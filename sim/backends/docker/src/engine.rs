@@ -1,10 +1,10 @@
-//! Passes the orders of the world to the agents and the containers of a started project, and collects their news.
+//! Passes the orders of the world to the agents and the containers of a started project, and collects their events.
 
 use crate::agent::{self, Agent, Bytes, End, Place, Replies, Reply};
 use crate::members::{Job, Member, exec};
 use crate::project::Project;
 use crate::{Result, locked};
-use firedrill_binary::real_time::{ContainerEngine, News, Order, Ticket};
+use firedrill_binary::real_time::{ContainerEngine, EngineEvent, Order, Ticket};
 use firedrill_binary::{Command, Running};
 use firedrill_clients::Address;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,8 +22,8 @@ const CLEAN_UP_WITHIN: Duration = Duration::from_secs(20);
 pub struct Engine {
     project: Arc<Project>,
     began: Instant,
-    sender: Sender<News>,
-    news: Receiver<News>,
+    sender: Sender<EngineEvent>,
+    receiver: Receiver<EngineEvent>,
     events: UnixStream,
     observer: Agent,
     /// The observer confirms here that it has removed the copies.
@@ -37,18 +37,22 @@ pub struct Engine {
     blocked: BTreeMap<usize, BTreeSet<Ipv4Addr>>,
 }
 
-/// Turns the replies of an agent into news, until it ends. The returned channel gets its confirmations.
-fn pass_on(mut replies: Replies, news: Sender<News>) -> Receiver<()> {
+/// Turns the replies of an agent into events, until it ends. The returned channel gets its confirmations.
+fn pass_on(mut replies: Replies, sender: Sender<EngineEvent>) -> Receiver<()> {
     let (done, confirmations) = mpsc::channel();
     std::thread::spawn(move || {
         let failure = loop {
             let next = match replies.next() {
-                Ok(Reply::Connected(ticket, peer)) => News::Connected(ticket, peer),
-                Ok(Reply::Received(ticket, bytes)) => News::Received(ticket, bytes.to_vec()),
-                Ok(Reply::Closed(ticket, End::Orderly)) => News::Closed(ticket, ErrorKind::UnexpectedEof),
-                Ok(Reply::Closed(ticket, End::UnknownName)) => News::Closed(ticket, ErrorKind::NotFound),
+                Ok(Reply::Connected(ticket, peer)) => EngineEvent::Connected(ticket, peer),
+                Ok(Reply::Received(ticket, bytes)) => EngineEvent::Received(ticket, bytes.to_vec()),
+                Ok(Reply::Closed(ticket, End::Orderly)) => {
+                    EngineEvent::Closed(ticket, ErrorKind::UnexpectedEof)
+                }
+                Ok(Reply::Closed(ticket, End::UnknownName)) => {
+                    EngineEvent::Closed(ticket, ErrorKind::NotFound)
+                }
                 Ok(Reply::Closed(ticket, End::Errno(code))) => {
-                    News::Closed(ticket, io::Error::from_raw_os_error(code).kind())
+                    EngineEvent::Closed(ticket, io::Error::from_raw_os_error(code).kind())
                 }
                 Ok(Reply::Done(Ok(())) | Reply::Ports(_)) => {
                     let _ = done.send(());
@@ -56,9 +60,9 @@ fn pass_on(mut replies: Replies, news: Sender<News>) -> Receiver<()> {
                 }
                 Ok(Reply::Done(Err(why))) | Err(why) => break why,
             };
-            let _ = news.send(next);
+            let _ = sender.send(next);
         };
-        let _ = news.send(News::Failed(failure));
+        let _ = sender.send(EngineEvent::Failed(failure));
     });
     confirmations
 }
@@ -68,7 +72,7 @@ impl Engine {
         project: Arc<Project>,
         (observer, replies): (Agent, Replies),
         events: UnixStream,
-        (sender, news): (Sender<News>, Receiver<News>),
+        (sender, receiver): (Sender<EngineEvent>, Receiver<EngineEvent>),
     ) -> Engine {
         let observer_done = pass_on(replies, sender.clone());
         let (clients, members, connections, cuts, blocked) = Default::default();
@@ -76,7 +80,7 @@ impl Engine {
             project,
             began: Instant::now(),
             sender,
-            news,
+            receiver,
             events,
             observer,
             observer_done,
@@ -107,9 +111,9 @@ impl Engine {
         for node in 0..first {
             let (jobs, queue) = mpsc::channel();
             let project = project.clone();
-            let news = self.sender.clone();
+            let sender = self.sender.clone();
             self.members
-                .push((jobs, std::thread::spawn(move || Member::serve(project, node, &queue, &news))));
+                .push((jobs, std::thread::spawn(move || Member::serve(project, node, &queue, &sender))));
         }
         self.began = Instant::now();
         Ok(())
@@ -126,7 +130,7 @@ impl Engine {
         &self.project.releases
     }
 
-    fn tell(&self, node: usize, job: Job) {
+    fn submit(&self, node: usize, job: Job) {
         let _ = self.members[node].0.send(job);
     }
 
@@ -157,7 +161,7 @@ impl Engine {
         for (node, peers) in wanted.iter().filter(|(node, peers)| self.blocked.get(node) != Some(peers)) {
             match self.clients.get(node) {
                 Some(client) => client.send(&agent::Order::Block(peers.clone())),
-                None => self.tell(*node, Job::Block(peers.clone())),
+                None => self.submit(*node, Job::Block(peers.clone())),
             }
         }
         wanted.retain(|_, peers| !peers.is_empty());
@@ -166,13 +170,13 @@ impl Engine {
 
     fn exec_in_background(&self, ticket: Ticket, node: usize, command: Command) {
         let api = self.project.api.clone();
-        let news = self.sender.clone();
+        let sender = self.sender.clone();
         let id = locked(&self.project.known).ids.get(node).cloned().unwrap_or_default();
         std::thread::spawn(move || {
             let code = exec(&api, &id, &command, &mut |is_error, bytes| {
-                _ = news.send(News::CommandPrinted { ticket, is_error, bytes })
+                _ = sender.send(EngineEvent::CommandPrinted { ticket, is_error, bytes })
             });
-            let _ = news.send(News::CommandEnded(ticket, code));
+            let _ = sender.send(EngineEvent::CommandEnded(ticket, code));
         });
     }
 }
@@ -194,10 +198,10 @@ impl ContainerEngine for Engine {
                 self.connections.remove(&ticket);
             }
             Order::Exec(ticket, node, command) => self.exec_in_background(ticket, node, command),
-            Order::Start(node) => self.tell(node, Job::Start),
-            Order::Replace(node) => self.tell(node, Job::Replace),
-            Order::Stop(node) => self.tell(node, Job::Stop),
-            Order::Kill(node) => self.tell(node, Job::Kill(BTreeSet::new())),
+            Order::Start(node) => self.submit(node, Job::Start),
+            Order::Replace(node) => self.submit(node, Job::Replace),
+            Order::Stop(node) => self.submit(node, Job::Stop),
+            Order::Kill(node) => self.submit(node, Job::Kill(BTreeSet::new())),
             Order::KillSilently(node) => {
                 let peers = locked(&self.project.known)
                     .holders
@@ -205,10 +209,10 @@ impl ContainerEngine for Engine {
                     .filter(|(_, it)| **it != node)
                     .map(|(ip, _)| *ip)
                     .collect();
-                self.tell(node, Job::Kill(peers));
+                self.submit(node, Job::Kill(peers));
             }
-            Order::Pause(node) => self.tell(node, Job::Pause),
-            Order::Resume(node) => self.tell(node, Job::Resume),
+            Order::Pause(node) => self.submit(node, Job::Pause),
+            Order::Resume(node) => self.submit(node, Job::Resume),
             Order::Cut(cuts) => {
                 self.cuts = cuts;
                 self.apply_cuts();
@@ -216,19 +220,19 @@ impl ContainerEngine for Engine {
         }
     }
 
-    fn next(&mut self, until: Duration) -> Option<News> {
-        let news = self.news.recv_timeout(until.saturating_sub(self.now())).ok()?;
-        if let News::Started(node, _) = news {
-            self.tell(node, Job::ForgetAgent);
+    fn next(&mut self, until: Duration) -> Option<EngineEvent> {
+        let event = self.receiver.recv_timeout(until.saturating_sub(self.now())).ok()?;
+        if let EngineEvent::Started(node, _) = event {
+            self.submit(node, Job::ForgetAgent);
             self.blocked.remove(&node);
             self.apply_cuts();
         }
-        Some(news)
+        Some(event)
     }
 
     fn running(&mut self, node: usize) -> Vec<Running> {
         let (answer, ports) = mpsc::channel();
-        self.tell(node, Job::ListPorts(answer));
+        self.submit(node, Job::ListPorts(answer));
         let Ok(ports) = ports.recv() else { return Vec::new() };
         let mut processes = self.project.containers[node].processes.clone();
         processes

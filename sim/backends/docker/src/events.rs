@@ -1,9 +1,9 @@
-//! Follows the engine's events and the containers' logs, and turns them into news.
+//! Follows the engine's events and the containers' logs, and reports them to the world.
 
 use crate::api::{Api, frame, labelled, text};
 use crate::leftovers::RUN_LABEL;
 use crate::{Request, Result, locked};
-use firedrill_binary::real_time::News;
+use firedrill_binary::real_time::EngineEvent;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
@@ -13,14 +13,14 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// The last lines of a container explain its end, so that news waits this long for them.
+/// The last lines of a container explain its end, so the event of its exit waits this long for them.
 const LAST_LINES_WITHIN: Duration = Duration::from_millis(200);
 
 /// The present state of the containers and the clients, by their nodes.
 pub(crate) struct Known {
     /// The id is empty while a node has no container.
     pub(crate) ids: Vec<String>,
-    /// The name by which Docker's name server knows each container, or the one whose network it shares.
+    /// The name by which Docker's DNS server knows each container, or the one whose network it shares.
     pub(crate) names: Vec<String>,
     /// The addresses of each node's last start, by network.
     pub(crate) addresses: BTreeMap<usize, BTreeMap<String, Ipv4Addr>>,
@@ -66,7 +66,7 @@ struct Follower {
     api: Api,
     services: Vec<String>,
     known: Arc<Mutex<Known>>,
-    news: Sender<News>,
+    sender: Sender<EngineEvent>,
     /// The time of each node's last end, at which the log of its next start begins.
     ended_at: BTreeMap<usize, u64>,
     /// The timestamp of the last line that the reader of each node's start has got. Its fixed width lets it be compared as text.
@@ -81,7 +81,7 @@ pub(crate) fn follow(
     run: &str,
     request: &Request,
     known: Arc<Mutex<Known>>,
-    news: Sender<News>,
+    sender: Sender<EngineEvent>,
 ) -> Result<UnixStream> {
     let stream =
         api.open("GET", &format!("/events?{}", labelled(&format!("{RUN_LABEL}={run}"))), &Value::Null)?;
@@ -91,7 +91,7 @@ pub(crate) fn follow(
         api: api.clone(),
         services,
         known,
-        news,
+        sender,
         ended_at: BTreeMap::new(),
         last_lines: BTreeMap::new(),
         logs: BTreeMap::new(),
@@ -99,8 +99,9 @@ pub(crate) fn follow(
     std::thread::spawn(move || {
         let events = stream.lines().map_while(|line| serde_json::from_str::<Value>(&line.ok()?).ok());
         events.filter(|event| event["Type"] == "container").for_each(|event| follower.see(&event));
-        let _ =
-            follower.news.send(News::Failed("the Docker engine has stopped reporting its events".to_owned()));
+        let _ = follower
+            .sender
+            .send(EngineEvent::Failed("the Docker engine has stopped reporting its events".to_owned()));
     });
     Ok(socket)
 }
@@ -116,22 +117,22 @@ impl Follower {
         let Some(node) = self.node_of(id, about, action == "start") else { return };
         let inspected = self.api.inspect(id).unwrap_or_default();
         let state = &inspected["State"];
-        let news = match action {
+        let change = match action {
             "start" => return self.see_start(node, id, &inspected),
             "die" => {
                 locked(&self.known).changed_at = Instant::now();
                 self.ended_at.insert(node, event["timeNano"].as_u64().unwrap_or(0));
                 self.logs.remove(&node).into_iter().for_each(|log| _ = log.recv_timeout(LAST_LINES_WITHIN));
-                News::Ended {
+                EngineEvent::Ended {
                     node,
                     code: text(&about["exitCode"]).parse().unwrap_or(u8::MAX),
                     restarts: state["Running"] == true,
                 }
             }
-            "health_status: healthy" => News::Health(node, Ok(())),
+            "health_status: healthy" => EngineEvent::Health(node, Ok(())),
             _ => {
                 let last = state["Health"]["Log"].as_array().and_then(|checks| checks.last());
-                News::Health(
+                EngineEvent::Health(
                     node,
                     Err(last
                         .and_then(|it| text(&it["Output"]).trim().lines().last())
@@ -140,7 +141,7 @@ impl Follower {
                 )
             }
         };
-        let _ = self.news.send(news);
+        let _ = self.sender.send(change);
     }
 
     /// A new container takes the node of its number, or else a node of its service whose container was removed.
@@ -165,7 +166,7 @@ impl Follower {
         let mut known = locked(&self.known);
         known.see_addresses(node, inspected);
         known.changed_at = Instant::now();
-        let _ = self.news.send(News::Started(node, known.address(node)));
+        let _ = self.sender.send(EngineEvent::Started(node, known.address(node)));
         let since = self.ended_at.get(&node).copied().unwrap_or(0);
         let since = format!("{}.{:09}", since / 1_000_000_000, since % 1_000_000_000);
         let has_terminal = inspected["Config"]["Tty"] == true;
@@ -174,7 +175,7 @@ impl Follower {
             !has_terminal
         );
         let api = self.api.clone();
-        let news = self.news.clone();
+        let sender = self.sender.clone();
         let own = Arc::<Mutex<Vec<u8>>>::default();
         let earlier = self.last_lines.insert(node, own.clone()).unwrap_or_default();
         let (is_reading, log) = mpsc::channel::<()>();
@@ -193,7 +194,7 @@ impl Follower {
                 let time = Vec::from_iter(bytes.drain(..length));
                 // After a quick restart, the reader of the previous start has got some of these lines too.
                 if has_terminal || time > *locked(&earlier) {
-                    let _ = news.send(News::Printed { node, is_error, bytes });
+                    let _ = sender.send(EngineEvent::Printed { node, is_error, bytes });
                 }
                 *locked(&own) = time;
             }

@@ -18,7 +18,7 @@ const DROPPED: &str = "annotations attach build container_name develop dns env_f
 /// These act only inside the container's own namespaces.
 const CAPABILITIES: &str = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID IPC_LOCK KILL MKNOD NET_ADMIN NET_BIND_SERVICE NET_BROADCAST \
     NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT SYS_NICE SYS_PTRACE SYS_RESOURCE";
-pub(crate) const NO_NAME_SERVER: &str = "127.0.0.1";
+pub(crate) const NO_DNS_SERVER: &str = "127.0.0.1";
 pub(crate) const NDOTS: &str = "ndots:1";
 const LIVE_FOLDERS: [&str; 5] = ["/dev", "/proc", "/run", "/sys", "/var/run"];
 
@@ -75,14 +75,14 @@ pub(crate) fn rewrite(original: &Value, request: &Request, name: &str) -> Result
     Ok(project)
 }
 
-/// Takes the host's name servers away from a container, because the engine would pass every unknown name on to them.
-/// The engine then leaves such a look-up unanswered, unless `ndots` is set and the name has no dot. With that option, the name of a
+/// Takes the host's DNS servers away from a container, because the engine would pass every unknown name on to them.
+/// The engine then leaves such a lookup unanswered, unless `ndots` is set and the name has no dot. With that option, the name of a
 /// stopped container fails at once, as it does on a usual host.
 fn keep_look_ups_inside(service: &mut Map<String, Value>) {
     let options =
         service.get("dns_opt").into_iter().flat_map(items).filter(|it| !text(it).starts_with("ndots"));
     let options = Vec::from_iter(options.cloned().chain([NDOTS.into()]));
-    service.extend([("dns".to_owned(), json!([NO_NAME_SERVER])), ("dns_opt".to_owned(), options.into())]);
+    service.extend([("dns".to_owned(), json!([NO_DNS_SERVER])), ("dns_opt".to_owned(), options.into())]);
     service.entry("dns_search").or_insert(json!(["."]));
 }
 

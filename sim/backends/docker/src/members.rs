@@ -5,7 +5,7 @@ use crate::api::{Api, frame, text};
 use crate::project::Project;
 use crate::{Result, locked};
 use firedrill_binary::Command;
-use firedrill_binary::real_time::News;
+use firedrill_binary::real_time::EngineEvent;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -40,7 +40,12 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    pub(crate) fn serve(project: Arc<Project>, node: usize, jobs: &Receiver<Job>, news: &Sender<News>) {
+    pub(crate) fn serve(
+        project: Arc<Project>,
+        node: usize,
+        jobs: &Receiver<Job>,
+        sender: &Sender<EngineEvent>,
+    ) {
         let mut member = Member { project, node, agent: None };
         loop {
             match jobs.recv_timeout(AGENT_AFTER) {
@@ -50,7 +55,7 @@ impl Member {
                         .perform(job)
                         .err()
                         .map(|why| format!("a fault of {name} could not be carried out. {why}"));
-                    failure.into_iter().for_each(|why| _ = news.send(News::Failed(why)));
+                    failure.into_iter().for_each(|why| _ = sender.send(EngineEvent::Failed(why)));
                 }
                 Err(RecvTimeoutError::Timeout) if member.agent.is_none() && member.is_running() => {
                     _ = member.ask(&agent::Order::ListPorts)

@@ -138,11 +138,11 @@ pub fn start(request: &Request) -> Result<Engine> {
         folder,
         original,
     });
-    let (sender, news) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     // An engine on another machine would lack this folder, and so refuses here.
     let observer = project.launcher.start(&Place::Observer(&project.folder))?;
     let events = events::follow(&project.api, &project.name, request, project.known.clone(), sender.clone())?;
-    let mut engine = Engine::new(project.clone(), observer, events, (sender, news));
+    let mut engine = Engine::new(project.clone(), observer, events, (sender, receiver));
     let networks = project.up()?;
     engine.add_clients(&networks, request.clients)?;
     Ok(engine)

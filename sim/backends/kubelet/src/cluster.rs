@@ -56,7 +56,7 @@ impl Common {
 }
 
 impl Cluster {
-    /// A cluster with the slots that a survey has found, or with those that the survey itself expects.
+    /// A cluster with the slots that a discovery has found, or with those that the discovery itself expects.
     pub fn new(settings: Settings, slots: Vec<Slot>) -> Cluster {
         let from = settings.process(KUBECTL);
         Cluster {

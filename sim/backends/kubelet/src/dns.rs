@@ -1,4 +1,4 @@
-//! Answers look-ups as the plug-ins `kubernetes` and `cache` of CoreDNS do. No name outside the cluster exists.
+//! Answers lookups as the plug-ins `kubernetes` and `cache` of CoreDNS do. No name outside the cluster exists.
 
 use crate::Settings;
 use crate::object::Object;
@@ -28,7 +28,7 @@ impl Dns {
         }
     }
 
-    /// Returns the number of the node whose pod of CoreDNS gets a look-up, or `None` for a pod on none of the nodes that can be lost.
+    /// Returns the number of the node whose pod of CoreDNS gets a lookup, or `None` for a pod on none of the nodes that can be lost.
     pub(crate) fn node_for(
         &self,
         settings: &Settings,

@@ -70,7 +70,7 @@ pub struct Settings {
     /// The time from a change of the endpoints until connections follow it.
     pub proxy_delay: Duration,
     pub dns_cache: Duration,
-    /// The number of pods of CoreDNS, each on another node. Without any, no lost node affects look-ups.
+    /// The number of pods of CoreDNS, each on another node. Without any, no lost node affects lookups.
     pub dns_pods: u8,
     /// The time that a volume needs to attach to a node. Without it, volumes are local to their node.
     pub attach_time: Option<Duration>,
@@ -80,7 +80,7 @@ pub struct Settings {
     pub has_outside_clients: bool,
     /// The names that a new slot must not have.
     pub reserved_names: Vec<String>,
-    /// The omissions that the survey has reported. It is `None` in the survey itself, which also adds all slots.
+    /// The omissions that the discovery has reported. It is `None` in the discovery itself, which also adds all slots.
     pub known_omissions: Option<Vec<String>>,
 }
 

@@ -8,7 +8,7 @@ mod player;
 mod run;
 mod tape;
 
-use crate::world::{Clients, Servers, Snapshot, Surveyed};
+use crate::world::{Clients, Discovered, Servers, Snapshot};
 use crate::{Branching, Error, ProgramWorld, Report};
 use firedrill_checkers::CompactSort;
 use player::Player;
@@ -29,7 +29,7 @@ pub(crate) struct Store {
     /// The steps to the snapshot that the last twig has left. The next twig's snapshot replaces it.
     last_fork: Weak<Tape>,
     bytes_max: u64,
-    surveyed: Option<Surveyed>,
+    discovered: Option<Discovered>,
 }
 
 impl Store {
@@ -38,13 +38,13 @@ impl Store {
         self.snapshots.iter().map(|(tape, snapshot)| snapshot.bytes() + of_tape(tape)).sum::<u64>()
             + of_tape(&self.last_run)
             + of_tape(&self.last_trunk)
-            + self.surveyed.as_ref().map_or(0, Surveyed::bytes)
+            + self.discovered.as_ref().map_or(0, Discovered::bytes)
     }
 
-    pub(crate) fn survey(&mut self, servers: Servers) -> Result<Report, Error> {
+    pub(crate) fn discover(&mut self, servers: Servers) -> Result<Report, Error> {
         *self = Store::default();
-        let (report, surveyed) = servers.survey()?;
-        self.surveyed = surveyed;
+        let (report, discovered) = servers.discover()?;
+        self.discovered = discovered;
         Ok(report)
     }
 
@@ -89,9 +89,9 @@ impl Store {
         let identity = branching.deployment.as_ref().map(|deployment| servers.identity() + deployment);
         let mut world = None;
         if identity.as_ref() != Some(&self.identity) || self.snapshots.is_empty() {
-            let surveyed = self.surveyed.take();
+            let discovered = self.discovered.take();
             *self = Store { identity: identity.unwrap_or_default(), ..Store::default() };
-            world = Some(servers.start(surveyed)?);
+            world = Some(servers.start(discovered)?);
         }
         self.bytes_max = branching.bytes_max;
         let player = Player::new(self, world, clients, branching);

@@ -34,7 +34,7 @@ impl<'a> Run<'a> {
         self.seed.take().into_iter().for_each(|seed| _ = self.player.get_mut().step(Input::Branch(seed)));
     }
 
-    fn tell(&mut self, input: Input) {
+    fn submit(&mut self, input: Input) {
         self.branch();
         self.player.get_mut().step(input);
     }
@@ -51,36 +51,36 @@ impl World for Run<'_> {
     }
 
     fn request(&mut self, client: NodeIndex, request: RequestId, op: Op, deadline: Duration) {
-        self.tell(Input::Request(client, request, op, deadline));
+        self.submit(Input::Request(client, request, op, deadline));
     }
 
     fn request_at_once(&mut self, client: NodeIndex, request: RequestId, op: Op, deadline: Duration) {
-        self.tell(Input::RequestAtOnce(client, request, op, deadline));
+        self.submit(Input::RequestAtOnce(client, request, op, deadline));
     }
 
     fn act(&mut self, fault: FaultId, action: &Action) {
-        self.tell(Input::Act(fault, action.clone().into()));
+        self.submit(Input::Act(fault, action.clone().into()));
     }
 
     fn undo(&mut self, fault: FaultId) {
-        self.tell(Input::Undo(fault));
+        self.submit(Input::Undo(fault));
     }
 
     fn watch(&mut self, points: &[Point]) {
-        self.tell(Input::Watch(points.to_vec()));
+        self.submit(Input::Watch(points.to_vec()));
     }
 
     fn call_roll(&mut self, number: u64, client: NodeIndex) -> bool {
-        self.tell(Input::CallRoll(number, client));
+        self.submit(Input::CheckRecovery(number, client));
         true
     }
 
     fn take_inventories(&mut self) {
-        self.tell(Input::TakeInventories);
+        self.submit(Input::TakeInventories);
     }
 
     fn renew_client(&mut self, client: NodeIndex) {
-        self.tell(Input::RenewClient(client));
+        self.submit(Input::RenewClient(client));
     }
 
     fn last_lines(&self, node: NodeIndex) -> Vec<String> {
@@ -88,7 +88,7 @@ impl World for Run<'_> {
     }
 
     fn reseed(&mut self, seed: u64) {
-        self.tell(Input::Reseed(seed));
+        self.submit(Input::Reseed(seed));
     }
 
     fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool {

@@ -23,7 +23,7 @@ pub(super) enum Input {
     Act(FaultId, Box<Action>),
     Undo(FaultId),
     Watch(Vec<Point>),
-    CallRoll(u64, NodeIndex),
+    CheckRecovery(u64, NodeIndex),
     RenewClient(NodeIndex),
     TakeInventories,
     /// The world runs until something happens, or until this alarm. It never learns of later alarms, so runs whose faults
@@ -53,7 +53,7 @@ impl TapeStep {
             }
             Input::Act(fault, action) => world.act(*fault, action),
             Input::Watch(points) => world.watch(points),
-            Input::CallRoll(number, client) => _ = world.call_roll(*number, *client),
+            Input::CheckRecovery(number, client) => _ = world.call_roll(*number, *client),
             Input::RenewClient(client) => world.renew_client(*client),
             Input::TakeInventories => world.take_inventories(),
             Input::Undo(fault) => world.undo(*fault),

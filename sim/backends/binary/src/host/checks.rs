@@ -103,15 +103,15 @@ fn limits() -> Vec<Finding> {
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 fn probe() -> Vec<Finding> {
     use crate::guest::arch::PROBE_DIGEST as DIGEST;
-    const CURE: &str = "report this with the kernel and the CPU, and use another machine meanwhile";
+    const FIX: &str = "report this with the kernel and the CPU, and use another machine meanwhile";
     let run = match super::tolerating(crate::world::digest_of_probe) {
         Ok(digest) if digest == DIGEST => None,
         Ok(digest) => Some(Trouble::new(
             format!("its digest is {digest} instead of {DIGEST}, so seeds give other runs here"),
-            CURE,
+            FIX,
         )),
         Err(error) => {
-            Some(error.downcast().unwrap_or_else(|it| Trouble::new(format!("it cannot run: {it}"), CURE)))
+            Some(error.downcast().unwrap_or_else(|it| Trouble::new(format!("it cannot run: {it}"), FIX)))
         }
     };
     let missing = crate::guest::Cpu::missing().join(", ");

@@ -380,7 +380,7 @@ impl Linux {
             self.events.push(Event::ChildCrashed { job, name, exit: exit_of(status) });
         }
         self.notify(Channel::End(id));
-        self.tell_parent(id, status);
+        self.notify_parent(id, status);
     }
 
     fn orphan_children(&mut self, id: ProcessId) {
@@ -394,7 +394,7 @@ impl Linux {
             process.parent = reaper;
             process.exit_signal = SIGCHLD;
             match (process.status, process.death_signal) {
-                (Some(status), _) => self.tell_parent(child, status),
+                (Some(status), _) => self.notify_parent(child, status),
                 (None, 0) => {}
                 (None, signal) => self.send_signal(
                     child,
@@ -405,7 +405,7 @@ impl Linux {
         }
     }
 
-    fn tell_parent(&mut self, id: ProcessId, status: i32) {
+    fn notify_parent(&mut self, id: ProcessId, status: i32) {
         let Process { parent, exit_signal, .. } = self.processes[id];
         let Some(parent) = parent else { return self.reap(id) };
         let sender = self.processes[id].sender();

@@ -4,7 +4,7 @@
 use super::models::{Models, ModelsOf};
 use super::programs::RealNode;
 use super::real_time::RealTime;
-use super::{BinaryWorld, Member, Shared, Surveyed, Task, built_in, dns, docker, images};
+use super::{BinaryWorld, Discovered, Member, Shared, Task, built_in, dns, docker, images};
 use crate::guest::Cpu;
 use crate::linux::{Linux, NodeSpec};
 use crate::{Command, Deployment, Error, Report, Values};
@@ -140,11 +140,11 @@ impl Servers {
     }
 
     /// Lets the programs run until they are up, or until they have failed.
-    pub(crate) fn start(mut self, surveyed: Option<Surveyed>) -> Result<BinaryWorld, Error> {
+    pub(crate) fn start(mut self, discovered: Option<Discovered>) -> Result<BinaryWorld, Error> {
         if let Some(watchers) = self.take_two_watchers() {
-            return self.start_with_survey(watchers, surveyed);
+            return self.start_with_discovery(watchers, discovered);
         }
-        drop(surveyed);
+        drop(discovered);
         let watcher = self.deployment.watcher.take();
         let is_late = self.deployment.watches_after_forming;
         let (mut world, first) = self.begin()?;
@@ -152,7 +152,7 @@ impl Servers {
         Ok(world)
     }
 
-    /// Gives the world of a survey what it lacks about the later clients, the upgrade and the roles of its pods.
+    /// Gives the world of a discovery what it lacks about the later clients, the upgrade and the roles of its pods.
     pub(super) fn take_over(self, world: &mut BinaryWorld) {
         world.shared.names = self.names;
         world.models = self.models;
@@ -187,7 +187,7 @@ impl Servers {
         let containers: docker::Containers = deployment.containers.into_iter().map(managed).collect();
         let docker_hosts = containers.keys().map(|at| members[*at].host).collect();
         let mut world = BinaryWorld {
-            name_servers: dns::NameServers::new(&mut linux.net, hosts.len(), docker_hosts),
+            dns_servers: dns::DnsServers::new(&mut linux.net, hosts.len(), docker_hosts),
             shared: Shared {
                 linux,
                 hosts,
@@ -204,7 +204,7 @@ impl Servers {
             built_in: built_in::BuiltIn::new(&settings),
             queries: BTreeMap::new(),
             single_query: Default::default(),
-            roll: super::roll_call::RollCall::new(deployment.questions),
+            recovery: super::recovery_check::RecoveryCheck::new(deployment.questions),
             witness: Default::default(),
             consoles: super::consoles::Consoles::new(deployment.consoles),
             application: Default::default(),
@@ -248,7 +248,7 @@ impl BinaryWorld {
             clients.members.iter().map(|(it, _)| it.spec()),
         );
         shared.hosts.extend_from_slice(&clients.hosts);
-        self.name_servers.add(&mut shared.linux.net, clients.hosts.len());
+        self.dns_servers.add(&mut shared.linux.net, clients.hosts.len());
         for (member, real) in &clients.members {
             let node = shared.members.len();
             shared.linux.replace_tree(node, real.image.as_ref().expect("a client is no container"));

@@ -1,4 +1,4 @@
-//! Simulates name servers, which answer real DNS queries (RFC 1035) from the scenario's zones. Every machine has its
+//! Simulates DNS servers, which answer real DNS queries (RFC 1035) from the scenario's zones. Every machine has its
 //! own server at a loopback address, so that a network partition does not also break name resolution.
 
 use super::{BinaryWorld, Task, docker, images, owner};
@@ -25,7 +25,7 @@ pub(super) const NO_SUCH_NAME: u8 = 3;
 const BLACK_HOLE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
 #[derive(Clone)]
-pub(super) struct NameServers {
+pub(super) struct DnsServers {
     /// The socket of each machine's server.
     sockets: Vec<SocketId>,
     /// The nodes whose `/etc/hosts` lacks the name of their machine.
@@ -43,10 +43,9 @@ pub(super) struct Answer {
     bytes: Vec<u8>,
 }
 
-impl NameServers {
-    pub(super) fn new(net: &mut Net, hosts: usize, docker_hosts: Vec<HostIndex>) -> NameServers {
-        let mut servers =
-            NameServers { sockets: Vec::new(), unnamed: BTreeSet::new(), docker_hosts, turn: 0 };
+impl DnsServers {
+    pub(super) fn new(net: &mut Net, hosts: usize, docker_hosts: Vec<HostIndex>) -> DnsServers {
+        let mut servers = DnsServers { sockets: Vec::new(), unnamed: BTreeSet::new(), docker_hosts, turn: 0 };
         servers.add(net, hosts);
         servers
     }
@@ -62,7 +61,7 @@ impl NameServers {
     pub(super) fn open(&mut self, net: &mut Net, host: HostIndex) {
         let socket = net.udp_socket(host, owner::NAME_SERVER | host.0);
         let address = if self.docker_hosts.contains(&host) { docker::NAME_SERVER } else { NAME_SERVER };
-        // Docker's name server really listens elsewhere, so a container can have one of its own.
+        // Docker's DNS server really listens elsewhere, so a container can have one of its own.
         let mut options = net.options(socket);
         options.is_forwarded = true;
         net.set_options(socket, options);
@@ -114,7 +113,7 @@ pub(super) fn encoded(name: &str) -> Vec<u8> {
         .collect()
 }
 
-/// The address that a reverse look-up asks about.
+/// The address that a reverse lookup asks about.
 fn reversed(name: &str) -> Option<Ipv4Addr> {
     Some(name.strip_suffix(".in-addr.arpa")?.parse::<Ipv4Addr>().ok()?.to_bits().swap_bytes().into())
 }
@@ -128,13 +127,13 @@ pub(super) fn address_in(meaning: Resolution) -> Option<Ipv4Addr> {
 }
 
 impl BinaryWorld {
-    pub(super) fn answer_look_ups(&mut self, host: HostIndex) {
+    pub(super) fn answer_lookups(&mut self, host: HostIndex) {
         while let Ok((query, to)) =
-            self.shared.linux.net.receive_datagram(self.name_servers.sockets[usize::from(host.0)], false)
+            self.shared.linux.net.receive_datagram(self.dns_servers.sockets[usize::from(host.0)], false)
         {
             let Some((name, kind, end)) = question(&query) else { continue };
             if self.shared.pods.is_some() {
-                self.see_look_up(host, &name, None);
+                self.see_lookup(host, &name, None);
                 if let Some((code, records, took)) = self.shared.cluster_records(host, &name, kind) {
                     let bytes = reply(&query[..end], code, &records, TTL);
                     self.plan_after(took, Task::Answer(Answer { host, to, bytes }));
@@ -147,13 +146,13 @@ impl BinaryWorld {
                 _ => None,
             };
             let (is_silent, fails) = self.shared.names.outage_of(host);
-            self.see_look_up(host, &name, addresses.first().copied());
+            self.see_lookup(host, &name, addresses.first().copied());
             let (code, records) = match pointer {
                 _ if is_silent => continue,
                 _ if fails => (SERVER_FAILURE, Vec::new()),
                 Some(name) => (NO_ERROR, vec![encoded(&name)]),
                 None if addresses.is_empty() => (NO_SUCH_NAME, Vec::new()),
-                None if kind == TYPE_A => (NO_ERROR, self.name_servers.records_of(addresses)),
+                None if kind == TYPE_A => (NO_ERROR, self.dns_servers.records_of(addresses)),
                 None => (NO_ERROR, Vec::new()),
             };
             let containers = &self.shared.containers;
@@ -192,7 +191,7 @@ impl BinaryWorld {
         for &node in self.programs.keys() {
             let host = self.shared.members[node].host;
             let is_missing = self.shared.names.misses_own_name(host);
-            let unnamed = &mut self.name_servers.unnamed;
+            let unnamed = &mut self.dns_servers.unnamed;
             if !is_missing && !unnamed.remove(&node) {
                 continue;
             }

@@ -136,13 +136,13 @@ impl BinaryWorld {
         }
         let host = self.shared.members[node].host;
         if self.shared.linux.boot(host) {
-            self.name_servers.open(&mut self.shared.linux.net, host);
+            self.dns_servers.open(&mut self.shared.linux.net, host);
         }
         if self.shared.real_time.is_none() {
             self.shared.take_lowest_address(node);
         }
         self.shared.announce_life(node, Life::Up);
-        self.roll.see_start(node, self.shared.linux.now());
+        self.recovery.see_start(node, self.shared.linux.now());
         match self.programs.contains_key(&node) {
             true if self.shared.is_agent(node) => {}
             true => self.start_program(node, data),

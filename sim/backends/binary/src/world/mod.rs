@@ -9,6 +9,7 @@ mod built_in;
 mod clients;
 mod consoles;
 mod data;
+mod discovery;
 mod dns;
 mod docker;
 mod faults;
@@ -20,20 +21,19 @@ mod monitors;
 mod pods;
 mod programs;
 mod real_time;
-mod roll_call;
+mod recovery_check;
 mod snapshot;
 mod start;
 mod startup;
-mod survey;
 mod upgrades;
 mod watchdog;
 mod witness;
 mod writers;
 
 pub(crate) use assembly::{Clients, Servers, divide};
+pub(crate) use discovery::Discovered;
 pub(crate) use images::{digest_of_probe, output_of, run_alone, run_container};
 pub(crate) use snapshot::Snapshot;
-pub(crate) use survey::Surveyed;
 
 use crate::activity;
 use crate::linux::{Event, JobId, Linux};
@@ -116,8 +116,8 @@ enum Task {
     },
     Orchestrate,
     Check(application::CheckTask),
-    /// The roll call with this number waits no longer for answers.
-    EndRollCall(u64),
+    /// The recovery check with this number waits no longer for answers.
+    EndRecoveryCheck(u64),
     /// Keeps time from jumping past a moment for which a caller waits.
     Wake,
 }
@@ -148,10 +148,10 @@ pub(crate) struct BinaryWorld {
     programs: BTreeMap<usize, RealNode>,
     models: Box<dyn Models>,
     built_in: built_in::BuiltIn,
-    name_servers: dns::NameServers,
+    dns_servers: dns::DnsServers,
     queries: BTreeMap<monitors::Key, monitors::Asked>,
     single_query: monitors::SingleQuery,
-    roll: roll_call::RollCall,
+    recovery: recovery_check::RecoveryCheck,
     consoles: consoles::Consoles,
     witness: witness::Witness,
     application: application::Tested,
@@ -321,7 +321,7 @@ impl BinaryWorld {
             Task::Once(node) => self.run_once(node),
             Task::Ask(key) => self.ask(key),
             Task::GiveUp(key) => self.give_up(key),
-            Task::Answer(answer) => self.name_servers.send(&mut self.shared.linux.net, answer),
+            Task::Answer(answer) => self.dns_servers.send(&mut self.shared.linux.net, answer),
             Task::Inspect(number) => self.inspect_world(number),
             Task::Deadline(node) => self.meet_deadlines(node),
             Task::GiveUpOrder(job) => self.finish_order(job, None),
@@ -329,7 +329,7 @@ impl BinaryWorld {
             Task::Chore { node, starts, chore } => self.do_chore(node, starts, chore),
             Task::Orchestrate => self.step_orchestrator(),
             Task::Check(step) => self.take_step(step),
-            Task::EndRollCall(number) => self.end_roll_call(number),
+            Task::EndRecoveryCheck(number) => self.end_recovery_check(number),
             Task::Wake => {}
         }
     }
@@ -407,7 +407,7 @@ impl BinaryWorld {
                 }
                 owner::ORCHESTRATOR => self.connection_changed(socket),
                 owner::MONITOR => self.exchange_changed(socket),
-                _ => self.answer_look_ups(HostIndex(owner & owner::INDEX)),
+                _ => self.answer_lookups(HostIndex(owner & owner::INDEX)),
             },
             Event::OutOfMemory { node, program, used, limit } => {
                 self.ran_out_of_memory(node, &program, used, limit)
@@ -432,7 +432,7 @@ impl BinaryWorld {
         }
     }
 
-    /// The node of a socket's owner, unless the socket belongs to a monitor or a name server.
+    /// The node of a socket's owner, unless the socket belongs to a monitor or a DNS server.
     fn node_of(owner: u16) -> Option<NodeIndex> {
         (owner < owner::MONITOR).then_some(NodeIndex(owner & owner::INDEX))
     }
@@ -465,7 +465,7 @@ impl World for BinaryWorld {
         if matches!(op, Op::Command { .. }) {
             self.witness_first_state();
             self.has_had_fault = true;
-            self.roll.see_fault(self.shared.linux.now());
+            self.recovery.see_fault(self.shared.linux.now());
         }
         if let Op::Command { node: to, words } = &op
             && let Some(words) = words.strip_prefix(firedrill_simulator::world::REDIS_WORDS)
@@ -487,7 +487,7 @@ impl World for BinaryWorld {
         self.shared.trace("fault", fault.0 as usize, &format!("{action:?}"));
         self.witness_fault(fault, action);
         self.has_had_fault = true;
-        self.roll.see_fault(self.shared.linux.now());
+        self.recovery.see_fault(self.shared.linux.now());
         if self.shared.real_time.is_none() || !self.inject_in_real_time(fault, action) {
             self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
         }
@@ -496,7 +496,7 @@ impl World for BinaryWorld {
 
     fn undo(&mut self, fault: FaultId) {
         self.shared.trace("heal", fault.0 as usize, &());
-        self.roll.see_fault(self.shared.linux.now());
+        self.recovery.see_fault(self.shared.linux.now());
         self.witness_heal(fault);
         self.heal(fault);
         self.handle_events();
@@ -519,12 +519,12 @@ impl World for BinaryWorld {
     }
 
     fn call_roll(&mut self, number: u64, client: NodeIndex) -> bool {
-        self.begin_roll_call(number, client.0.into());
+        self.begin_recovery_check(number, client.0.into());
         true
     }
 
     fn take_inventories(&mut self) {
-        self.add_inventories_to_roll_calls();
+        self.add_inventories_to_recovery_checks();
     }
 
     fn renew_client(&mut self, client: NodeIndex) {

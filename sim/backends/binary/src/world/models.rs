@@ -82,7 +82,7 @@ enum Input<S: System> {
     Timer(S::Timer, u64),
     Request(RequestId, Op, Duration),
     Terminate,
-    /// A look-up has ended, and found this address or none.
+    /// A lookup has ended, and found this address or none.
     Resolved(SessionId, Option<SocketAddrV4>),
     /// It is no longer busy.
     Free,

@@ -29,8 +29,8 @@ pub(super) struct Key {
 
 /// The round of the first query that is asked only once. No monitor gets that far.
 const SINGLE_ROUNDS: u64 = 1 << 48;
-/// The round of the first query of a roll call.
-const ROLL_ROUNDS: u64 = 1 << 56;
+/// The round of the first query of a recovery check.
+const RECOVERY_ROUNDS: u64 = 1 << 56;
 /// The round of an operator's first command.
 const OPERATOR_ROUNDS: u64 = 1 << 57;
 
@@ -164,11 +164,12 @@ impl BinaryWorld {
         self.single_query.result.take()
     }
 
-    /// Asks a running node a question of a roll call. The answer comes with the same ticket.
-    pub(super) fn ask_in_roll_call(&mut self, node: usize, query: Query, ticket: u64) {
-        let key = Key { node, starts: self.real(node).starts, monitor: None, round: ROLL_ROUNDS + ticket };
+    /// Asks a running node a question of a recovery check. The answer comes with the same ticket.
+    pub(super) fn ask_in_recovery_check(&mut self, node: usize, query: Query, ticket: u64) {
+        let key =
+            Key { node, starts: self.real(node).starts, monitor: None, round: RECOVERY_ROUNDS + ticket };
         if let Err(why) = self.pose(key, query, PATIENCE) {
-            self.take_roll_answer(ticket, Err(why));
+            self.take_recovery_answer(ticket, Err(why));
         }
     }
 
@@ -375,10 +376,10 @@ impl BinaryWorld {
             let failure = succeeded.map_or(Failure::Timeout, |_| Failure::Disconnected);
             self.take_console_reply(key, if succeeded == Some(true) { Ok(&text) } else { Err(failure) });
             return;
-        } else if let Some(ticket) = key.round.checked_sub(ROLL_ROUNDS) {
+        } else if let Some(ticket) = key.round.checked_sub(RECOVERY_ROUNDS) {
             let reply = String::from_utf8_lossy(&reply).into_owned();
             return self
-                .take_roll_answer(ticket, if succeeded == Some(true) { Ok(reply) } else { Err(reply) });
+                .take_recovery_answer(ticket, if succeeded == Some(true) { Ok(reply) } else { Err(reply) });
         } else if key.round >= SINGLE_ROUNDS {
             self.single_query.result = succeeded.map(|it| (it, String::from_utf8_lossy(&reply).into_owned()));
             return;

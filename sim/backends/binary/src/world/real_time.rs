@@ -2,7 +2,7 @@
 
 use super::{BinaryWorld, Purpose, Shared};
 use crate::linux::{Event, JobId};
-use crate::real_time::{ContainerEngine, News, Order, Ticket};
+use crate::real_time::{ContainerEngine, EngineEvent, Order, Ticket};
 use crate::{Command, Exit};
 use firedrill_checkers::record::Life;
 use firedrill_checkers::record::programs::NEW_ADDRESS;
@@ -28,7 +28,7 @@ pub(super) struct RealTime {
     addresses: BTreeMap<usize, Ipv4Addr>,
 }
 
-/// The news of one connection that its user has not taken yet.
+/// The events of one connection that its user has not taken yet.
 #[derive(Default)]
 pub(super) struct Stream {
     client: Option<usize>,
@@ -92,7 +92,7 @@ impl Shared {
 }
 
 impl BinaryWorld {
-    /// Performs a task that is due, or waits for news.
+    /// Performs a task that is due, or waits for an event of the engine.
     pub(super) fn step_in_real_time(&mut self, alarm: Option<u64>) {
         let now = self.follow_real_clock();
         let next_task = self.next_task();
@@ -101,9 +101,9 @@ impl BinaryWorld {
             return self.perform(task);
         }
         let until = next_task.into_iter().chain(alarm).fold(now + TICK, u64::min);
-        let news = self.shared.real_time().engine.next(Duration::from_nanos(until));
+        let event = self.shared.real_time().engine.next(Duration::from_nanos(until));
         self.follow_real_clock();
-        news.into_iter().for_each(|news| self.take_news(news));
+        event.into_iter().for_each(|event| self.handle_engine_event(event));
     }
 
     /// Returns `None` without an engine. Its answer takes real time, which must not count against the next request.
@@ -119,39 +119,39 @@ impl BinaryWorld {
         now
     }
 
-    fn take_news(&mut self, news: News) {
-        match news {
-            News::Started(node, address) => self.see_real_start(node, address),
-            News::Printed { node, is_error, bytes } => self.read_output(node, is_error, &bytes),
-            News::Ended { node, code, restarts } => {
+    fn handle_engine_event(&mut self, event: EngineEvent) {
+        match event {
+            EngineEvent::Started(node, address) => self.see_real_start(node, address),
+            EngineEvent::Printed { node, is_error, bytes } => self.read_output(node, is_error, &bytes),
+            EngineEvent::Ended { node, code, restarts } => {
                 if let Some(job) = self.real(node).job {
                     self.program_ended(node, job, Exit::Code(code));
                     self.see_real_end(node, Exit::Code(code), restarts);
                 }
             }
-            News::Health(node, verdict) => self.see_real_health(node, verdict),
-            News::Connected(ticket, peer) => {
+            EngineEvent::Health(node, verdict) => self.see_real_health(node, verdict),
+            EngineEvent::Connected(ticket, peer) => {
                 let server = self.shared.real_time().engine.holder_of(peer);
                 self.change_stream(ticket, |stream| {
                     stream.is_connected = true;
                     stream.server = server;
                 });
             }
-            News::Received(ticket, bytes) => {
+            EngineEvent::Received(ticket, bytes) => {
                 let real = self.shared.real_time();
                 let ends = real.streams.get(&ticket).and_then(|stream| stream.server.zip(stream.client));
                 ends.into_iter()
                     .for_each(|ends| *real.carried.entry(ends).or_default() += bytes.len() as u64);
                 self.change_stream(ticket, |stream| stream.input.extend(bytes));
             }
-            News::Closed(ticket, why) => self.change_stream(ticket, |stream| stream.end = Some(why)),
-            News::CommandPrinted { ticket, is_error, bytes } => {
+            EngineEvent::Closed(ticket, why) => self.change_stream(ticket, |stream| stream.end = Some(why)),
+            EngineEvent::CommandPrinted { ticket, is_error, bytes } => {
                 self.handle(Event::Output { job: JobId::of_engine(ticket), is_error, bytes })
             }
-            News::CommandEnded(ticket, code) => {
+            EngineEvent::CommandEnded(ticket, code) => {
                 self.handle(Event::Ended { job: JobId::of_engine(ticket), exit: Exit::Code(code) })
             }
-            News::Failed(problem) => self.abandon(problem),
+            EngineEvent::Failed(problem) => self.abandon(problem),
         }
     }
 

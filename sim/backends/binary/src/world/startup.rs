@@ -133,7 +133,7 @@ impl Startup for BinaryWorld {
     }
 
     fn set_questions(&mut self, questions: Vec<crate::roll_call::Question>) {
-        self.roll = super::roll_call::RollCall::new(questions);
+        self.recovery = super::recovery_check::RecoveryCheck::new(questions);
     }
 
     fn set_consoles(&mut self, consoles: Vec<crate::roll_call::Console>) {

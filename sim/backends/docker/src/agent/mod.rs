@@ -8,7 +8,7 @@ mod serve;
 pub use serve::serve;
 
 use crate::api::{ANSWER_WITHIN, Api, Stream, frame, text};
-use crate::harmless::{NDOTS, NO_NAME_SERVER};
+use crate::harmless::{NDOTS, NO_DNS_SERVER};
 use crate::leftovers::{OBSERVER_LABEL, RUN_LABEL};
 use crate::{AGENT_COMMAND, Result};
 use serde::{Deserialize, Serialize};
@@ -155,7 +155,7 @@ impl Launcher {
             "SecurityOpt": ["label=disable"], "LogConfig": { "Type": "none" },
         });
         if !matches!(place, Place::Beside(_)) {
-            host["Dns"] = json!([NO_NAME_SERVER]);
+            host["Dns"] = json!([NO_DNS_SERVER]);
             host["DnsOptions"] = json!([NDOTS]);
         }
         let description = json!({

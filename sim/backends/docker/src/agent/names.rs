@@ -1,4 +1,4 @@
-//! Asks Docker's embedded name server. The C library would load parts of the image, which need not fit our program.
+//! Asks Docker's embedded DNS server. The C library would load parts of the image, which need not fit our program.
 
 use std::net::{Ipv4Addr, UdpSocket};
 use std::time::Duration;

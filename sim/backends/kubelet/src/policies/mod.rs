@@ -21,7 +21,7 @@ const BLOCKS_MAX: usize = 50;
 pub(crate) struct Policies {
     pub(crate) policies: Mirror,
     pub(crate) namespaces: Mirror,
-    /// The pods from which the present filters were computed. The name server is the last one.
+    /// The pods from which the present filters were computed. The DNS server is the last one.
     endpoints: Vec<Endpoint>,
     entrances: BTreeSet<Ipv4Addr>,
     /// A sentence for each kind of traffic that was dropped, after whether the clients had sent it.
@@ -117,7 +117,7 @@ impl Policies {
         Some((is_client(from), text))
     }
 
-    /// The name server has no filter of its own.
+    /// The DNS server has no filter of its own.
     pub(crate) fn omissions(&self) -> Vec<String> {
         let server = &self.endpoints.last().expect("the name server is always there").pod;
         let policies = self.rules().isolating(server, true);

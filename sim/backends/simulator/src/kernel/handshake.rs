@@ -72,7 +72,7 @@ impl<S: System> Kernel<S> {
             None => true,
             Some((by_dialler, why)) => {
                 let (by, of) = if by_dialler { (dialler, node) } else { (node, dialler) };
-                self.tell_refused(by, of, &why);
+                self.report_refusal(by, of, &why);
                 false
             }
         };
@@ -98,7 +98,7 @@ impl<S: System> Kernel<S> {
         by_dialler.or_else(|| listener.refuses(dialler, wall(pair.1), trust.until).map(|why| (false, why)))
     }
 
-    fn tell_refused(&mut self, by: u16, of: u16, why: &Refusal) {
+    fn report_refusal(&mut self, by: u16, of: u16, why: &Refusal) {
         let ip = self.hosts[usize::from(self.processes[usize::from(of)].host.0)].ip;
         for (node, name, at) in [(by, "tls_refused", 0), (of, "tls_refused_by_peers", 1)] {
             let trust = self.trust.as_mut().expect("only with certificates is anybody refused");

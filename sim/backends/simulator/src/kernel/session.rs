@@ -255,7 +255,7 @@ impl<S: System> Kernel<S> {
         }
         match step {
             DialStep::Again if attempt >= DIAL_ATTEMPTS_MAX + self.syn_linear_timeouts => {
-                self.tell_closed(id, Side::Dialler, Closed::Timeout);
+                self.notify_closed(id, Side::Dialler, Closed::Timeout);
             }
             DialStep::Again => self.attempt_dial(id, attempt),
             DialStep::Reaches => self.dial_reaches(id, attempt),
@@ -312,7 +312,7 @@ impl<S: System> Kernel<S> {
         let session = conn.dialler.session;
         conn.answered = true;
         if let Err(why) = answer {
-            self.tell_closed(id, Side::Dialler, why);
+            self.notify_closed(id, Side::Dialler, why);
             return;
         }
         self.input(node, incarnation, Input::Open(session, Opened::Dialled));
@@ -604,8 +604,8 @@ impl<S: System> Kernel<S> {
             }
             Piece::Again if known => {}
             Piece::Message(_) | Piece::Again => self.transmit(id, to, Piece::Rst),
-            Piece::Fin if known => self.tell_closed(id, to, Closed::Eof),
-            Piece::Rst if known => self.tell_closed(id, to, Closed::Reset),
+            Piece::Fin if known => self.notify_closed(id, to, Closed::Eof),
+            Piece::Rst if known => self.notify_closed(id, to, Closed::Reset),
             Piece::Fin | Piece::Rst => {}
         }
     }
@@ -630,15 +630,15 @@ impl<S: System> Kernel<S> {
         for id in (0..self.conns.len() as u32).map(ConnId) {
             for side in [Side::Dialler, Side::Listener] {
                 let conn = &mut self.conns[id.0 as usize];
-                let is_struck =
+                let is_affected =
                     |pair: Pair| pairs.contains(&pair) && self.hosts[usize::from(pair.0.0)].running;
                 if conn.answered
-                    && conn.pair(side).is_some_and(is_struck)
+                    && conn.pair(side).is_some_and(is_affected)
                     && let Some(end) = conn.end(side).filter(|end| end.open)
                     && self.processes[usize::from(end.node)].runs(end.incarnation)
                 {
                     end.stalled.clear();
-                    self.tell_closed(id, side, Closed::Reset);
+                    self.notify_closed(id, side, Closed::Reset);
                     count += 1;
                 }
             }
@@ -647,7 +647,7 @@ impl<S: System> Kernel<S> {
     }
 
     /// Notifies one end that its stream is closed.
-    fn tell_closed(&mut self, id: ConnId, side: Side, why: Closed) {
+    fn notify_closed(&mut self, id: ConnId, side: Side, why: Closed) {
         let Some(end) = self.conn(id).end(side) else { return };
         if !end.open {
             return;
@@ -768,7 +768,7 @@ impl<S: System> Kernel<S> {
         let Some(end) = self.conn(id).end(from) else { return };
         if !end.stalled.is_empty() && end.stalled_since == since {
             end.stalled.clear();
-            self.tell_closed(id, from, Closed::Timeout);
+            self.notify_closed(id, from, Closed::Timeout);
         }
     }
 

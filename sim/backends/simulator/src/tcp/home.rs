@@ -33,7 +33,7 @@ pub(super) enum ChildEvent {
 pub(super) struct Home {
     runtime: tokio::runtime::Runtime,
     tasks: LocalSet,
-    pub(super) told: ClientEvents,
+    pub(super) reported: ClientEvents,
     pub(super) orders: Orders,
     event: mpsc::UnboundedReceiver<ChildEvent>,
     sender: mpsc::UnboundedSender<ChildEvent>,
@@ -47,7 +47,7 @@ impl Home {
         Ok(Home {
             runtime: tokio::runtime::Builder::new_current_thread().enable_all().build()?,
             tasks: LocalSet::new(),
-            told: ClientEvents::default(),
+            reported: ClientEvents::default(),
             orders: Orders::default(),
             event,
             sender,
@@ -130,18 +130,18 @@ impl Home {
         self.runtime.block_on(event).ok().flatten()
     }
 
-    /// News that have come already.
-    pub(super) fn more_news(&mut self) -> Option<ChildEvent> {
+    /// Events that have arrived already.
+    pub(super) fn more_events(&mut self) -> Option<ChildEvent> {
         self.event.try_recv().ok()
     }
 
     /// Let the clients run until something is heard or told, or the clock shows `until`.
     pub(super) fn run_until(&mut self, until: u64) -> Option<ChildEvent> {
-        let Home { runtime, tasks, told, orders, event, stall, .. } = self;
+        let Home { runtime, tasks, reported, orders, event, stall, .. } = self;
         runtime.block_on(tasks.run_until(async {
             loop {
                 let left = until.saturating_sub(monotonic());
-                if left == 0 || !told.borrow().is_empty() || !orders.borrow().is_empty() {
+                if left == 0 || !reported.borrow().is_empty() || !orders.borrow().is_empty() {
                     return None;
                 }
                 // Clients tell without waking us: look every millisecond.

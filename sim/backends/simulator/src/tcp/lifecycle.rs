@@ -96,7 +96,7 @@ pub(super) struct Running {
 
 pub(super) struct Reporter {
     pub(super) node: NodeIndex,
-    pub(super) told: ClientEvents,
+    pub(super) reported: ClientEvents,
     pub(super) orders: Orders,
     pub(super) counts: Counts,
 }
@@ -108,12 +108,12 @@ impl<S: System> Reports<S> for Reporter {
 
     fn complete(&mut self, request: RequestId, outcome: Outcome, by: Option<SocketAddrV4>) {
         let happening = Happening::Completed { node: self.node, request, outcome, by };
-        self.told.borrow_mut().push((monotonic(), happening));
+        self.reported.borrow_mut().push((monotonic(), happening));
     }
 
     fn observe(&mut self, shard: Shard, fact: Observation) {
         let happening = Happening::Observed { node: self.node, shard, fact };
-        self.told.borrow_mut().push((monotonic(), happening));
+        self.reported.borrow_mut().push((monotonic(), happening));
     }
 
     fn received(&mut self, _: Direction, _: &S::Message) {
@@ -196,7 +196,7 @@ impl<S: System> Tcp<S> {
             resolver: part.resolver(),
             reports: Box::new(Reporter {
                 node: NodeIndex(node),
-                told: self.home.told.clone(),
+                reported: self.home.reported.clone(),
                 orders: self.home.orders.clone(),
                 counts: self.counts.clone(),
             }),

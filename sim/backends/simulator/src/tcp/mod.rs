@@ -334,15 +334,15 @@ impl<S: System> Tcp<S> {
         let heard = self.home.run_until(self.began + until);
         self.now = self.since_began(monotonic());
         heard.into_iter().for_each(|event| self.hear(event));
-        while let Some(event) = self.home.more_news() {
+        while let Some(event) = self.home.more_events() {
             self.hear(event);
         }
         let orders = self.home.orders.take();
         orders.into_iter().for_each(|(target, action)| self.orchestrate(target, action));
         let began = self.began;
-        let told = self.home.told.borrow_mut().drain(..).collect::<Vec<_>>();
-        let told = told.into_iter().map(|(at, happening)| (at.saturating_sub(began), happening));
-        self.agenda.note_all(told);
+        let reported = self.home.reported.borrow_mut().drain(..).collect::<Vec<_>>();
+        let reported = reported.into_iter().map(|(at, happening)| (at.saturating_sub(began), happening));
+        self.agenda.note_all(reported);
     }
 }
 

@@ -219,7 +219,7 @@ impl<S: System> Life<S> {
                 self.parent.say(Line::Stood { micros: now - beat });
             }
             beat = now;
-            self.tell_effects();
+            self.report_effects();
         }
     }
 
@@ -246,13 +246,13 @@ impl<S: System> Life<S> {
         }
     }
 
-    fn tell_effects(&mut self) {
+    fn report_effects(&mut self) {
         self.part.borrow_mut().steps = self.handle.steps();
         let part = self.part.borrow();
-        for (fault, told) in &mut self.faults {
+        for (fault, reported) in &mut self.faults {
             let count = part.effects(*fault);
-            if count != *told {
-                *told = count;
+            if count != *reported {
+                *reported = count;
                 self.parent.say(Line::Effects { fault: *fault, count });
             }
         }

@@ -113,10 +113,10 @@ impl<S: System> World for Tcp<S> {
     }
 
     fn effects(&self, fault: FaultId) -> u64 {
-        let told: u64 =
+        let reported: u64 =
             self.effects.iter().filter(|((by, ..), _)| *by == fault).map(|(_, count)| count).sum();
         let here: u64 = self.parts.iter().map(|part| part.effects(fault)).sum();
-        told + here + self.own_effects.get(&fault).copied().unwrap_or(0)
+        reported + here + self.own_effects.get(&fault).copied().unwrap_or(0)
     }
 
     fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool {

@@ -16,7 +16,7 @@ pub enum Resolution {
     BlackHole,
 }
 
-/// What is wrong with the look-ups of a machine.
+/// What is wrong with the lookups of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LookUpTrouble {
     /// Each takes so much longer.
@@ -58,7 +58,7 @@ struct Book {
     withdrawn: Vec<(FaultId, (String, String), Resolution)>,
 }
 
-/// A name that is written as an address stands for a virtual one, which leads to its machine without a name server.
+/// A name that is written as an address stands for a virtual one, which leads to its machine without a DNS server.
 fn is_address(name: &str) -> bool {
     name.parse::<Ipv4Addr>().is_ok()
 }
@@ -204,7 +204,7 @@ impl Names {
         (meaning, took)
     }
 
-    /// Whether a machine's look-ups get no answer at all, and whether they get an error in place of one.
+    /// Whether a machine's lookups get no answer at all, and whether they get an error in place of one.
     #[doc(hidden)]
     pub fn outage_of(&self, host: HostIndex) -> (bool, bool) {
         let has = |kind| {
@@ -229,7 +229,7 @@ impl Names {
         self.hiding_own_name(host).next().is_some()
     }
 
-    /// Counts a look-up that failed because the machine's own names are missing.
+    /// Counts a lookup that failed because the machine's own names are missing.
     #[doc(hidden)]
     pub fn count_missed_own_name(&self, host: HostIndex) {
         self.hiding_own_name(host).for_each(|fault| self.count(fault));

@@ -139,7 +139,7 @@ impl Linux {
     }
 
     /// Tells the watches of one inode about an event, which concerns the inode itself or one of its entries.
-    fn tell_watches(&mut self, node: usize, inode: InodeId, mask: u32, (cookie, name): (u32, &[u8])) {
+    fn notify_watches(&mut self, node: usize, inode: InodeId, mask: u32, (cookie, name): (u32, &[u8])) {
         let Some(watches) = self.stores[node].watches.by_inode.get(&inode).cloned() else { return };
         for (id, (watch, wanted)) in watches {
             let is_wanted = wanted & mask & IN_ALL_EVENTS != 0;
@@ -166,8 +166,8 @@ impl Linux {
         let names = |folder: &InodeId| tree.name_of(*folder, inode).map(|name| (*folder, name.to_owned()));
         let names: Vec<_> = watched.keys().filter_map(names).collect();
         let mask = mask | self.kind_of(node, inode);
-        names.into_iter().for_each(|(folder, name)| self.tell_watches(node, folder, mask, (0, &name)));
-        self.tell_watches(node, inode, mask, (0, b""));
+        names.into_iter().for_each(|(folder, name)| self.notify_watches(node, folder, mask, (0, &name)));
+        self.notify_watches(node, inode, mask, (0, b""));
     }
 
     /// Reports new, removed or renamed entries, before the tree is changed. A rename has the source first.
@@ -184,12 +184,12 @@ impl Linux {
             entries.iter().map(|(folder, name, _)| tree.look_up(*folder, name)).collect();
         match (entries, &before[..]) {
             ([(folder, name, Some(inode))], _) => {
-                self.tell_watches(node, *inode, IN_ATTRIB, (0, b""));
-                self.tell_watches(node, *folder, IN_CREATE | self.kind_of(node, *inode), (0, name));
+                self.notify_watches(node, *inode, IN_ATTRIB, (0, b""));
+                self.notify_watches(node, *folder, IN_CREATE | self.kind_of(node, *inode), (0, name));
             }
             ([(folder, name, None)], [Some(inode)]) => {
                 self.report_unlinked(node, *inode, true);
-                self.tell_watches(node, *folder, IN_DELETE | self.kind_of(node, *inode), (0, name));
+                self.notify_watches(node, *folder, IN_DELETE | self.kind_of(node, *inode), (0, name));
             }
             ([(source, from, swapped), (target, to, Some(moved))], [_, replaced]) => {
                 let replaced = if swapped.is_none() { *replaced } else { None };
@@ -214,21 +214,21 @@ impl Linux {
         let cookie = self.stores[node].watches.last_cookie;
         let kind = self.kind_of(node, inode);
         for ((folder, name), mask) in places.into_iter().zip([IN_MOVED_FROM, IN_MOVED_TO]) {
-            self.tell_watches(node, folder, mask | kind, (cookie, name));
+            self.notify_watches(node, folder, mask | kind, (cookie, name));
         }
         replaced
             .into_iter()
-            .for_each(|replaced| self.tell_watches(node, replaced, IN_ATTRIB | kind, (0, b"")));
-        self.tell_watches(node, inode, IN_MOVE_SELF, (0, b""));
+            .for_each(|replaced| self.notify_watches(node, replaced, IN_ATTRIB | kind, (0, b"")));
+        self.notify_watches(node, inode, IN_MOVE_SELF, (0, b""));
     }
 
     /// Reports that an inode is about to lose a name.
     fn report_unlinked(&mut self, node: usize, inode: InodeId, reports_count: bool) {
         if reports_count && self.kind_of(node, inode) == 0 {
-            self.tell_watches(node, inode, IN_ATTRIB, (0, b""));
+            self.notify_watches(node, inode, IN_ATTRIB, (0, b""));
         }
         if self.stores[node].tree.inode(inode).links == 1 {
-            self.tell_watches(node, inode, IN_DELETE_SELF, (0, b""));
+            self.notify_watches(node, inode, IN_DELETE_SELF, (0, b""));
         }
     }
 }

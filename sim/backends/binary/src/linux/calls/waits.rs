@@ -12,7 +12,7 @@ use rustix::io::Errno;
 const ANY_CHILD: u32 = __WNOTHREAD | __WALL | __WCLONE;
 
 /// The wait status that a call with these options would report for a child.
-fn news_of(child: &Process, options: u32) -> Option<i32> {
+fn state_change_of(child: &Process, options: u32) -> Option<i32> {
     let (status, option) = match (child.status, child.unreported_change) {
         (Some(status), _) => (status, WEXITED),
         (None, Some(CONTINUED)) => (CONTINUED, WCONTINUED),
@@ -33,7 +33,10 @@ impl Linux {
         let mut children = self.children_of(call.process);
         let may_change = |child: &Process| child.status.is_none() || options & WEXITED != 0;
         children.retain(|child| wanted(&self.processes[*child]) && may_change(&self.processes[*child]));
-        match children.iter().find_map(|child| Some((*child, news_of(&self.processes[*child], options)?))) {
+        match children
+            .iter()
+            .find_map(|child| Some((*child, state_change_of(&self.processes[*child], options)?)))
+        {
             Some((child, status)) => {
                 let process = &mut self.processes[child];
                 let sender = process.sender();
@@ -84,8 +87,11 @@ impl Linux {
         options: u32,
         usage: u64,
     ) -> Reply {
-        const NEWS: u32 = WEXITED | WSTOPPED | WCONTINUED;
-        if kind > P_PIDFD || options & NEWS == 0 || options & !(NEWS | WNOHANG | WNOWAIT | ANY_CHILD) != 0 {
+        const STATE_CHANGES: u32 = WEXITED | WSTOPPED | WCONTINUED;
+        if kind > P_PIDFD
+            || options & STATE_CHANGES == 0
+            || options & !(STATE_CHANGES | WNOHANG | WNOWAIT | ANY_CHILD) != 0
+        {
             return Err(Errno::INVAL.into());
         }
         let own = self.processes[call.process].group;
@@ -101,12 +107,13 @@ impl Linux {
             P_PID | P_PIDFD => child.pid == target,
             _ => child.group == if target == 0 { own } else { target },
         };
-        let news =
+        let change =
             self.changed_child(call, if fails_at_once { options | WNOHANG } else { options }, &wanted)?;
-        if fails_at_once && news.is_none() {
+        if fails_at_once && change.is_none() {
             return Err(Errno::AGAIN.into());
         }
-        let info = news.map_or(vec![0; 128], |(child, status)| child_info(SIGCHLD, child, status).to_bytes());
+        let info =
+            change.map_or(vec![0; 128], |(child, status)| child_info(SIGCHLD, child, status).to_bytes());
         call.memory.write_optional(info_at, &info)?;
         Ok(call.memory.write_optional(usage, &[0; size_of::<rusage>()]).map(|()| 0)?)
     }

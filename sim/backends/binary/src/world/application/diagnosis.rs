@@ -131,7 +131,7 @@ impl BinaryWorld {
         let endpoint = &self.application.endpoint;
         let managed = self.application.plan.managed.as_ref();
         let Some((moved_at, managed)) = endpoint.moved_at.zip(managed) else { return "" };
-        match endpoint.look_ups.get(&self.shared.members[node].host).filter(|(at, _)| *at >= moved_at) {
+        match endpoint.lookups.get(&self.shared.members[node].host).filter(|(at, _)| *at >= moved_at) {
             None => ", and had not looked the name up since it moved",
             Some((_, address)) if *address == Some(self.shared.ip_of(managed.primary)) => {
                 ", and had not looked the name up since it got an old answer"

@@ -15,7 +15,7 @@ pub(super) struct Endpoint {
     /// The old primary, once it refuses writes.
     pub(super) demoted: Option<usize>,
     /// The time at which each machine has last looked it up, and the address that it has got.
-    pub(super) look_ups: BTreeMap<HostIndex, (u64, Option<std::net::Ipv4Addr>)>,
+    pub(super) lookups: BTreeMap<HostIndex, (u64, Option<std::net::Ipv4Addr>)>,
     /// The commands that run, each with its output.
     outputs: BTreeMap<JobId, String>,
 }
@@ -26,7 +26,7 @@ impl BinaryWorld {
         self.application.plan.managed.is_some() && self.shared.members[node].class == NodeClass::Data
     }
 
-    pub(in crate::world) fn see_look_up(
+    pub(in crate::world) fn see_lookup(
         &mut self,
         host: HostIndex,
         name: &str,
@@ -36,7 +36,7 @@ impl BinaryWorld {
             Some(_) => it.services.iter().any(|(own, _)| name.ends_with(own)),
             None => self.shared.is_called(it.primary, name, host),
         }) {
-            self.application.endpoint.look_ups.insert(host, (self.shared.linux.now(), address));
+            self.application.endpoint.lookups.insert(host, (self.shared.linux.now(), address));
         }
     }
 

@@ -38,8 +38,8 @@ pub(super) enum User {
     Secured(monitors::Key),
     /// The client carries out one request, for which its caller waits.
     Single,
-    /// The client writes once, for the question of a roll call with this ticket.
-    RollCall(u64),
+    /// The client writes once, for the question of a recovery check with this ticket.
+    RecoveryCheck(u64),
     /// The client makes the attempt of a check with this number.
     Check(u64),
     /// No client is left, but a socket awaits the answer to a farewell.
@@ -147,15 +147,15 @@ impl BinaryWorld {
             .unwrap_or_else(|| Err(Failure { cause: Cause::Outage, reason: "the run has ended".to_owned() }))
     }
 
-    /// Lets a new client on a node's machine carry out a request for a roll call.
-    pub(super) fn request_in_roll_call(
+    /// Lets a new client on a node's machine carry out a request for a recovery check.
+    pub(super) fn request_in_recovery_check(
         &mut self,
         node: usize,
         settings: Settings,
         request: Request,
         ticket: u64,
     ) {
-        let user = User::RollCall(ticket);
+        let user = User::RecoveryCheck(ticket);
         self.start_built_in(user, Settings { keeps_sessions: false, ..settings }, (node, owner::MONITOR));
         self.begin_request(user, request, self.shared.linux.now() + SINGLE_REQUEST_WITHIN);
     }
@@ -207,12 +207,12 @@ impl BinaryWorld {
             (User::Monitor(_), Some(answer)) => self.take_role(user, answer),
             (User::Secured(key), Some(answer)) => self.take_secured_reply(key, answer),
             (User::Single, Some(answer)) => self.built_in.single_answer = Some(answer),
-            (User::RollCall(ticket), Some(answer)) => {
+            (User::RecoveryCheck(ticket), Some(answer)) => {
                 self.stop_built_in(user);
                 if let Ok(Reply::Inventory(counts, checksums)) = &answer {
                     self.see_inventory(ticket, counts, checksums);
                 }
-                self.take_roll_answer(
+                self.take_recovery_answer(
                     ticket,
                     answer.map(|_| String::new()).map_err(|failure| failure.reason),
                 );

@@ -43,7 +43,7 @@ struct Link {
 
 #[derive(Clone)]
 enum Stage {
-    /// The look-up of the name ends at this time, with an address or without one.
+    /// The lookup of the name ends at this time, with an address or without one.
     Resolving(u64, Option<SocketAddr>),
     Connecting,
     Open,
@@ -104,11 +104,11 @@ impl Driver {
             progress.has_sent |= effects.iter().any(|effect| matches!(effect, Effect::Send(..)));
             effects.into_iter().for_each(|effect| self.execute(world, effect));
         }
-        let look_ups = self.links.values().filter_map(|link| match link.stage {
+        let lookups = self.links.values().filter_map(|link| match link.stage {
             Stage::Resolving(until, _) => Some(until),
             _ => None,
         });
-        let next = look_ups.chain(self.client.state().wake_at().map(|at| at.as_nanos() as u64)).min();
+        let next = lookups.chain(self.client.state().wake_at().map(|at| at.as_nanos() as u64)).min();
         progress.wake_at = None;
         if next.is_some() && next != self.planned_wake {
             self.planned_wake = next;
@@ -215,11 +215,11 @@ impl Link {
         &mut self,
         world: &mut Shared,
         now: u64,
-        tell: &mut dyn FnMut(Event<'_>),
+        notify: &mut dyn FnMut(Event<'_>),
     ) -> Result<(), ErrorKind> {
         let (socket, net) = match self.socket {
             Socket::Simulated(socket) => (socket, &mut world.linux.net),
-            Socket::Real(ticket) => return self.serve_in_real_time(world.real_time(), ticket, tell),
+            Socket::Real(ticket) => return self.serve_in_real_time(world.real_time(), ticket, notify),
         };
         if let Stage::Resolving(until, address) = self.stage
             && until <= now
@@ -229,7 +229,7 @@ impl Link {
         }
         if matches!(self.stage, Stage::Connecting) && unless_blocked(net.connected(socket))?.is_some() {
             self.stage = Stage::Open;
-            tell(Event::Connected);
+            notify(Event::Connected);
         }
         if !matches!(self.stage, Stage::Open) {
             return Ok(());
@@ -238,7 +238,7 @@ impl Link {
             if bytes.is_empty() {
                 return Err(ErrorKind::UnexpectedEof);
             }
-            tell(Event::Received(bytes));
+            notify(Event::Received(bytes));
             net.consume(socket, usize::MAX);
         }
         self.flush(net, socket)
@@ -248,15 +248,15 @@ impl Link {
         &mut self,
         real: &mut RealTime,
         ticket: Ticket,
-        tell: &mut dyn FnMut(Event<'_>),
+        notify: &mut dyn FnMut(Event<'_>),
     ) -> Result<(), ErrorKind> {
         let Some(stream) = real.streams.get_mut(&ticket) else { return Ok(()) };
         if stream.is_connected && matches!(self.stage, Stage::Connecting) {
             self.stage = Stage::Open;
-            tell(Event::Connected);
+            notify(Event::Connected);
         }
         if !stream.input.is_empty() {
-            tell(Event::Received(&std::mem::take(&mut stream.input)));
+            notify(Event::Received(&std::mem::take(&mut stream.input)));
         }
         stream.end.take().map_or(Ok(()), Err)?;
         self.flush_in_real_time(real, ticket);

@@ -167,7 +167,7 @@ impl BinaryWorld {
                 match self.meets(other, condition) {
                     Ok(is_met) => is_due &= is_met,
                     Err(_) if self.managed(node).spec.optional_dependencies.contains(&other) => {}
-                    // After a fault, the roll calls report the container that never starts.
+                    // After a fault, the recovery checks report the container that never starts.
                     Err(_) if self.has_had_fault => is_due = false,
                     Err(why) => {
                         let name = self.shared.members[node].name.clone();

@@ -1,4 +1,4 @@
-//! Connects containers as Docker's bridge networks and its embedded name server do. A container has one address on all its
+//! Connects containers as Docker's bridge networks and its embedded DNS server do. A container has one address on all its
 //! networks. The clients are no containers, and are on every network.
 
 use super::{Chore, Managed};
@@ -54,7 +54,7 @@ impl Shared {
             || self.is_client_machine(asker) && self.members[node].name.eq_ignore_ascii_case(name)
     }
 
-    /// The addresses of the running containers with this name, and the time that the look-up takes.
+    /// The addresses of the running containers with this name, and the time that the lookup takes.
     pub(in crate::world) fn container_addresses(
         &self,
         asker: HostIndex,
@@ -76,7 +76,7 @@ impl Shared {
         (addresses, delay)
     }
 
-    /// The answer to a reverse look-up.
+    /// The answer to a reverse lookup.
     pub(in crate::world) fn container_name(&self, asker: HostIndex, ip: Ipv4Addr) -> Option<String> {
         let holders = self.attached().filter(|node| self.ip_of(*node) == ip);
         let mut networks = holders.flat_map(|node| self.shared_networks(node, asker));
@@ -136,10 +136,10 @@ impl BinaryWorld {
             self.shared.containers_on(host).filter(|(_, it)| it.is_unplugged).map(|(node, _)| node);
         for node in unplugged.collect::<Vec<_>>() {
             self.managed(node).is_unplugged = false;
-            // A boot of the machine may have opened the name server already.
+            // A boot of the machine may have opened the DNS server already.
             self.shared.linux.net.lose_power(host);
             self.shared.linux.net.power_on(host);
-            self.name_servers.open(&mut self.shared.linux.net, host);
+            self.dns_servers.open(&mut self.shared.linux.net, host);
         }
         self.shared.linux.net.return_to_link(host);
         self.managed(node).is_attached = true;

@@ -1,5 +1,5 @@
 //! Runs pods for an orchestrator. `runtime` carries out its requests, `transfers` its connections and commands, `placement` lets
-//! pods share the faults of their machines, `spares` lets a pod run beside its predecessor, and `names` passes look-ups on to it.
+//! pods share the faults of their machines, `spares` lets a pod run beside its predecessor, and `names` passes lookups on to it.
 
 mod names;
 mod placement;
@@ -39,8 +39,8 @@ pub(super) struct Pods {
     node_ports: BTreeMap<SocketAddr, SocketAddr>,
     /// The faults of links between machines, which must follow the pods.
     link_faults: Vec<(FaultId, Action)>,
-    /// The pods that a fault of links or look-ups has struck without their machines. Their successors are spared.
-    struck_alone: BTreeSet<(HostIndex, FaultId)>,
+    /// The pods that a fault of links or lookups affects without their machines. Their successors are spared.
+    isolated_alone: BTreeSet<(HostIndex, FaultId)>,
     translations: BTreeMap<HostIndex, Translations>,
     power_losses: BTreeMap<HostIndex, u32>,
     /// The Services that a failover has moved, each with the name whose records it has now.
@@ -52,7 +52,7 @@ pub(super) struct Pods {
     /// The time of the next step, in nanoseconds.
     wakes_at: Option<u64>,
     random: ChaCha8Rng,
-    /// The seed of `random`. It also decides where the name server's pods run.
+    /// The seed of `random`. It also decides where the DNS server's pods run.
     seed: u64,
     settings: Settings,
 }
@@ -168,7 +168,7 @@ impl BinaryWorld {
             holders: BTreeMap::new(),
             node_ports: BTreeMap::new(),
             link_faults: Vec::new(),
-            struck_alone: BTreeSet::new(),
+            isolated_alone: BTreeSet::new(),
             translations: BTreeMap::new(),
             power_losses: BTreeMap::new(),
             moved_names: Vec::new(),

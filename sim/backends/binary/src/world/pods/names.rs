@@ -1,4 +1,4 @@
-//! Passes look-ups on to the orchestrator, unless a fault keeps them from its name server.
+//! Passes lookups on to the orchestrator, unless a fault keeps them from its DNS server.
 
 use crate::orchestration::{NAME_SERVER_POD, Protocol, Record};
 use crate::world::Shared;
@@ -17,8 +17,8 @@ const SILENCE: Duration = Duration::from_secs(10);
 type Reply<T> = (u8, Vec<T>, Duration);
 
 impl Shared {
-    /// Whether a look-up goes to a pod of the name server whose machine is lost, suspended or cut off.
-    fn meets_lost_name_server(&self, asker: HostIndex) -> bool {
+    /// Whether a lookup goes to a pod of the DNS server whose machine is lost, suspended or cut off.
+    fn meets_lost_dns_server(&self, asker: HostIndex) -> bool {
         let Some(pods) = &self.pods else { return false };
         let now = Duration::from_nanos(self.linux.now());
         // A resolver sends its questions for A and AAAA together from one socket, so both reach the same pod.
@@ -35,7 +35,7 @@ impl Shared {
     /// Returns `None` if no answer comes.
     fn ask_orchestrator(&mut self, asker: HostIndex, name: &str) -> Option<Reply<Record>> {
         let member = self.members.iter().position(|member| member.name == name).map(|node| self.ip_of(node));
-        let mut is_silent = self.meets_lost_name_server(asker);
+        let mut is_silent = self.meets_lost_dns_server(asker);
         let pods = self.pods.as_mut()?;
         let machine = pods.machine_of(asker);
         let server = &self.members[pods.name_server];

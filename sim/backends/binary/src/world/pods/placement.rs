@@ -20,8 +20,8 @@ impl Pods {
     }
 
     fn links_between(&self, fault: FaultId, hosts: &[Pair]) -> Vec<Pair> {
-        let is_alone = |host: &HostIndex| self.struck_alone.contains(&(*host, fault));
-        let struck = |host| {
+        let is_alone = |host: &HostIndex| self.isolated_alone.contains(&(*host, fault));
+        let affected = |host| {
             self.with_slots(host)
                 .into_iter()
                 .filter(move |it| !is_alone(it))
@@ -29,7 +29,7 @@ impl Pods {
         };
         hosts
             .iter()
-            .flat_map(|(a, b)| struck(*a).flat_map(move |a| struck(*b).map(move |b| (a, b))))
+            .flat_map(|(a, b)| affected(*a).flat_map(move |a| affected(*b).map(move |b| (a, b))))
             .collect()
     }
 
@@ -38,7 +38,7 @@ impl Pods {
         for &(a, b) in links {
             for (pod, of_machine) in [(a, (self.machine_of(a), b)), (b, (a, self.machine_of(b)))] {
                 if !links.contains(&of_machine) {
-                    self.struck_alone.insert((pod, fault));
+                    self.isolated_alone.insert((pod, fault));
                 }
             }
         }
@@ -46,7 +46,7 @@ impl Pods {
 
     pub(super) fn has_own_dns_fault(&self, host: HostIndex) -> bool {
         let is_of_links = |fault: &FaultId| self.link_faults.iter().any(|(own, _)| own == fault);
-        self.struck_alone.iter().any(|(pod, fault)| *pod == host && !is_of_links(fault))
+        self.isolated_alone.iter().any(|(pod, fault)| *pod == host && !is_of_links(fault))
     }
 
     fn hold(&mut self, node: NodeIndex, is_held: bool) -> bool {
@@ -94,10 +94,10 @@ impl Shared {
     pub(in crate::world) fn forget_link_faults(&mut self, healed: FaultId) {
         let Some(pods) = &mut self.pods else { return };
         pods.link_faults.retain(|(fault, _)| *fault != healed);
-        pods.struck_alone.retain(|(_, fault)| *fault != healed);
+        pods.isolated_alone.retain(|(_, fault)| *fault != healed);
     }
 
-    /// Gives machines that have just been added the translations of the name server's machine.
+    /// Gives machines that have just been added the translations of the DNS server's machine.
     pub(in crate::world) fn share_translations(&mut self) {
         let Some(pods) = &self.pods else { return };
         let from = self.members[pods.name_server].host;
@@ -105,7 +105,7 @@ impl Shared {
         self.keep_clients_outside();
     }
 
-    /// Monitors and roll calls may use the machine of a client too, so only the sockets of the load are outside.
+    /// Monitors and recovery checks may use the machine of a client too, so only the sockets of the load are outside.
     pub(super) fn keep_clients_outside(&mut self) {
         let Some(watcher) = self.pods.as_ref().and_then(|pods| pods.outside) else { return };
         for (node, member) in self.members.iter().enumerate() {
@@ -151,7 +151,7 @@ impl BinaryWorld {
         let pods = self.shared.pods();
         pods.slots.insert(host, Some(machine));
         pods.holders.insert(ip, host);
-        pods.struck_alone.retain(|(pod, _)| *pod != host);
+        pods.isolated_alone.retain(|(pod, _)| *pod != host);
         let translations = pods.translations.get(&machine).cloned();
         let is_known = pods.identities.contains_key(&host);
         self.shared.linux.boot(host);
@@ -163,7 +163,7 @@ impl BinaryWorld {
         net.power_on(host);
         net.set_translations(host, translations.unwrap_or_default());
         net.set_filter(host, Filter::default());
-        self.name_servers.open(net, host);
+        self.dns_servers.open(net, host);
         self.shared.hosts[usize::from(host.0)].ip = ip;
         self.shared.renew_link_faults();
         self.shared.happenings.extend(is_known.then_some(Happening::Placed { host, machine }));
@@ -186,16 +186,16 @@ impl BinaryWorld {
             }
             Action::Suspend(host) => return pods.with_slots(host).into_iter().map(Action::Suspend).collect(),
             Action::LookUps(host, _) if pods.slots.contains_key(&host) => {
-                _ = pods.struck_alone.insert((host, fault))
+                _ = pods.isolated_alone.insert((host, fault))
             }
             // A fault names a machine after its slots.
             Action::LookUps(host, _) => {
-                pods.with_slots(host).iter().for_each(|slot| _ = pods.struck_alone.remove(&(*slot, fault)))
+                pods.with_slots(host).iter().for_each(|slot| _ = pods.isolated_alone.remove(&(*slot, fault)))
             }
             Action::Reset(ref links) | Action::DropIdle(ref links, _) => {
                 pods.note_lone_pods(fault, links);
                 let links = pods.links_between(fault, links);
-                pods.struck_alone.retain(|(_, by)| *by != fault);
+                pods.isolated_alone.retain(|(_, by)| *by != fault);
                 return vec![match *action {
                     Action::DropIdle(_, after) => Action::DropIdle(links, after),
                     _ => Action::Reset(links),

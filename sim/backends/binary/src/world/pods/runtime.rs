@@ -168,7 +168,7 @@ impl Runtime for BinaryWorld {
         shared.hosts.push(Host { name: names[0].clone(), zone: String::new(), region: String::new(), ip });
         shared.pods().slots.insert(host, None);
         let first = self.add_containers(host, names, true);
-        self.name_servers.add(&mut self.shared.linux.net, 1);
+        self.dns_servers.add(&mut self.shared.linux.net, 1);
         first
     }
 

@@ -387,27 +387,33 @@ impl Promises {
         }
     }
 
-    fn check(&self, machine: &Machine, story: &str) {
+    fn check(&self, machine: &Machine, description: &str) {
         let found = &machine.files[DATA as usize];
         for (promised, copy) in &self.lengths {
             let shortest = self.contents[*copy..].iter().map(Vec::len).min().unwrap();
-            assert!(found.len() as u64 >= (*promised).min(shortest as u64), "too short after {story}");
+            assert!(found.len() as u64 >= (*promised).min(shortest as u64), "too short after {description}");
         }
         for (sector, at) in found.chunks(SECTOR as usize).zip((0..).step_by(SECTOR as usize)) {
             let is_from =
                 |copy: &Vec<u8>| (at..).zip(sector).all(|(at, byte)| copy.get(at).unwrap_or(&0) == byte);
             assert!(
                 self.contents[self.oldest[at / PAGE as usize]..].iter().any(is_from),
-                "byte {at} after {story}"
+                "byte {at} after {description}"
             );
         }
         for name in (0..2).flat_map(|folder| (b'a'..=b'c').map(move |name| (folder, name))) {
             let mut copies = self.names[self.oldest_names[name.0 as usize]..].iter();
-            assert!(copies.any(|copy| copy.get(&name) == machine.names.get(&name)), "{name:?} after {story}");
+            assert!(
+                copies.any(|copy| copy.get(&name) == machine.names.get(&name)),
+                "{name:?} after {description}"
+            );
         }
         let files: BTreeSet<&u64> = machine.names.values().collect();
-        assert_eq!(files.len(), machine.names.len(), "a rename is not atomic after {story}");
-        assert!(machine.volume.mode() == DiskMode::Strict || self.names.contains(&machine.names), "{story}");
+        assert_eq!(files.len(), machine.names.len(), "a rename is not atomic after {description}");
+        assert!(
+            machine.volume.mode() == DiskMode::Strict || self.names.contains(&machine.names),
+            "{description}"
+        );
     }
 }
 
@@ -450,11 +456,11 @@ fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
         let mut promises = Promises { lengths: vec![(PAGE, 0)], ..Promises::default() };
         promises.contents.push(it.files[DATA as usize].clone());
         promises.names.push(BTreeMap::new());
-        let mut story = format!("seed {seed} in {mode:?}:");
+        let mut description = format!("seed {seed} in {mode:?}:");
         for _ in 0..random.between(1, 25) {
             let copy = promises.contents.len() - 1;
             if random.chance(3, 4) {
-                story += &change_something(&mut it, &mut promises, &mut random);
+                description += &change_something(&mut it, &mut promises, &mut random);
                 continue;
             }
             let start = random.between(0, 4 * PAGE);
@@ -468,14 +474,14 @@ fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
             };
             let fails = random.chance(1, 5);
             let only_waits = mode == DiskMode::Ext4 && random.chance(1, 5);
-            story += &format!("\n{scope:?}, fails: {fails}, only waits: {only_waits}");
+            description += &format!("\n{scope:?}, fails: {fails}, only waits: {only_waits}");
             let pages = promises.begin_sync(&range, fails && !only_waits);
             if only_waits {
                 it.wait(42);
             } else {
                 let pending = it.volume.begin_sync(scope, fails);
                 if random.chance(1, 3) {
-                    story += &(change_something(&mut it, &mut promises, &mut random) + " meanwhile");
+                    description += &(change_something(&mut it, &mut promises, &mut random) + " meanwhile");
                 }
                 it.volume.end_sync(pending);
             }
@@ -485,7 +491,7 @@ fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
             }
         }
         it.lose_power(seed);
-        promises.check(&it, &story);
+        promises.check(&it, &description);
     }
 }
 

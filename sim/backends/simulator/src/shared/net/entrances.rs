@@ -47,12 +47,12 @@ impl Net {
 
     /// A machine that has booted has forgotten the connections that it relayed.
     pub(super) fn reset_relayed(&mut self, relay: HostIndex) {
-        let is_struck = |path: Path| path.relay == Some(relay) && self.is_running(path.hosts.0);
-        let struck = self.sockets.keys().filter_map(|id| {
+        let is_affected = |path: Path| path.relay == Some(relay) && self.is_running(path.hosts.0);
+        let affected = self.sockets.keys().filter_map(|id| {
             let stream = self.stream(id).filter(|it| it.is_open() && !it.is_finished())?;
-            is_struck(stream.path?).then_some((stream.peer?, id))
+            is_affected(stream.path?).then_some((stream.peer?, id))
         });
-        for (peer, id) in struck.collect::<Vec<_>>() {
+        for (peer, id) in affected.collect::<Vec<_>>() {
             self.reset_arrives(Some(peer), id);
         }
     }

@@ -1,7 +1,7 @@
 //! Carries Ethernet frames, which packet sockets and ARP send. Cuts and loss treat them like datagrams.
 
 use super::datagram::Datagram;
-use super::neighbours::News;
+use super::neighbours::NeighbourUpdate;
 use super::sockets::Protocol;
 use super::{Event, Net};
 use crate::world::HostIndex;
@@ -103,7 +103,7 @@ impl Net {
         if operation == REQUEST && self.holds(host, target.into()) {
             if self.floating.contains(&sender) {
                 self.note_neighbour(host, sender);
-                self.learn(host, sender, News { hardware, confirms: false, overrides: true });
+                self.learn(host, sender, NeighbourUpdate { hardware, confirms: false, overrides: true });
             }
             let own = (self.hardware_address_of(host), target);
             let reply = Arp { operation: REPLY, sender: own, target: arp.sender };
@@ -111,6 +111,6 @@ impl Net {
         }
         let is_gratuitous = sender == target && (operation == REQUEST || target_hardware == hardware);
         let confirms = operation == REPLY && is_for_us_alone;
-        self.learn(host, sender, News { hardware, confirms, overrides: is_gratuitous });
+        self.learn(host, sender, NeighbourUpdate { hardware, confirms, overrides: is_gratuitous });
     }
 }

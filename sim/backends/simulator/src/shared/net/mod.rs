@@ -437,12 +437,12 @@ impl Net {
 
     /// For each pair `(a, b)`, resets `a`'s end of every connection with `b`.
     pub fn reset(&mut self, fault: FaultId, pairs: &[Pair]) {
-        let struck = self.sockets.keys().filter_map(|id| {
+        let affected = self.sockets.keys().filter_map(|id| {
             let stream = self.stream(id).filter(|it| it.is_open() && !it.is_finished())?;
             let hosts = stream.path?.hosts;
             (pairs.contains(&hosts) && self.is_running(hosts.0)).then_some((stream.peer?, id))
         });
-        for (peer, id) in struck.collect::<Vec<_>>() {
+        for (peer, id) in affected.collect::<Vec<_>>() {
             self.reset_arrives(Some(peer), id);
             *self.effects.entry(fault).or_default() += 1;
         }

@@ -57,7 +57,7 @@ pub(super) enum Parcel {
 
 /// How an ARP packet has told a machine about a neighbour.
 #[derive(Clone, Copy)]
-pub(super) struct News {
+pub(super) struct NeighbourUpdate {
     pub(super) hardware: [u8; 6],
     /// It is a reply to this machine alone, which proves that the neighbour can be reached.
     pub(super) confirms: bool,
@@ -113,7 +113,7 @@ impl Net {
         if self.floating.insert(ip) {
             for peer in peers.iter().filter(|peer| **peer != host) {
                 self.note_neighbour(*peer, ip);
-                self.learn(*peer, ip, News { hardware, confirms: true, overrides: true });
+                self.learn(*peer, ip, NeighbourUpdate { hardware, confirms: true, overrides: true });
             }
         }
     }
@@ -125,7 +125,7 @@ impl Net {
         let hardware = self.hardware_address_of(host);
         if self.floating.remove(&ip) {
             for peer in (0..self.hosts.len() as u16).map(HostIndex) {
-                self.learn(peer, ip, News { hardware, confirms: true, overrides: true });
+                self.learn(peer, ip, NeighbourUpdate { hardware, confirms: true, overrides: true });
                 self.host_mut(peer).neighbours.remove(&ip);
             }
         }
@@ -236,16 +236,16 @@ impl Net {
     }
 
     /// Updates the entry for an address, if the machine has one (`__neigh_update`).
-    pub(super) fn learn(&mut self, host: HostIndex, ip: Ipv4Addr, news: News) {
+    pub(super) fn learn(&mut self, host: HostIndex, ip: Ipv4Addr, update: NeighbourUpdate) {
         let now = self.now;
         let Some(entry) = self.neighbour(host, ip) else { return };
-        let has_moved = entry.hardware != Some(news.hardware);
-        if news.confirms {
+        let has_moved = entry.hardware != Some(update.hardware);
+        if update.confirms {
             entry.confirmed = Some(now);
         }
         // If two machines answer one request, the first answer wins.
-        let is_locked = entry.hardware.is_some() && !news.overrides && now <= entry.updated + LOCK_TIME;
-        match (has_moved, news.confirms) {
+        let is_locked = entry.hardware.is_some() && !update.overrides && now <= entry.updated + LOCK_TIME;
+        match (has_moved, update.confirms) {
             (true, _) if is_locked => return,
             (false, false) => return,
             (false, true) if entry.state == Reachable => return,
@@ -255,7 +255,7 @@ impl Net {
                 entry.confirmed = None;
             }
         }
-        entry.hardware = Some(news.hardware);
+        entry.hardware = Some(update.hardware);
         for parcel in std::mem::take(&mut entry.waiting) {
             match parcel {
                 Parcel::Syn(id) => self.post_syn(id),

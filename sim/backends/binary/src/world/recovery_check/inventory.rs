@@ -8,7 +8,7 @@ use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Address, Request};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A flaw names this many parts.
+/// A problem names this many parts.
 const NAMED: usize = 3;
 
 type Counts = BTreeMap<String, u64>;
@@ -16,7 +16,7 @@ type Checksums = BTreeMap<String, String>;
 
 #[derive(Clone, Default)]
 pub(super) struct Inventories {
-    /// The questions that the roll calls ask only if the scenario demands that.
+    /// The questions that the recovery checks ask only if the scenario demands that.
     pub(super) questions: Vec<Question>,
     /// The first and the latest answer to each question.
     answers: BTreeMap<usize, [Counts; 2]>,
@@ -95,8 +95,8 @@ impl Inventories {
 }
 
 impl BinaryWorld {
-    pub(in crate::world) fn add_inventories_to_roll_calls(&mut self) {
-        let mut questions = std::mem::take(&mut self.roll.inventories.questions);
+    pub(in crate::world) fn add_inventories_to_recovery_checks(&mut self) {
+        let mut questions = std::mem::take(&mut self.recovery.inventories.questions);
         // Outside containers, only the clients have a login.
         if let Some(client) = self.programs.values().find_map(|it| it.built_in.as_ref())
             && questions.is_empty()
@@ -115,23 +115,23 @@ impl BinaryWorld {
                 ))
             }));
         }
-        self.roll.questions = self.roll.questions.iter().cloned().chain(questions).collect();
+        self.recovery.questions = self.recovery.questions.iter().cloned().chain(questions).collect();
     }
 
     pub(in crate::world) fn see_inventory(&mut self, ticket: u64, counts: &Counts, checksums: &Checksums) {
-        if let Some(at) = self.roll.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
-            self.roll.inventories.add(at as usize, counts, !self.has_had_fault);
-            self.roll.inventories.add_checksums(at as usize, checksums);
+        if let Some(at) = self.recovery.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
+            self.recovery.inventories.add(at as usize, counts, !self.has_had_fault);
+            self.recovery.inventories.add_checksums(at as usize, checksums);
         }
     }
 
     pub(in crate::world) fn expect_restored_contents(&mut self) {
-        self.roll.inventories.is_restored = true;
+        self.recovery.inventories.is_restored = true;
     }
 
     /// Returns the reason if no data node has shown any data before the first fault.
     pub(in crate::world) fn lack_of_inventory(&self) -> Option<String> {
-        let Inventories { answers, refusal, .. } = &self.roll.inventories;
+        let Inventories { answers, refusal, .. } = &self.recovery.inventories;
         let why = match answers.is_empty() {
             true => refusal.as_deref().unwrap_or("only a built-in client can list it"),
             false => "the deployment starts without any",

@@ -1,22 +1,22 @@
-//! Lets a start continue from the survey that has found the roles of its containers.
+//! Lets a start continue from the discovery that has found the roles of its containers.
 //!
-//! A replay has no such survey at hand, and makes it again. Both ways must give the same run, so the world knows no role until the
-//! survey is over.
+//! A replay has no such discovery at hand, and makes it again. Both ways must give the same run, so the world knows no role until the
+//! discovery is over.
 
 use super::{BinaryWorld, Servers};
 use crate::{Deployment, Error, ProgramWorld, Report, Seen, TwoWatchers};
 use firedrill_checkers::record::NodeClass;
 use firedrill_simulator::kernel::Settings;
 
-/// A world whose survey is over, and whose start is not.
-pub(crate) struct Surveyed {
+/// A world whose discovery is over, and whose start is not.
+pub(crate) struct Discovered {
     identity: String,
     world: BinaryWorld,
     first: Vec<usize>,
     seen: Seen,
 }
 
-impl Surveyed {
+impl Discovered {
     pub(crate) fn bytes(&self) -> u64 {
         self.world.memory().max(1)
     }
@@ -61,14 +61,14 @@ impl Servers {
     }
 
     /// Runs the first of two watchers, or else the only one.
-    pub(crate) fn survey(mut self) -> Result<(Report, Option<Surveyed>), Error> {
+    pub(crate) fn discover(mut self) -> Result<(Report, Option<Discovered>), Error> {
         let Some(watchers) = self.take_two_watchers() else { return Ok((self.start(None)?.report(), None)) };
         self.forget_roles();
         let identity = self.identity_with(&watchers);
         let (mut world, first) = self.begin()?;
         match (watchers.survey)(&mut world) {
             Ok(seen) if !world.is_over => {
-                Ok((world.report(), Some(Surveyed { identity, world, first, seen })))
+                Ok((world.report(), Some(Discovered { identity, world, first, seen })))
             }
             other => {
                 world.boot(&first, Some(Box::new(|_| other.map(drop))), false);
@@ -77,15 +77,15 @@ impl Servers {
         }
     }
 
-    pub(super) fn start_with_survey(
+    pub(super) fn start_with_discovery(
         mut self,
         watchers: TwoWatchers,
-        earlier: Option<Surveyed>,
+        earlier: Option<Discovered>,
     ) -> Result<BinaryWorld, Error> {
         let roles = self.forget_roles();
         let (mut world, first, seen) = match earlier.filter(|it| it.identity == self.identity_with(&watchers))
         {
-            Some(Surveyed { mut world, first, seen, .. }) => {
+            Some(Discovered { mut world, first, seen, .. }) => {
                 self.take_over(&mut world);
                 (world, first, Ok(seen))
             }

@@ -1,4 +1,4 @@
-//! Carries out the world's part of a roll call. `members` checks that all members run and are healthy. If they do, the servers get the
+//! Carries out the world's part of a recovery check. `members` checks that all members run and are healthy. If they do, the servers get the
 //! deployment's questions. The state before the first fault is the measure for both.
 
 mod inventory;
@@ -16,17 +16,17 @@ use std::time::Duration;
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// A sentence without its full stop, and the node that it names.
-type Flaw = (Option<usize>, String);
+type Problem = (Option<usize>, String);
 
 #[derive(Clone)]
-pub(super) struct RollCall {
+pub(super) struct RecoveryCheck {
     questions: Rc<[Question]>,
     /// The highest count of each question that had an answer before the first fault.
     first_counts: BTreeMap<usize, u64>,
     members: members::Members,
     inventories: inventory::Inventories,
     open: Option<Open>,
-    /// The number of questions so far. Each has its own ticket, so that a late answer is not taken for that of a later roll call.
+    /// The number of questions so far. Each has its own ticket, so that a late answer is not taken for that of a later recovery check.
     tickets: u64,
     /// Whether no client program has been started since the last fault.
     has_old_client: bool,
@@ -36,16 +36,16 @@ pub(super) struct RollCall {
 struct Open {
     number: u64,
     first_ticket: u64,
-    flaws: Vec<Flaw>,
-    /// One entry for each question, or none if the members have flaws already.
+    problems: Vec<Problem>,
+    /// One entry for each question, or none if the members have problems already.
     replies: Vec<Option<Result<String, String>>>,
 }
 
-impl RollCall {
-    pub(super) fn new(mut questions: Vec<Question>) -> RollCall {
+impl RecoveryCheck {
+    pub(super) fn new(mut questions: Vec<Question>) -> RecoveryCheck {
         let mut inventories = inventory::Inventories::default();
         inventories.questions.extend(questions.extract_if(.., |it| inventory::is_inventory(it)));
-        RollCall {
+        RecoveryCheck {
             inventories,
             questions: questions.into(),
             first_counts: BTreeMap::new(),
@@ -66,27 +66,27 @@ impl RollCall {
         self.members.see_start(node, now);
     }
 
-    /// Returns the words that follow a member's name if this answer shows a flaw.
+    /// Returns the words that follow a member's name if this answer shows a problem.
     fn judge(&mut self, at: usize, answer: Answer, is_before_faults: bool) -> Option<String> {
         let answer = if inventory::is_inventory(&self.questions[at]) {
             self.inventories.judge(at, answer)
         } else {
             answer
         };
-        let flaw = &self.questions[at].flaw;
+        let problem = &self.questions[at].flaw;
         let first = self.first_counts.get(&at).copied();
         match answer {
-            Answer::Bad(quote) => Some(format!("{flaw} ({quote})")),
+            Answer::Bad(quote) => Some(format!("{problem} ({quote})")),
             Answer::Counted(count) if is_before_faults => {
                 self.first_counts.insert(at, count.max(first.unwrap_or(0)));
                 None
             }
             Answer::Counted(count) => first
                 .filter(|first| count < *first)
-                .map(|first| format!("{flaw} ({count}, and {first} at the start)")),
+                .map(|first| format!("{problem} ({count}, and {first} at the start)")),
             Answer::Useless(quote) => {
                 first.or(self.questions[at].needs_answer.then_some(0)).map(|_| match self.questions[at].way {
-                    QuestionRoute::Connect(..) => format!("{flaw} ({quote})"),
+                    QuestionRoute::Connect(..) => format!("{problem} ({quote})"),
                     QuestionRoute::Ask(_) if quote.is_empty() => "does not answer".to_owned(),
                     QuestionRoute::Ask(_) => format!("does not answer ({quote})"),
                 })
@@ -96,53 +96,60 @@ impl RollCall {
 }
 
 impl BinaryWorld {
-    pub(super) fn begin_roll_call(&mut self, number: u64, client: usize) {
+    pub(super) fn begin_recovery_check(&mut self, number: u64, client: usize) {
         self.shared.trace("roll call", client, &number);
-        self.close_roll_call();
+        self.close_recovery_check();
         self.witness_servers();
-        let flaws = self.flaws_of_members();
-        let questions = if flaws.is_empty() { self.roll.questions.clone() } else { Rc::from([]) };
-        let first_ticket = self.roll.tickets;
-        self.roll.tickets += questions.len() as u64;
-        self.roll.open = Some(Open { number, first_ticket, flaws, replies: vec![None; questions.len()] });
+        let problems = self.problems_of_members();
+        let questions = if problems.is_empty() { self.recovery.questions.clone() } else { Rc::from([]) };
+        let first_ticket = self.recovery.tickets;
+        self.recovery.tickets += questions.len() as u64;
+        self.recovery.open =
+            Some(Open { number, first_ticket, problems, replies: vec![None; questions.len()] });
         self.plan_after(
             if questions.is_empty() { Duration::ZERO } else { ANSWER_WITHIN },
-            Task::EndRollCall(number),
+            Task::EndRecoveryCheck(number),
         );
         for (question, ticket) in questions.iter().zip(first_ticket..) {
             let node = self.shared.counterpart(question.node);
             match question.way.clone() {
-                _ if self.programs[&node].job.is_none() => self.take_roll_answer(ticket, Err(String::new())),
-                QuestionRoute::Ask(query) => self.ask_in_roll_call(node, query, ticket),
+                _ if self.programs[&node].job.is_none() => {
+                    self.take_recovery_answer(ticket, Err(String::new()))
+                }
+                QuestionRoute::Ask(query) => self.ask_in_recovery_check(node, query, ticket),
                 QuestionRoute::Connect(settings, request) => {
-                    self.request_in_roll_call(client, settings, request, ticket)
+                    self.request_in_recovery_check(client, settings, request, ticket)
                 }
             }
         }
     }
 
-    pub(super) fn take_roll_answer(&mut self, ticket: u64, reply: Result<String, String>) {
-        let Some(open) = self.roll.open.as_mut().filter(|open| ticket >= open.first_ticket) else { return };
+    pub(super) fn take_recovery_answer(&mut self, ticket: u64, reply: Result<String, String>) {
+        let Some(open) = self.recovery.open.as_mut().filter(|open| ticket >= open.first_ticket) else {
+            return;
+        };
         open.replies[(ticket - open.first_ticket) as usize] = Some(reply);
         if open.replies.iter().all(Option::is_some) {
             let number = open.number;
-            self.end_roll_call(number);
+            self.end_recovery_check(number);
         }
     }
 
-    fn close_roll_call(&mut self) -> Option<Open> {
-        let open = self.roll.open.take()?;
-        (open.first_ticket..self.roll.tickets).for_each(|ticket| self.stop_built_in(User::RollCall(ticket)));
+    fn close_recovery_check(&mut self) -> Option<Open> {
+        let open = self.recovery.open.take()?;
+        (open.first_ticket..self.recovery.tickets)
+            .for_each(|ticket| self.stop_built_in(User::RecoveryCheck(ticket)));
         Some(open)
     }
 
-    pub(super) fn end_roll_call(&mut self, number: u64) {
-        let is_open = self.roll.open.as_ref().is_some_and(|open| open.number == number);
-        let Some(Open { mut flaws, replies, .. }) = is_open.then(|| self.close_roll_call()).flatten() else {
+    pub(super) fn end_recovery_check(&mut self, number: u64) {
+        let is_open = self.recovery.open.as_ref().is_some_and(|open| open.number == number);
+        let Some(Open { mut problems, replies, .. }) = is_open.then(|| self.close_recovery_check()).flatten()
+        else {
             return;
         };
         for (at, reply) in replies.into_iter().enumerate() {
-            let Question { node, read, .. } = self.roll.questions[at].clone();
+            let Question { node, read, .. } = self.recovery.questions[at].clone();
             let node = self.shared.counterpart(node);
             if self.may_change_slots(node) && !self.shared.members[node].is_up {
                 continue;
@@ -151,15 +158,16 @@ impl BinaryWorld {
                 Ok(reply) => read(&reply),
                 Err(why) => Answer::Useless(why.trim().chars().take(200).collect()),
             };
-            let what = self.roll.judge(at, answer, !self.has_had_fault);
-            let flaw = what.map(|what| (Some(node), format!("{} {what}", self.shared.members[node].name)));
-            flaws.extend(flaw.filter(|flaw| !flaws.contains(flaw)));
+            let what = self.recovery.judge(at, answer, !self.has_had_fault);
+            let problem = what.map(|what| (Some(node), format!("{} {what}", self.shared.members[node].name)));
+            problems.extend(problem.filter(|problem| !problems.contains(problem)));
         }
         let known = |node: &usize| self.shared.is_in_layout(*node);
-        let for_harness = |(node, what): Flaw| (node.filter(known).map(|node| NodeIndex(node as u16)), what);
-        let flaws = flaws.into_iter().map(for_harness).collect();
+        let for_harness =
+            |(node, what): Problem| (node.filter(known).map(|node| NodeIndex(node as u16)), what);
+        let problems = problems.into_iter().map(for_harness).collect();
         let reads_copies = self.built_in.reads_copies;
-        self.shared.happenings.push(Happening::RollCalled { number, flaws, reads_copies });
+        self.shared.happenings.push(Happening::RollCalled { number, flaws: problems, reads_copies });
     }
 
     /// The start of a client program costs much CPU time, so it is repeated only once after each fault.
@@ -168,7 +176,7 @@ impl BinaryWorld {
         if !self.programs.contains_key(&node) {
             self.models.stop(&mut self.shared, node);
             self.models.start(&mut self.shared, node);
-        } else if std::mem::take(&mut self.roll.has_old_client) || self.runs_built_in(node) {
+        } else if std::mem::take(&mut self.recovery.has_old_client) || self.runs_built_in(node) {
             self.stop_program(node);
             self.start_program(node, Data::Kept);
         }
@@ -182,19 +190,22 @@ mod tests {
     use crate::Query;
 
     #[test]
-    fn a_count_or_a_silence_is_a_flaw_only_in_comparison_with_the_start() {
+    fn a_count_or_a_silence_is_a_problem_only_in_comparison_with_the_start() {
         let question =
             Question::new(0, QuestionRoute::Ask(Query::Log), "lacks peers", |_| Answer::Counted(0));
-        let mut roll = RollCall::new(vec![question.clone(), question]);
+        let mut recovery = RecoveryCheck::new(vec![question.clone(), question]);
         let silence = || Answer::Useless(String::new());
         for count in [1, 2, 1] {
-            assert_eq!(roll.judge(0, Answer::Counted(count), true), None);
+            assert_eq!(recovery.judge(0, Answer::Counted(count), true), None);
         }
-        assert_eq!(roll.judge(1, silence(), true), None);
-        assert_eq!(roll.judge(0, Answer::Counted(3), false), None);
-        assert_eq!(roll.judge(0, Answer::Counted(1), false).unwrap(), "lacks peers (1, and 2 at the start)");
-        assert_eq!(roll.judge(0, silence(), false).unwrap(), "does not answer");
-        assert_eq!(roll.judge(1, silence(), false), None);
-        assert_eq!(roll.judge(1, Answer::Bad("alone".to_owned()), true).unwrap(), "lacks peers (alone)");
+        assert_eq!(recovery.judge(1, silence(), true), None);
+        assert_eq!(recovery.judge(0, Answer::Counted(3), false), None);
+        assert_eq!(
+            recovery.judge(0, Answer::Counted(1), false).unwrap(),
+            "lacks peers (1, and 2 at the start)"
+        );
+        assert_eq!(recovery.judge(0, silence(), false).unwrap(), "does not answer");
+        assert_eq!(recovery.judge(1, silence(), false), None);
+        assert_eq!(recovery.judge(1, Answer::Bad("alone".to_owned()), true).unwrap(), "lacks peers (alone)");
     }
 }

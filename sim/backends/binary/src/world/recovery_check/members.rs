@@ -1,6 +1,6 @@
 //! Checks that the members run, have stopped restarting, and are as healthy and as ready as they were.
 
-use super::Flaw;
+use super::Problem;
 use crate::Exit;
 use crate::linux::SECOND;
 use crate::orchestration::Attendance;
@@ -61,24 +61,24 @@ impl Members {
     /// Returns the troubles of each group that has fewer fit members than before the first fault. A fit member has no trouble.
     fn shortfalls(
         &mut self,
-        mut groups: BTreeMap<String, Vec<Option<Flaw>>>,
+        mut groups: BTreeMap<String, Vec<Option<Problem>>>,
         is_before_faults: bool,
-    ) -> Vec<Flaw> {
+    ) -> Vec<Problem> {
         self.most_fit.keys().for_each(|name| _ = groups.entry(name.clone()).or_default());
-        let mut flaws = Vec::new();
+        let mut problems = Vec::new();
         for (name, members) in groups {
             let fit = members.iter().filter(|it| it.is_none()).count();
             let most = self.most_fit.entry(name.clone()).or_default();
             *most = if is_before_faults { fit.max(*most) } else { *most };
             match fit < *most {
                 true if fit == members.len() => {
-                    flaws.push((None, format!("{name} has only {fit} of its {most} pods")))
+                    problems.push((None, format!("{name} has only {fit} of its {most} pods")))
                 }
-                true => flaws.extend(members.into_iter().flatten()),
+                true => problems.extend(members.into_iter().flatten()),
                 false => {}
             }
         }
-        flaws
+        problems
     }
 }
 
@@ -87,7 +87,7 @@ impl BinaryWorld {
         let now = self.shared.linux.now();
         let real = self.programs.get(&node);
         if let Some((restarts, real)) = self
-            .roll
+            .recovery
             .members
             .restarts
             .get_mut(&node)
@@ -102,14 +102,14 @@ impl BinaryWorld {
     }
 
     pub(in crate::world) fn lines_that_explain(&self, node: usize) -> Vec<String> {
-        let mut lines = match self.roll.members.restarts.get(&node) {
+        let mut lines = match self.recovery.members.restarts.get(&node) {
             Some(restarts) if restarts.is_looping(self.shared.linux.now()) => restarts.lines.clone(),
             _ => self.programs.get(&node).map(|real| real.last_lines.lines()).unwrap_or_default(),
         };
         lines.split_off(lines.len().saturating_sub(QUOTED_LINES))
     }
 
-    pub(super) fn flaws_of_members(&mut self) -> Vec<Flaw> {
+    pub(super) fn problems_of_members(&mut self) -> Vec<Problem> {
         let is_server = |node: &usize| {
             let is_client = self.programs.get(node).is_some_and(|real| real.client.is_some());
             !is_client && !self.shared.members[*node].class.is_client() && !self.is_managed(*node)
@@ -118,15 +118,15 @@ impl BinaryWorld {
         if !self.has_had_fault {
             let has_succeeded =
                 |node: &usize| self.programs.get(node).is_some_and(|real| real.exit == Some(Exit::Code(0)));
-            let services = &mut self.roll.members.services;
+            let services = &mut self.recovery.members.services;
             services.extend(servers.iter().filter(|node| self.shared.members[**node].is_up));
             services.retain(|node| !has_succeeded(node));
         }
         let named =
             |node: usize, what: String| (Some(node), format!("{} {what}", self.shared.members[node].name));
-        let mut flaws: Vec<Flaw> =
+        let mut problems: Vec<Problem> =
             servers.iter().filter_map(|node| Some(named(*node, self.absence(*node)?))).collect();
-        let mut groups = BTreeMap::<String, Vec<Option<Flaw>>>::new();
+        let mut groups = BTreeMap::<String, Vec<Option<Problem>>>::new();
         for (node, health) in servers.iter().filter_map(|node| Some((*node, self.health_of(*node)?))) {
             let member = &self.shared.members[node];
             let group = if member.class == NodeClass::Service {
@@ -140,18 +140,20 @@ impl BinaryWorld {
             self.shared.pods.as_ref().and_then(|pods| pods.orchestrator.as_ref()).map(|it| it.attendance());
         let mut troubles = Vec::new();
         for Attendance { workload, trouble, is_only_unready } in pods.unwrap_or_default() {
-            let flaw = trouble.map(|(what, node)| (node, what));
+            let problem = trouble.map(|(what, node)| (node, what));
             if !is_only_unready {
-                troubles.extend(flaw.clone());
+                troubles.extend(problem.clone());
             }
-            groups.entry(workload).or_default().push(flaw);
+            groups.entry(workload).or_default().push(problem);
         }
-        for flaw in troubles.into_iter().chain(self.roll.members.shortfalls(groups, !self.has_had_fault)) {
-            if flaws.iter().all(|other| *other != flaw && (other.0.is_none() || other.0 != flaw.0)) {
-                flaws.push(flaw);
+        for problem in
+            troubles.into_iter().chain(self.recovery.members.shortfalls(groups, !self.has_had_fault))
+        {
+            if problems.iter().all(|other| *other != problem && (other.0.is_none() || other.0 != problem.0)) {
+                problems.push(problem);
             }
         }
-        flaws
+        problems
     }
 
     /// Whether the successor of a member's pod may run in another slot. The orchestrator then answers for it.
@@ -164,7 +166,7 @@ impl BinaryWorld {
     fn absence(&self, node: usize) -> Option<String> {
         let member = &self.shared.members[node];
         let now = self.shared.linux.now();
-        let restarts = self.roll.members.restarts.get(&node);
+        let restarts = self.recovery.members.restarts.get(&node);
         let real = self.programs.get(&node);
         let is_service = member.class == NodeClass::Service;
         if let Some(restarts) = restarts.filter(|restarts| restarts.is_looping(now)) {
@@ -180,7 +182,7 @@ impl BinaryWorld {
         };
         let should_run = match is_service {
             _ if self.may_change_slots(node) => false,
-            true => self.roll.members.services.contains(&node) && !awaits_next_round(),
+            true => self.recovery.members.services.contains(&node) && !awaits_next_round(),
             false => member.starts_at < self.shared.now(),
         };
         let how = real.and_then(|real| real.exit).map(|exit| Sentence::HasEnded.with(&[&exit]));
@@ -197,7 +199,7 @@ mod tests {
         let mut members = Members::default();
         let mut is_first = true;
         let unfit = |node: usize| Some((Some(node), "is unhealthy".to_owned()));
-        let mut shortfalls = |states: Vec<Option<Flaw>>| {
+        let mut shortfalls = |states: Vec<Option<Problem>>| {
             members.shortfalls([("db".to_owned(), states)].into(), std::mem::take(&mut is_first))
         };
         assert_eq!(shortfalls(vec![None, unfit(1)]), []);
