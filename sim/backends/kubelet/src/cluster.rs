@@ -130,7 +130,7 @@ impl Cluster {
         let owner = view::Pod(pod).owner();
         let scheduling = view::Pod(pod).condition("PodScheduled");
         let completes_job = |it: view::Pod<'_>| it.owner().uid() == owner.uid() && it.phase() == "Succeeded";
-        let is_done = match owner.kind() == "Job" {
+        let is_done = match owner.kind() == view::OwnerKind::Job {
             true => has_ended(pod) && self.pods().map(view::Pod).any(completes_job),
             false => pod.is_ready() && !pod.is_deleted() || has_ended(pod),
         };
@@ -235,7 +235,9 @@ impl Orchestrator for Cluster {
     }
 
     fn attendance(&self) -> Vec<Attendance> {
-        let lasting = self.pods().filter(|pod| view::Pod(pod).owner().kind() != "Job" && !has_ended(pod));
+        let lasting = self
+            .pods()
+            .filter(|pod| view::Pod(pod).owner().kind() != view::OwnerKind::Job && !has_ended(pod));
         let attendance = |pod: &Value| {
             let mut attendance = Attendance::default();
             let obstacle = if pod.is_deleted() {

@@ -2,8 +2,9 @@
 //! If that one still runs, as it can after a deletion by force, a data node begins in the slot's spare. Some operators replace a data
 //! node with a pod of a new name, which inherits the empty slot.
 
+use crate::Settings;
 use crate::object::{Object, containers_of};
-use crate::{Settings, view};
+use crate::view::{self, OwnerKind};
 use firedrill_binary::orchestration::{KUBERNETES_STEP, Runtime};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -50,10 +51,11 @@ impl Slot {
         let pod = view::Pod(&self.pod);
         let owner = view::Pod(&self.pod).owner();
         match owner.kind() {
-            "ReplicaSet" if pod.template_hash().is_some() => {
+            OwnerKind::ReplicaSet if pod.template_hash().is_some() => {
                 Some(format!("deployment/{}", stem(&self.pod).0))
             }
-            kind @ ("StatefulSet" | "DaemonSet") => Some(format!("{}/{}", kind.to_lowercase(), owner.name())),
+            OwnerKind::StatefulSet => Some(format!("statefulset/{}", owner.name())),
+            OwnerKind::DaemonSet => Some(format!("daemonset/{}", owner.name())),
             _ => None,
         }
     }
@@ -84,9 +86,9 @@ fn stem(pod: &Value) -> (&str, bool) {
     let prefix = view::Pod(pod).generate_name().trim_end_matches('-');
     let hash = view::Pod(pod).template_hash().unwrap_or_default();
     match view::Pod(pod).owner().kind() {
-        kind if kind == "StatefulSet" || prefix.is_empty() => (pod.name(), false),
+        kind if kind == OwnerKind::StatefulSet || prefix.is_empty() => (pod.name(), false),
         // The Jobs of a CronJob have their time in their names.
-        "Job" => (
+        OwnerKind::Job => (
             prefix.rsplit_once('-').filter(|(_, time)| time.parse::<u64>().is_ok()).map_or(prefix, |it| it.0),
             true,
         ),
@@ -116,12 +118,17 @@ fn is_alike(earlier: &Value, new: &Value) -> bool {
             pod.volumes().filter_map(view::Volume::claim).count(),
         )
     };
-    !["", "Job"].contains(&view::Pod(new).owner().kind()) && traits(earlier) == traits(new)
+    ![OwnerKind::Absent, OwnerKind::Job].contains(&view::Pod(new).owner().kind())
+        && traits(earlier) == traits(new)
 }
 
 fn workload_name(pod: &Value) -> &str {
     let owner = view::Pod(pod).owner();
-    if ["", "ReplicaSet"].contains(&owner.kind()) { stem(pod).0 } else { owner.name() }
+    if [OwnerKind::Absent, OwnerKind::ReplicaSet].contains(&owner.kind()) {
+        stem(pod).0
+    } else {
+        owner.name()
+    }
 }
 
 /// As in `kubectl`, the name of a pod alone means its first container.

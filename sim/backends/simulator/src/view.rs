@@ -37,7 +37,12 @@ pub const CAUSE: (&str, &str) = ("cause", "the node whose log line or system cal
 /// The words that take the number of a shard.
 const OF_A_SHARD: [&str; 5] = ["primary", "replica", "replicas", "minority", "majority"];
 /// Places that take a name (`zone:a`), or the node that stands there (`rack:primary`).
-const PLACES: [&str; 3] = ["rack", "zone", "region"];
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PlaceKind {
+    Rack,
+    Zone,
+    Region,
+}
 /// `pod:db-0` means all containers of that pod, and spares the node on which it runs.
 const POD: &str = "pod:";
 /// The words that need a system with arbiters.
@@ -372,23 +377,23 @@ impl View {
     }
 
     /// The machines of a place.
-    fn hosts_in(&self, kind: &str, name: &str) -> Vec<HostIndex> {
-        if kind == "rack" {
+    fn hosts_in(&self, kind: PlaceKind, name: &str) -> Vec<HostIndex> {
+        if kind == PlaceKind::Rack {
             return self.racks.get(name).cloned().unwrap_or_default();
         }
-        let is_there = |zone: &str, region: &str| name == if kind == "zone" { zone } else { region };
+        let is_there = |zone: &str, region: &str| name == if kind == PlaceKind::Zone { zone } else { region };
         let there = self.zones.iter().filter(|(_, zone, region)| is_there(zone, region));
         there.map(|(host, ..)| *host).collect()
     }
 
     /// The machines of the place in which this one stands. One that no rack names has its own.
-    fn around(&self, kind: &str, host: HostIndex) -> Vec<HostIndex> {
-        if kind == "rack" {
+    fn around(&self, kind: PlaceKind, host: HostIndex) -> Vec<HostIndex> {
+        if kind == PlaceKind::Rack {
             let rack = self.racks.values().find(|hosts| hosts.contains(&host));
             return rack.cloned().unwrap_or_else(|| vec![host]);
         }
         let (_, zone, region) = &self.zones[usize::from(host.0)];
-        self.hosts_in(kind, if kind == "zone" { zone } else { region })
+        self.hosts_in(kind, if kind == PlaceKind::Zone { zone } else { region })
     }
 
     /// Whether a part of a target can ever name somebody.
@@ -405,7 +410,7 @@ impl View {
                 return Ok(());
             }
             return match place(part) {
-                Some(("rack", _)) if self.racks.is_empty() => {
+                Some((PlaceKind::Rack, _)) if self.racks.is_empty() => {
                     Err(format!("`{part}` names no rack: say in `racks` which nodes share one"))
                 }
                 // Not the place of a place.
@@ -618,8 +623,13 @@ impl View {
 }
 
 /// The parts of `zone:a`, if a word names a place.
-fn place(word: &str) -> Option<(&str, &str)> {
-    word.split_once(':').filter(|(kind, _)| PLACES.contains(kind))
+fn place(word: &str) -> Option<(PlaceKind, &str)> {
+    match word.split_once(':')? {
+        ("rack", name) => Some((PlaceKind::Rack, name)),
+        ("zone", name) => Some((PlaceKind::Zone, name)),
+        ("region", name) => Some((PlaceKind::Region, name)),
+        _ => None,
+    }
 }
 
 fn pick(nodes: &[NodeIndex], random: &mut ChaCha8Rng) -> Vec<NodeIndex> {

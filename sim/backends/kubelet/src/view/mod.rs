@@ -10,7 +10,7 @@ mod tests;
 mod volume;
 
 pub(crate) use container::{Action, Container, Mount, Probe, ResourceField, Security, Target, ValueSource};
-pub(crate) use pod::{ContainerStatus, Pod};
+pub(crate) use pod::{ContainerStatus, OwnerKind, Pod};
 pub(crate) use volume::{File, Projection, Reference, Token, Volume};
 
 use crate::object::Object;

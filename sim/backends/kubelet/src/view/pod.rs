@@ -41,7 +41,7 @@ views! {
     }
 
     Owner {
-        kind: &'a str = ["kind"],
+        kind_name: &'a str = ["kind"],
         name: &'a str = ["name"],
         uid: &'a str = ["uid"],
     }
@@ -95,5 +95,31 @@ impl<'a> Pod<'a> {
 
     pub(crate) fn condition(self, kind: &str) -> Condition<'a> {
         Condition(self.0.condition(kind))
+    }
+}
+
+/// The controllers whose pods the kubelet treats differently.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OwnerKind {
+    /// The pod has no owner.
+    Absent,
+    DaemonSet,
+    Job,
+    ReplicaSet,
+    StatefulSet,
+    /// Any other owner, such as the resource of an operator.
+    Other,
+}
+
+impl Owner<'_> {
+    pub(crate) fn kind(self) -> OwnerKind {
+        match self.kind_name() {
+            "" => OwnerKind::Absent,
+            "DaemonSet" => OwnerKind::DaemonSet,
+            "Job" => OwnerKind::Job,
+            "ReplicaSet" => OwnerKind::ReplicaSet,
+            "StatefulSet" => OwnerKind::StatefulSet,
+            _ => OwnerKind::Other,
+        }
     }
 }

@@ -47,7 +47,7 @@ fn a_missing_field_is_empty_unless_it_is_an_option() {
     let given = json!({ "spec": { "enableServiceLinks": false, "terminationGracePeriodSeconds": 7 } });
     let read = |pod: Pod<'_>| (pod.enables_service_links(), pod.grace_period().as_secs());
     assert_eq!([read(Pod(&given)), read(Pod(&json!({})))], [(Some(false), 7), (None, 0)]);
-    assert_eq!((Pod(&given).owner().kind(), Pod(&given).volumes().count()), ("", 0));
+    assert_eq!((Pod(&given).owner().kind_name(), Pod(&given).volumes().count()), ("", 0));
 }
 
 #[test]

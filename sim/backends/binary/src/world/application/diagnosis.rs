@@ -12,8 +12,43 @@ use firedrill_simulator::shared::net::Health;
 /// A run keeps this many findings.
 const FINDINGS_MAX: usize = 400;
 
+/// The kinds of findings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Symptom {
+    StaysDown,
+    BackOff,
+    NotRunning,
+    DroppedConnection,
+    DeadConnection,
+    OldPrimary,
+    OldAddress,
+    SlowConnect,
+    NoReconnect,
+    IdleConnection,
+    NoBursts,
+}
+
+impl Symptom {
+    /// The name under which the records store it.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Symptom::StaysDown => "stays-down",
+            Symptom::BackOff => "back-off",
+            Symptom::NotRunning => "not-running",
+            Symptom::DroppedConnection => "dropped-connection",
+            Symptom::DeadConnection => "dead-connection",
+            Symptom::OldPrimary => "old-primary",
+            Symptom::OldAddress => "old-address",
+            Symptom::SlowConnect => "slow-connect",
+            Symptom::NoReconnect => "no-reconnect",
+            Symptom::IdleConnection => "idle-connection",
+            Symptom::NoBursts => "no-bursts",
+        }
+    }
+}
+
 /// The kind of a finding, and the words that follow the name of its member.
-pub(super) type Found = (&'static str, String);
+pub(super) type Found = (Symptom, String);
 
 fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
@@ -67,7 +102,8 @@ impl BinaryWorld {
     }
 
     /// Adds a finding, or lengthens the last one of that member.
-    pub(super) fn note_finding(&mut self, member: String, kind: &str, text: String) {
+    pub(super) fn note_finding(&mut self, member: String, symptom: Symptom, text: String) {
+        let kind = symptom.name();
         let now = self.shared.now();
         let before = self.time_of_run(self.application.examined.0);
         let findings = &mut self.application.record.findings;
@@ -92,10 +128,10 @@ impl BinaryWorld {
         let is_finished = self.is_container(node) && self.container_state(node).is_finished;
         match self.programs[&node].exit {
             Some(exit) if is_finished => {
-                ("stays-down", format!("had ended with {exit}, and nothing restarted it"))
+                (Symptom::StaysDown, format!("had ended with {exit}, and nothing restarted it"))
             }
-            Some(exit) => ("back-off", format!("had ended with {exit}, and waited for its next start")),
-            None => ("not-running", "was not running".to_owned()),
+            Some(exit) => (Symptom::BackOff, format!("had ended with {exit}, and waited for its next start")),
+            None => (Symptom::NotRunning, "was not running".to_owned()),
         }
     }
 
@@ -168,7 +204,7 @@ impl BinaryWorld {
         let is_stuck = |some: &[&Held]| is_used(some) || !some.is_empty() && working.is_empty();
         Some(if is_stuck(&dropped) {
             (
-                "dropped-connection",
+                Symptom::DroppedConnection,
                 format!(
                     "still held {} that had been dropped while idle.{}",
                     held(&dropped),
@@ -177,7 +213,7 @@ impl BinaryWorld {
             )
         } else if is_stuck(&dead) {
             (
-                "dead-connection",
+                Symptom::DeadConnection,
                 format!(
                     "still held {} whose other end was gone{missed}.{}",
                     held(&dead),
@@ -185,24 +221,27 @@ impl BinaryWorld {
                 ),
             )
         } else if !demoted.is_empty() {
-            ("old-primary", format!("still held {}, which takes no writes{missed}", held(&demoted)))
+            (Symptom::OldPrimary, format!("still held {}, which takes no writes{missed}", held(&demoted)))
         } else if let Some(first) = connecting.first() {
             let peer = self.peer_in_words(first);
             match is_misled(first) {
-                true => ("old-address", format!("still tried to connect to {peer}{missed}")),
+                true => (Symptom::OldAddress, format!("still tried to connect to {peer}{missed}")),
                 false => (
-                    "slow-connect",
+                    Symptom::SlowConnect,
                     format!(
                         "waited in an attempt to connect to {peer}, which Linux repeats ever more rarely"
                     ),
                 ),
             }
         } else if working.is_empty() && is_mute && !closed.is_empty() {
-            ("no-reconnect", format!("held {} that had been closed, and opened no new one", held(&closed)))
+            (
+                Symptom::NoReconnect,
+                format!("held {} that had been closed, and opened no new one", held(&closed)),
+            )
         } else if working.is_empty() && is_mute {
-            ("no-reconnect", format!("had no connection to the database, and opened none{missed}"))
+            (Symptom::NoReconnect, format!("had no connection to the database, and opened none{missed}"))
         } else if is_mute {
-            ("idle-connection", format!("held {}, but sent nothing", held(&working)))
+            (Symptom::IdleConnection, format!("held {}, but sent nothing", held(&working)))
         } else {
             return None;
         })

@@ -404,7 +404,11 @@ impl BinaryWorld {
             let text = format!(
                 "failed or was slow when it got {BURST} requests at once, so it got only one at a time"
             );
-            self.note_finding(self.application.plan.checks[check].service.clone(), "no-bursts", text);
+            self.note_finding(
+                self.application.plan.checks[check].service.clone(),
+                diagnosis::Symptom::NoBursts,
+                text,
+            );
         }
     }
 

@@ -2,7 +2,7 @@
 //! in which it exits or waits on a dead connection, until it hears from the database or has been calm for a while.
 
 use super::CheckTask;
-use super::diagnosis::Found;
+use super::diagnosis::{Found, Symptom};
 use crate::Exit;
 use crate::linux::{Held, SECOND};
 use crate::world::{BinaryWorld, Task};
@@ -19,14 +19,20 @@ const TRIES_WITHIN: u64 = 65 * SECOND;
 pub(super) struct Watched {
     /// The bytes that it has got from the database.
     heard: u64,
-    /// The stall that has not ended, and the last time at which it was seen.
-    stall: Option<(Finding, u64)>,
+    stall: Option<OpenStall>,
     /// Whether it has gone on with other connections while one of its threads still waits.
     works_beside: bool,
     /// The time since which all its connections are broken.
     broken_since: Option<u64>,
     /// Its last exit that has been noticed.
     ended_at: Option<std::time::Duration>,
+}
+
+#[derive(Clone)]
+struct OpenStall {
+    symptom: Symptom,
+    finding: Finding,
+    last_seen: u64,
 }
 
 fn is_dead(it: &Held) -> bool {
@@ -73,16 +79,17 @@ impl BinaryWorld {
             false => {
                 // A job that its policy repeats ends with success between its turns.
                 let found = (has_ended || own.stall.is_some()).then(|| self.absence_of_member(node));
-                found.filter(|(kind, _)| !has_succeeded || *kind == "stays-down")
+                found.filter(|(kind, _)| !has_succeeded || *kind == Symptom::StaysDown)
             }
         };
-        if let Some((kind, text)) = found {
-            let from = own.stall.take().map_or(self.shared.now(), |(it, _)| it.from);
-            let mut stall = self.finding(node, (kind, text));
-            stall.from = from;
-            own.stall = Some((stall, now));
-        } else if let Some((stall, _)) = own.stall.take_if(|(_, seen)| has_heard || now >= *seen + CALM) {
-            self.application.record.stalls.push(stall);
+        if let Some((symptom, text)) = found {
+            let mut finding = self.finding(node, (symptom, text));
+            if let Some(earlier) = &own.stall {
+                finding.from = earlier.finding.from;
+            }
+            own.stall = Some(OpenStall { symptom, finding, last_seen: now });
+        } else if let Some(stall) = own.stall.take_if(|it| has_heard || now >= it.last_seen + CALM) {
+            self.application.record.stalls.push(stall.finding);
         }
     }
 
@@ -99,7 +106,7 @@ impl BinaryWorld {
 
     fn finding(&self, node: usize, (kind, text): Found) -> Finding {
         let mut new = Finding::default();
-        new.kind = kind.to_owned();
+        new.kind = kind.name().to_owned();
         new.member = self.shared.members[node].name.clone();
         new.text = text;
         new.from = self.shared.now();
@@ -113,7 +120,7 @@ impl BinaryWorld {
             let is_untried =
                 own.broken_since.is_some_and(|since| self.shared.linux.now() < since + TRIES_WITHIN);
             // Nothing will start a container that stays down.
-            own.stall.as_ref().is_some_and(|(it, _)| it.kind != "stays-down")
+            own.stall.as_ref().is_some_and(|it| it.symptom != Symptom::StaysDown)
                 || is_untried && own.stall.is_none() && !self.application.plan.members.contains(member)
         })
     }
@@ -123,8 +130,8 @@ impl BinaryWorld {
         for (member, own) in &self.application.watched {
             let node = self.running_successor(*member);
             let is_idle = own.broken_since.is_some() && !self.application.plan.members.contains(member);
-            if let Some((stall, _)) = &own.stall {
-                record.open_stalls.push(stall.clone());
+            if let Some(stall) = &own.stall {
+                record.open_stalls.push(stall.finding.clone());
             } else if own.works_beside || is_idle && self.connections_to_database(node).iter().any(is_dead) {
                 record
                     .hanging
