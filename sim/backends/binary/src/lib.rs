@@ -323,7 +323,8 @@ pub fn output_of(program: &Program) -> Result<String, String> {
 
 /// The reason why a program that ran alone has not succeeded.
 #[doc(hidden)]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{why}")]
 #[non_exhaustive]
 pub struct LoneFailure {
     /// Its exit, if it could be simulated to its end.

@@ -43,6 +43,22 @@ enum PlaceKind {
     Zone,
     Region,
 }
+
+/// The reason why a target can never name a node of a system.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TargetError {
+    #[error("`{0}` is no target of this system")]
+    Unknown(String),
+    #[error("`{0}` names no rack: say in `racks` which nodes share one")]
+    NoRacks(String),
+    #[error("`{0}` names no node: this system has no arbiters, such as sentinels")]
+    NoArbiters(String),
+    #[error("`{0}` takes no number of a shard")]
+    UnexpectedShard(String),
+    #[error("`{target}` names no node: the system has {shards} shards, counted from 0")]
+    NoSuchShard { target: String, shards: u16 },
+}
 /// `pod:db-0` means all containers of that pod, and spares the node on which it runs.
 const POD: &str = "pod:";
 /// The words that need a system with arbiters.
@@ -401,8 +417,14 @@ impl View {
     /// # Errors
     /// Why it cannot.
     pub fn check_target(&self, part: &str) -> Result<(), String> {
+        self.validate_target(part).map_err(|error| error.to_string())
+    }
+
+    /// As [`View::check_target`], with a typed error.
+    #[doc(hidden)]
+    pub fn validate_target(&self, part: &str) -> Result<(), TargetError> {
         if let Some(inside) = part.strip_prefix(POD).filter(|inside| !inside.starts_with(POD)) {
-            return self.check_target(inside);
+            return self.validate_target(inside);
         }
         let (word, shard) = part.split_once(':').map_or((part, None), |(word, shard)| (word, Some(shard)));
         if !WORDS.iter().any(|(known, _)| *known == word) {
@@ -411,23 +433,23 @@ impl View {
             }
             return match place(part) {
                 Some((PlaceKind::Rack, _)) if self.racks.is_empty() => {
-                    Err(format!("`{part}` names no rack: say in `racks` which nodes share one"))
+                    Err(TargetError::NoRacks(part.to_owned()))
                 }
                 // Not the place of a place.
-                Some((_, inside)) if place(inside).is_none() && self.check_target(inside).is_ok() => Ok(()),
-                _ => Err(format!("`{part}` is no target of this system")),
+                Some((_, inside)) if place(inside).is_none() && self.validate_target(inside).is_ok() => {
+                    Ok(())
+                }
+                _ => Err(TargetError::Unknown(part.to_owned())),
             };
         }
         if OF_ARBITERS.contains(&word) && self.of_class(NodeClass::Arbiter).is_empty() {
-            return Err(format!("`{part}` names no node: this system has no arbiters, such as sentinels"));
+            return Err(TargetError::NoArbiters(part.to_owned()));
         }
         match shard.map(str::parse::<u16>) {
             None => Ok(()),
-            Some(_) if !OF_A_SHARD.contains(&word) => Err(format!("`{word}` takes no number of a shard")),
+            Some(_) if !OF_A_SHARD.contains(&word) => Err(TargetError::UnexpectedShard(word.to_owned())),
             Some(Ok(shard)) if shard < self.shards => Ok(()),
-            Some(_) => {
-                Err(format!("`{part}` names no node: the system has {} shards, counted from 0", self.shards))
-            }
+            Some(_) => Err(TargetError::NoSuchShard { target: part.to_owned(), shards: self.shards }),
         }
     }
 

@@ -25,14 +25,33 @@ pub(super) fn with_hosts(file: &Path, command: &[String]) -> Vec<String> {
     words.into_iter().map(str::to_owned).chain(command.iter().cloned()).collect()
 }
 
-/// Whether this machine allows that; if not, what it says.
+/// The reason why a server cannot get a private `/etc/hosts`.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+pub enum PrivateHostsError {
+    /// `unshare` has failed with this message.
+    #[error("{0}")]
+    Refused(String),
+    #[error("unshare: {0}")]
+    CannotStart(io::Error),
+}
+
+/// Checks that this machine lets a server have a private `/etc/hosts`. The error quotes its refusal.
 pub fn are_possible() -> Result<(), String> {
+    check_private_hosts().map_err(|error| error.to_string())
+}
+
+/// Checks that this machine lets a server have a private `/etc/hosts`.
+#[doc(hidden)]
+pub fn check_private_hosts() -> Result<(), PrivateHostsError> {
     let words = with_hosts(Path::new("/etc/hosts"), &["true".to_owned()]);
     let output = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output();
     match output {
         Ok(output) if output.status.success() => Ok(()),
-        Ok(output) => Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()),
-        Err(error) => Err(format!("unshare: {error}")),
+        Ok(output) => {
+            Err(PrivateHostsError::Refused(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
+        }
+        Err(error) => Err(PrivateHostsError::CannotStart(error)),
     }
 }
 

@@ -8,7 +8,7 @@ mod url;
 mod visit;
 
 pub use answers::{Assert, Filter, Predicate, Query, Source};
-pub use text::{Encoding, Part, Text, Variables};
+pub use text::{Encoding, Part, TemplateError, Text, Variables};
 pub use url::Url;
 
 use std::collections::BTreeMap;

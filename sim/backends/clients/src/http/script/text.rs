@@ -43,6 +43,16 @@ impl Encoding {
     }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("only the name of a variable can stand between `{{{{` and `}}}}`")]
+pub struct TemplateError;
+
+impl From<TemplateError> for String {
+    fn from(error: TemplateError) -> String {
+        error.to_string()
+    }
+}
+
 impl Text {
     pub fn literal(text: &str) -> Text {
         Text(vec![Part::Literal(text.to_owned())])
@@ -52,14 +62,14 @@ impl Text {
     ///
     /// # Errors
     /// The braces hold something else than a name.
-    pub fn parse(mut text: &str, encoding: Encoding) -> Result<Text, String> {
+    pub fn from_template(mut text: &str, encoding: Encoding) -> Result<Text, TemplateError> {
         let mut parts = Vec::new();
         while let Some((before, rest)) = text.split_once("{{") {
             let is_name = |name: &str| {
                 !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it))
             };
             let found = rest.split_once("}}").filter(|(name, _)| is_name(name.trim()));
-            let (name, after) = found.ok_or("only the name of a variable can stand between `{{` and `}}`")?;
+            let (name, after) = found.ok_or(TemplateError)?;
             parts
                 .extend([Part::Literal(before.to_owned()), Part::Variable(name.trim().to_owned(), encoding)]);
             text = after;
@@ -71,13 +81,23 @@ impl Text {
     /// Reads a text that is encoded for a URL as a whole.
     ///
     /// # Errors
-    /// See [`Text::parse`].
-    pub fn parse_encoded(text: &str) -> Result<Text, String> {
+    /// See [`Text::from_template`].
+    pub fn from_url_template(text: &str) -> Result<Text, TemplateError> {
         let encoded = |part| match part {
             Part::Literal(text) => Part::Literal(Encoding::Url.apply(&text)),
             other => other,
         };
-        Ok(Text(Text::parse(text, Encoding::Url)?.0.into_iter().map(encoded).collect()))
+        Ok(Text(Text::from_template(text, Encoding::Url)?.0.into_iter().map(encoded).collect()))
+    }
+
+    /// As [`Text::from_template`], with the error as a text.
+    pub fn parse(text: &str, encoding: Encoding) -> Result<Text, String> {
+        Ok(Text::from_template(text, encoding)?)
+    }
+
+    /// As [`Text::from_url_template`], with the error as a text.
+    pub fn parse_encoded(text: &str) -> Result<Text, String> {
+        Ok(Text::from_url_template(text)?)
     }
 
     /// Appends a text, with the separator before it unless this one is empty.
@@ -110,9 +130,10 @@ mod tests {
     #[test]
     fn a_variable_is_encoded_for_its_place() {
         let variables = Variables::from([("a".to_owned(), "x&\"y".to_owned())]);
-        let json = Text::parse(r#"{"b":{"c":"{{ a }}"}}"#, Encoding::Json).unwrap();
+        let json = Text::from_template(r#"{"b":{"c":"{{ a }}"}}"#, Encoding::Json).unwrap();
         assert_eq!(json.fill(&variables), r#"{"b":{"c":"x&\"y"}}"#);
-        assert_eq!(Text::parse_encoded("1 {{a}}").unwrap().fill(&variables), "1%20x%26%22y");
-        assert!(Text::parse("{{ a | upper }}", Encoding::None).is_err());
+        assert_eq!(Text::from_url_template("1 {{a}}").unwrap().fill(&variables), "1%20x%26%22y");
+        let error = Text::from_template("{{ a | upper }}", Encoding::None).err().unwrap();
+        assert_eq!(error.to_string(), "only the name of a variable can stand between `{{` and `}}`");
     }
 }
