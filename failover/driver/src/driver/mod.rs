@@ -656,7 +656,10 @@ impl<S: System> Driver<S> {
             Ok(stream) => stream,
             Err(error) => {
                 // Of peers that just went away nothing is said.
-                return Refusal::of(&error).into_iter().for_each(|why| self.count_refused(*from.ip(), &why));
+                if let Some(why) = Refusal::of(&error) {
+                    self.count_refused(*from.ip(), &why);
+                }
+                return;
             }
         };
         if self.sessions.len() >= self.setup.limits.sessions {

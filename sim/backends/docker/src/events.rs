@@ -122,7 +122,9 @@ impl Follower {
             "die" => {
                 locked(&self.known).changed_at = Instant::now();
                 self.ended_at.insert(node, event["timeNano"].as_u64().unwrap_or(0));
-                self.logs.remove(&node).into_iter().for_each(|log| _ = log.recv_timeout(LAST_LINES_WITHIN));
+                if let Some(log) = self.logs.remove(&node) {
+                    _ = log.recv_timeout(LAST_LINES_WITHIN);
+                }
                 EngineEvent::Ended {
                     node,
                     code: text(&about["exitCode"]).parse().unwrap_or(u8::MAX),

@@ -146,7 +146,9 @@ fn service(project: &Value, name: &str, request: &Request) -> Result<Map<String,
         .into_iter()
         .for_each(|all| all.retain(|other, _| count(other) > 0));
     let is_there = |link: &Value| count(text(link).split(':').next().unwrap_or_default()) > 0;
-    service.get_mut("links").and_then(Value::as_array_mut).into_iter().for_each(|all| all.retain(is_there));
+    if let Some(all) = service.get_mut("links").and_then(Value::as_array_mut) {
+        all.retain(is_there);
+    }
     // The container gets another name, so the one that other services may use becomes an alias.
     let usual = (count(name) == 1).then(|| format!("{}-{name}-1", text(&project["name"])));
     let alias = original["container_name"].as_str().map(str::to_owned).or(usual);

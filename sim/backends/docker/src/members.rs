@@ -55,7 +55,9 @@ impl Member {
                         .perform(job)
                         .err()
                         .map(|why| format!("a fault of {name} could not be carried out. {why}"));
-                    failure.into_iter().for_each(|why| _ = sender.send(EngineEvent::Failed(why)));
+                    if let Some(why) = failure {
+                        _ = sender.send(EngineEvent::Failed(why));
+                    }
                 }
                 Err(RecvTimeoutError::Timeout) if member.agent.is_none() && member.is_running() => {
                     _ = member.ask(&agent::Order::ListPorts)

@@ -87,7 +87,9 @@ impl Client {
     }
 
     pub(crate) fn close(&mut self, runtime: &mut dyn Runtime) {
-        self.open.take().into_iter().for_each(|(handle, _)| runtime.close(handle));
+        if let Some((handle, _)) = self.open.take() {
+            runtime.close(handle);
+        }
     }
 }
 
@@ -172,6 +174,8 @@ impl Mirror {
     /// Closes the connections. The next step lists the collection again.
     pub(crate) fn close(&mut self, runtime: &mut dyn Runtime) {
         self.client.close(runtime);
-        self.watch.take().into_iter().for_each(|handle| runtime.close(handle));
+        if let Some(handle) = self.watch.take() {
+            runtime.close(handle);
+        }
     }
 }

@@ -129,7 +129,9 @@ fn after_attempt(
             is_server_side: is_server_side || is_too_long,
         });
     }
-    result.err().into_iter().for_each(|why| runtime.abort(refusal(&why, &output)));
+    if let Err(why) = result {
+        runtime.abort(refusal(&why, &output));
+    }
     Some(Installation::Done)
 }
 

@@ -147,7 +147,16 @@ impl Kubelet {
     fn request(&self, now: &str) -> (&'static str, String, Value) {
         let Machine { name, labels, address, .. } = &self.machine;
         let lease = json!({ "metadata": { "name": name }, "spec": { "holderIdentity": name, "leaseDurationSeconds": 40, "renewTime": now } });
-        let condition = |kind: &str, status: &str| json!({ "type": kind, "status": status, "reason": "KubeletReady", "message": "", "lastHeartbeatTime": now, "lastTransitionTime": now });
+        let condition = |kind: &str, status: &str| {
+            json!({
+                "type": kind,
+                "status": status,
+                "reason": "KubeletReady",
+                "message": "",
+                "lastHeartbeatTime": now,
+                "lastTransitionTime": now,
+            })
+        };
         let status = json!({
             "capacity": capacity(),
             "allocatable": capacity(),

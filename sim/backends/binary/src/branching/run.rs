@@ -31,7 +31,9 @@ impl<'a> Run<'a> {
     }
 
     fn branch(&mut self) {
-        self.seed.take().into_iter().for_each(|seed| _ = self.player.get_mut().step(Input::Branch(seed)));
+        if let Some(seed) = self.seed.take() {
+            _ = self.player.get_mut().step(Input::Branch(seed));
+        }
     }
 
     fn submit(&mut self, input: Input) {

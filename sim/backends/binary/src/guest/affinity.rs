@@ -80,7 +80,9 @@ impl Pinned {
 
 impl Drop for Pinned {
     fn drop(&mut self) {
-        self.place.iter().for_each(|(_, allowed)| _ = sched_setaffinity(None, allowed));
+        if let Some((_, allowed)) = &self.place {
+            _ = sched_setaffinity(None, allowed);
+        }
         self.leave(&mut in_use());
     }
 }

@@ -498,7 +498,9 @@ impl Linux {
     pub fn reseed(&mut self, seed: u64) {
         self.net.reseed(seed);
         self.schedule.random = stream(seed, purpose::SCHEDULE, 0, 0);
-        self.late_wakes.iter_mut().for_each(|late| late.reseed(seed));
+        if let Some(late) = &mut self.late_wakes {
+            late.reseed(seed);
+        }
         for (node, at) in self.nodes.iter_mut().zip(0..) {
             node.random = stream(seed, purpose::NODE, at, 0);
             node.disk.random = stream(seed, purpose::DISK, at, 0);

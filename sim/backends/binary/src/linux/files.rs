@@ -240,7 +240,9 @@ impl Linux {
             references: 1,
             watched_by: Vec::new(),
         };
-        file.inode().into_iter().for_each(|inode| self.stores[node].tree.hold(inode));
+        if let Some(inode) = file.inode() {
+            self.stores[node].tree.hold(inode);
+        }
         self.files.insert(file)
     }
 
@@ -274,7 +276,9 @@ impl Linux {
             Kind::Unix(socket) => {
                 self.stores[node].unix_listeners.retain(|_, listener| *listener != id);
                 for waiting in socket.backlog.into_iter().flatten() {
-                    self.files[waiting].ends().into_iter().for_each(|ends| self.reset_unix_peer(ends));
+                    if let Some(ends) = self.files[waiting].ends() {
+                        self.reset_unix_peer(ends);
+                    }
                     self.release_file(waiting);
                 }
                 if socket.socket_type != SOCK_DGRAM
@@ -294,7 +298,9 @@ impl Linux {
     }
 
     fn reset_unix_peer(&mut self, ends: Ends) {
-        ends.output.into_iter().for_each(|pipe| self.pipes[pipe].was_reset = true);
+        if let Some(pipe) = ends.output {
+            self.pipes[pipe].was_reset = true;
+        }
     }
 
     fn release_locks(&mut self, node: usize, inode: InodeId, owners: &[LockOwner]) {

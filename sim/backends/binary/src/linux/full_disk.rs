@@ -42,7 +42,9 @@ impl Linux {
     pub(super) fn apply_fills(&mut self, node: usize) {
         for fill in self.nodes[node].disk.fills.clone() {
             for inode in self.filled_by(node, &fill) {
-                self.stores[node].tree.space(inode).into_iter().for_each(|it| it.fill(fill.fault, fill.free));
+                if let Some(it) = self.stores[node].tree.space(inode) {
+                    it.fill(fill.fault, fill.free);
+                }
             }
         }
     }

@@ -164,8 +164,12 @@ impl Linux {
     }
 
     pub(super) fn close_ends(&mut self, Ends { input, output }: Ends) {
-        input.into_iter().for_each(|id| self.pipes[id].readers -= 1);
-        output.into_iter().for_each(|id| self.pipes[id].writers -= 1);
+        if let Some(id) = input {
+            self.pipes[id].readers -= 1;
+        }
+        if let Some(id) = output {
+            self.pipes[id].writers -= 1;
+        }
         for id in input.into_iter().chain(output) {
             let Some(pipe) = self.pipes.get_mut(id) else { continue };
             // Only a named pipe can get a new reader, and that has no marks.

@@ -315,7 +315,9 @@ impl Linux {
         if self.nodes[thread.node].disk.syncing.remove(&id).is_some() {
             self.notify(Channel::Disk(thread.node));
         }
-        thread.call.and_then(|call| call.held).into_iter().for_each(|ends| self.close_ends(ends));
+        if let Some(ends) = thread.call.and_then(|call| call.held) {
+            self.close_ends(ends);
+        }
         self.measure_thread(&thread.tracee);
         thread.tracee
     }

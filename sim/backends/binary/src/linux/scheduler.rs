@@ -297,7 +297,9 @@ impl Linux {
         let refusal = self.last_refusal;
         let is_accepted = self.note_refusal(call.node);
         if !matches!(reply, Err(Halt::Block)) {
-            call.held.take().into_iter().for_each(|ends| self.close_ends(ends));
+            if let Some(ends) = call.held.take() {
+                self.close_ends(ends);
+            }
         }
         self.notify_sockets();
         let result = match reply {

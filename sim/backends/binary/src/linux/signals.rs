@@ -118,7 +118,9 @@ impl Linux {
             queue.push(info);
         }
         self.notify(Channel::Signals(id));
-        receiver.into_iter().for_each(|thread| self.unblock(thread, Wake::Arrival));
+        if let Some(thread) = receiver {
+            self.unblock(thread, Wake::Arrival);
+        }
     }
 
     /// Hands the process's waiting signals to other threads, after one has blocked them or has ended.

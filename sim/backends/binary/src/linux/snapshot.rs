@@ -126,7 +126,9 @@ impl Linux {
             made.push(tracees);
         }
         for thread in threads.values_mut() {
-            thread.call.iter_mut().for_each(|call| call.memory = thread.tracee.memory());
+            if let Some(call) = &mut thread.call {
+                call.memory = thread.tracee.memory();
+            }
         }
         // Dropping a Linux kills its processes, so the copy gets them only when none refers to a template any more.
         copy.processes = processes;

@@ -132,9 +132,13 @@ impl Servers {
         let given = deployment.busy_loops.iter().cloned().map(Into::into);
         linux.busy_loops = given.chain(deployment.known_loops.clone()).collect();
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
-        deployment.mtu.into_iter().for_each(|mtu| linux.net.set_mtu(mtu));
+        if let Some(mtu) = deployment.mtu {
+            linux.net.set_mtu(mtu);
+        }
         linux.accepted_refusals.clone_from(&deployment.accepted_refusals);
-        deployment.date.into_iter().for_each(|date| linux.set_date(date));
+        if let Some(date) = deployment.date {
+            linux.set_date(date);
+        }
         linux.disk_mode = deployment.disk_mode;
         Ok(linux)
     }
@@ -223,7 +227,9 @@ impl Servers {
             has_not_formed: false,
             is_abandoned: false,
         };
-        deployment.orchestration.into_iter().for_each(|it| world.hand_over_to(it, &settings));
+        if let Some(it) = deployment.orchestration {
+            world.hand_over_to(it, &settings);
+        }
         let first = world.switch_on(settings.seed);
         Ok((world, first))
     }

@@ -538,7 +538,9 @@ impl World for BinaryWorld {
     fn reseed(&mut self, seed: u64) {
         self.shared.linux.reseed(seed);
         self.models.reseed(seed);
-        self.shared.pods.iter_mut().for_each(|pods| pods.reseed(seed));
+        if let Some(pods) = &mut self.shared.pods {
+            pods.reseed(seed);
+        }
     }
 
     fn inspect(&self, _: NodeIndex) -> Vec<Inspection> {

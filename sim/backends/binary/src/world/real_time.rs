@@ -103,7 +103,9 @@ impl BinaryWorld {
         let until = next_task.into_iter().chain(alarm).fold(now + TICK, u64::min);
         let event = self.shared.real_time().engine.next(Duration::from_nanos(until));
         self.follow_real_clock();
-        event.into_iter().for_each(|event| self.handle_engine_event(event));
+        if let Some(event) = event {
+            self.handle_engine_event(event);
+        }
     }
 
     /// Returns `None` without an engine. Its answer takes real time, which must not count against the next request.

@@ -267,7 +267,9 @@ impl Container {
         let now = runtime.now();
         let stage = match life.stage {
             Stage::PostStart | Stage::Running => {
-                life.hook.take().into_iter().for_each(|hook| hook.close(runtime));
+                if let Some(hook) = life.hook.take() {
+                    hook.close(runtime);
+                }
                 Stage::PreStop { deadline: now + grace, waits, hook_has_ended: false }
             }
             Stage::PreStop { deadline, hook_has_ended, .. } => {
@@ -294,7 +296,9 @@ impl Container {
             .or_else(|| self.probe(place, spec, is_deleted));
         if let Some((note, grace)) = failure {
             place.runtime.note(self.node, note);
-            self.life.iter_mut().for_each(|life| life.is_replaced = life.stage == Stage::Running);
+            if let Some(life) = &mut self.life {
+                life.is_replaced = life.stage == Stage::Running;
+            }
             self.stop(place.runtime, grace.unwrap_or(view::Pod(place.pod).grace_period()), false);
         }
     }
@@ -402,7 +406,9 @@ impl Container {
 
     /// Ends its life, with all that is still open for it.
     pub(super) fn close(&mut self, runtime: &mut dyn Runtime) {
-        self.life.take().and_then(|life| life.hook).into_iter().for_each(|hook| hook.close(runtime));
+        if let Some(hook) = self.life.take().and_then(|life| life.hook) {
+            hook.close(runtime);
+        }
         [&mut self.startup, &mut self.liveness, &mut self.readiness]
             .into_iter()
             .for_each(|probe| probe.close(runtime));

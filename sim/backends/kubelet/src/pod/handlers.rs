@@ -228,7 +228,9 @@ impl Handler {
     }
 
     pub(super) fn close(self, runtime: &mut dyn Runtime) {
-        self.action.handle().into_iter().for_each(|handle| runtime.close(handle));
+        if let Some(handle) = self.action.handle() {
+            runtime.close(handle);
+        }
     }
 }
 

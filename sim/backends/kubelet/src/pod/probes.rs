@@ -127,7 +127,9 @@ impl Probe {
     }
 
     pub(super) fn close(&mut self, runtime: &mut dyn Runtime) {
-        self.open.take().into_iter().for_each(|handler| handler.close(runtime));
+        if let Some(handler) = self.open.take() {
+            handler.close(runtime);
+        }
     }
 }
 

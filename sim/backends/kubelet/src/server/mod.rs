@@ -60,7 +60,9 @@ impl Server {
     }
 
     pub(crate) fn close(&mut self, runtime: &mut dyn Runtime) {
-        self.listener.take().into_iter().for_each(|listener| runtime.close(listener));
+        if let Some(listener) = self.listener.take() {
+            runtime.close(listener);
+        }
         self.sessions.drain(..).for_each(|session| runtime.close(session.connection));
     }
 }

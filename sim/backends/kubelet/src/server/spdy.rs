@@ -66,7 +66,9 @@ impl Spdy {
     }
 
     pub(super) fn write(&self, channel: u8, bytes: &[u8], output: &mut Vec<u8>) {
-        self.stream_of(channel).into_iter().for_each(|stream| frame(stream, 0, bytes, output));
+        if let Some(stream) = self.stream_of(channel) {
+            frame(stream, 0, bytes, output);
+        }
     }
 
     pub(super) fn end(&self, output: &mut Vec<u8>) {

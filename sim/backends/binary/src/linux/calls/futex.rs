@@ -154,7 +154,9 @@ impl Linux {
         let woken: Vec<_> =
             self.waiters.get(&key).into_iter().flatten().copied().filter(matches).take(limit).collect();
         for thread in &woken {
-            self.threads[*thread].call.iter_mut().for_each(|call| call.futex_bits = 0);
+            if let Some(call) = &mut self.threads[*thread].call {
+                call.futex_bits = 0;
+            }
             self.unblock(*thread, Wake::Arrival);
         }
         woken.len() as u64

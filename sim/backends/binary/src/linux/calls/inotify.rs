@@ -197,7 +197,9 @@ impl Linux {
                 swapped
                     .iter()
                     .for_each(|other| self.report_move(node, *other, [(*target, to), (*source, from)], None));
-                replaced.into_iter().for_each(|inode| self.report_unlinked(node, inode, false));
+                if let Some(inode) = replaced {
+                    self.report_unlinked(node, inode, false);
+                }
             }
             _ => {}
         }

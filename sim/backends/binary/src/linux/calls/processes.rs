@@ -129,7 +129,9 @@ impl Linux {
         self.threads[thread].signals = signals;
         self.threads[thread].scheduling = scheduling;
         self.digest_call(call.node, call.tid, (call.number, 0, 0));
-        shown.into_iter().for_each(|text| self.log(call.node, call.tid, &text));
+        if let Some(text) = shown {
+            self.log(call.node, call.tid, &text);
+        }
         Err(Halt::Done)
     }
 

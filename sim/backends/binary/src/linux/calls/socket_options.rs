@@ -202,7 +202,9 @@ impl Linux {
             _ if READ_ONLY.contains(&option) => return Err(Errno::NOPROTOOPT.into()),
             _ => _ = own.stored.insert(option, bytes),
         }
-        socket.into_iter().for_each(|socket| self.net.set_options(socket, options));
+        if let Some(socket) = socket {
+            self.net.set_options(socket, options);
+        }
         Ok(0)
     }
 

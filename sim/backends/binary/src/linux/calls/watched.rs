@@ -37,7 +37,9 @@ impl Linux {
             return false;
         }
         let done = self.disk_call(call, Some(result));
-        done.iter().for_each(|done| self.record_step(call, done, result >= 0 && !call.syncs_nothing));
+        if let Some(done) = &done {
+            self.record_step(call, done, result >= 0 && !call.syncs_nothing);
+        }
         let has_logged = matches!(self.events.last(), Some(Event::Output { .. }));
         has_logged && self.watched.contains(&Point::Logged)
             || !self.watched.is_empty() && self.report_point(call, done, Point::After)

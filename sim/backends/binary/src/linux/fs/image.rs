@@ -209,7 +209,9 @@ impl Tree {
         let real_parent = known.and(host.parent()).and_then(|parent| self.find(parent));
         let (parent, name) = self.place(at);
         self.set_entry(parent, &name, Some(inode));
-        self.directory_mut(inode).into_iter().for_each(|directory| directory.real_parent = real_parent);
+        if let Some(directory) = self.directory_mut(inode) {
+            directory.real_parent = real_parent;
+        }
     }
 
     /// The entries of the folders in memory. Mounts of the host are left out.

@@ -16,7 +16,9 @@ impl Tree {
         inode.links = 1;
         inode.journal = journal.unwrap_or(0);
         inode.is_volatile = journal.is_none();
-        self.directory_mut(id).into_iter().for_each(|directory| directory.parent = id);
+        if let Some(directory) = self.directory_mut(id) {
+            directory.parent = id;
+        }
         self.spaces.insert((id, journal.is_none()), Space::default());
         id
     }
@@ -106,7 +108,9 @@ impl Tree {
             root.body = Body::directory_over(lower);
             root.owner = owner;
             root.permissions = permissions;
-            self.directory_mut(volume).into_iter().for_each(|directory| directory.parent = volume);
+            if let Some(directory) = self.directory_mut(volume) {
+                directory.parent = volume;
+            }
         }
     }
 
@@ -114,7 +118,9 @@ impl Tree {
     pub fn empty_volume(&mut self, volume: InodeId) {
         self.write_back(self.inode(volume).journal);
         self.inode_mut(volume).body = Body::empty_directory();
-        self.directory_mut(volume).into_iter().for_each(|directory| directory.parent = volume);
+        if let Some(directory) = self.directory_mut(volume) {
+            directory.parent = volume;
+        }
     }
 
     /// Frees a file system that is no longer mounted, unless one of its files was passed to a process that still runs.

@@ -196,7 +196,9 @@ impl BinaryWorld {
         }
         let progress = driver.advance(&mut self.shared);
         self.built_in.leaving.append(&mut driver.leaving);
-        progress.wake_at.into_iter().for_each(|at| self.plan(at, Task::Drive(user)));
+        if let Some(at) = progress.wake_at {
+            self.plan(at, Task::Drive(user));
+        }
         match (user, progress.answer) {
             (User::Load(node) | User::Replaced(node, _), Some(answer)) => {
                 self.take_answer(user, node, answer)

@@ -155,7 +155,9 @@ impl Driver {
         let awaits_answer = awaits_answer(&self.client);
         self.client.close().into_iter().for_each(|effect| {
             if let Effect::Send(id, farewell) = effect {
-                self.links.get_mut(&id).into_iter().for_each(|link| link.output.extend(&farewell));
+                if let Some(link) = self.links.get_mut(&id) {
+                    link.output.extend(&farewell);
+                }
             }
         });
         self.links.into_values().filter_map(|link| link.close(world, awaits_answer)).collect()

@@ -211,6 +211,8 @@ impl BinaryWorld {
         let mut orchestrator = pods.orchestrator.take().expect("steps are not nested");
         orchestrator.step(self);
         self.shared.pods().orchestrator = Some(orchestrator);
-        self.shared.pods().wakes_at.into_iter().for_each(|at| self.plan(at, Task::Orchestrate));
+        if let Some(at) = self.shared.pods().wakes_at {
+            self.plan(at, Task::Orchestrate);
+        }
     }
 }

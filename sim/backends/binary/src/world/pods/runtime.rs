@@ -146,7 +146,9 @@ impl Runtime for BinaryWorld {
     }
 
     fn kill_command(&mut self, handle: Handle) {
-        self.job_of(handle).into_iter().for_each(|job| self.shared.linux.kill_leader(job));
+        if let Some(job) = self.job_of(handle) {
+            self.shared.linux.kill_leader(job);
+        }
     }
 
     fn has_open_output(&self, handle: Handle) -> bool {

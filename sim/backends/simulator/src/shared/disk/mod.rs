@@ -366,7 +366,9 @@ impl Volume {
         }
         match scope {
             Scope::File(file, _) | Scope::Data(file, _) => {
-                self.files.get_mut(&file).into_iter().for_each(|history| history.settle(stamp));
+                if let Some(history) = self.files.get_mut(&file) {
+                    history.settle(stamp);
+                }
             }
             Scope::Folder(folder) => self.names.store_folder(folder, stamp),
             Scope::Everything => {
@@ -386,7 +388,9 @@ impl Volume {
     /// Notes a new open file, which will not hear of failures that were reported before. `opener` is never used again.
     pub fn open(&mut self, file: u64, opener: u64) {
         self.errors.open(opener);
-        self.errors_of(Some(file)).into_iter().for_each(|errors| errors.open(opener));
+        if let Some(errors) = self.errors_of(Some(file)) {
+            errors.open(opener);
+        }
     }
 
     /// Whether pages of a file, or of any file, could not be written since this open file last asked.

@@ -73,7 +73,9 @@ impl Net {
         };
         *self.effects.entry(fault).or_default() += 1;
         for end in [id, peer] {
-            self.stream_mut(end).into_iter().for_each(|stream| stream.is_forgotten = true);
+            if let Some(stream) = self.stream_mut(end) {
+                stream.is_forgotten = true;
+            }
         }
         true
     }

@@ -267,7 +267,9 @@ impl Net {
     }
 
     pub fn set_ip_options(&mut self, id: SocketId, options: IpOptions) {
-        self.socket(id).into_iter().for_each(|socket| socket.ip = options);
+        if let Ok(socket) = self.socket(id) {
+            socket.ip = options;
+        }
     }
 
     pub fn local_address(&self, id: SocketId) -> Option<SocketAddr> {

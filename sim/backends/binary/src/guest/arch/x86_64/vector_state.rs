@@ -89,6 +89,8 @@ pub(super) fn exchange(thread: Pid, new: &State) -> nix::Result<State> {
             in_use |= bit;
         }
     }
-    host.get_mut(HEADER).into_iter().for_each(|header| *header = in_use);
+    if let Some(header) = host.get_mut(HEADER) {
+        *header = in_use;
+    }
     set_of_host(thread, &host).map(|()| old)
 }
