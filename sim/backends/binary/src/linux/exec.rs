@@ -13,6 +13,8 @@ use rustix::io::Errno;
 
 /// Linux follows this many interpreters of scripts.
 const SCRIPTS_MAX: usize = 4;
+/// Linux keeps this many bytes of a process's name.
+const PROCESS_NAME_MAX: usize = 15;
 /// The virtual time that starting a program takes. A script that starts programs in a loop would otherwise take none.
 const START_TIME: std::time::Duration = std::time::Duration::from_millis(1);
 
@@ -30,6 +32,11 @@ struct Found {
     inode: InodeId,
     /// Its path in the node's tree, without symbolic links.
     path: Vec<u8>,
+}
+
+fn process_name(path: &[u8]) -> Vec<u8> {
+    let file_name = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
+    file_name[..file_name.len().min(PROCESS_NAME_MAX)].to_vec()
 }
 
 impl Linux {
@@ -53,22 +60,17 @@ impl Linux {
             groups: [credentials.group.real, credentials.group.effective],
             cpu: &self.cpu,
         };
+        // The new program is loaded into a new real process, so a failure leaves the old program intact.
         let mut tracee = self.supervisor.blank_process()?;
         let files = (&program.executable, interpreter.as_ref().map(|found| &found.executable));
         let loaded = loader::load(&mut tracee, &mut self.supervisor.page, files, &start);
         let loaded = loaded.inspect_err(|_| _ = crate::guest::Tracee::kill_process(&[&tracee]))?;
         let [_, first_argument] = tracee.memory().read_words(tracee.stack_pointer())?;
 
+        // From here on, the old program is gone.
         self.leave_program(id);
         let process = &mut self.processes[id];
-        process.name = started_as
-            .rsplit(|byte| *byte == b'/')
-            .next()
-            .unwrap_or_default()
-            .iter()
-            .copied()
-            .take(15)
-            .collect();
+        process.name = process_name(&started_as);
         process.executable = program.path.clone();
         process.memory = self.memories.insert(ProcessMemory::new(loaded.space));
         process.arguments = (first_argument, exec.arguments.iter().map(|argument| argument.len() + 1).sum());
@@ -80,21 +82,28 @@ impl Linux {
         let pid = process.pid;
         let thread = self.add_thread(id, tracee, pid, mask);
         self.threads[thread].call = Some(self.sleeping_call(thread, START_TIME));
-        for (found, base) in [(Some(program), loaded.base), (interpreter, loaded.interpreter_base)] {
-            let Some(Found { executable, path, .. }) = found else { continue };
-            for segment in
-                executable.segments.iter().filter(|it| it.protection & linux_raw_sys::general::PROT_EXEC != 0)
-            {
-                let start = base + segment.address;
-                self.code_mapped(
-                    thread,
-                    (start, start + segment.file_size, segment.offset),
-                    &path,
-                    executable.path(),
-                )?;
-            }
+        self.register_code(thread, &program, loaded.base)?;
+        if let Some(interpreter) = &interpreter {
+            self.register_code(thread, interpreter, loaded.interpreter_base)?;
         }
         Ok(thread)
+    }
+
+    /// Treats the executable segments that the loader has placed at `base` as if the program had mapped them.
+    fn register_code(&mut self, thread: ThreadId, file: &Found, base: u64) -> Result<(), Halt> {
+        let Found { executable, path, .. } = file;
+        for segment in
+            executable.segments.iter().filter(|it| it.protection & linux_raw_sys::general::PROT_EXEC != 0)
+        {
+            let start = base + segment.address;
+            self.code_mapped(
+                thread,
+                (start, start + segment.file_size, segment.offset),
+                path,
+                executable.path(),
+            )?;
+        }
+        Ok(())
     }
 
     /// Ends the old program of a process, with all that `execve` does not keep.

@@ -296,10 +296,10 @@ impl Linux {
         let reply = if self.stops_before(&mut call) { Err(Halt::Yield) } else { self.dispatch(&mut call) };
         let refusal = self.last_refusal;
         let is_accepted = self.note_refusal(call.node);
-        if !matches!(reply, Err(Halt::Block)) {
-            if let Some(ends) = call.held.take() {
-                self.close_ends(ends);
-            }
+        if !matches!(reply, Err(Halt::Block))
+            && let Some(ends) = call.held.take()
+        {
+            self.close_ends(ends);
         }
         self.notify_sockets();
         let result = match reply {

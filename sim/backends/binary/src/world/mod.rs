@@ -284,6 +284,7 @@ impl BinaryWorld {
         self.step_until(None)
     }
 
+    /// As [`BinaryWorld::step`], but neither a jump in time nor a thread's naps pass `alarm`.
     fn step_until(&mut self, alarm: Option<u64>) -> bool {
         let next_task = self.next_task();
         let linux = &mut self.shared.linux;
@@ -293,8 +294,10 @@ impl BinaryWorld {
             let (_, task) = self.tasks.pop_first().expect("one is due");
             self.perform(task);
         } else if linux.run_slice(next_task.into_iter().chain(alarm).min()) {
+            // The slice has taken time, in which timers and packets may have become due.
             linux.advance(linux.now());
         } else {
+            // No thread can run, so time jumps to whatever happens next.
             let Some(next) = linux.next_event().into_iter().chain(next_task).chain(alarm).min() else {
                 return false;
             };
@@ -336,6 +339,7 @@ impl BinaryWorld {
 
     fn handle_events(&mut self) {
         let mut events = Vec::new();
+        // Handling an event can cause further ones.
         loop {
             self.shared.linux.take_events(&mut events);
             if events.is_empty() {
@@ -398,17 +402,7 @@ impl BinaryWorld {
                     );
                 }
             }
-            Event::Socket(Change { socket, owner }) => match owner & !owner::INDEX {
-                owner::MODEL | owner::MONITOR if self.built_in.user_of(socket).is_some() => {
-                    self.built_in.user_of(socket).into_iter().for_each(|user| self.drive(user))
-                }
-                owner::MODEL => {
-                    self.models.socket_changed(&mut self.shared, usize::from(owner & owner::INDEX), socket)
-                }
-                owner::ORCHESTRATOR => self.connection_changed(socket),
-                owner::MONITOR => self.exchange_changed(socket),
-                _ => self.answer_lookups(HostIndex(owner & owner::INDEX)),
-            },
+            Event::Socket(change) => self.socket_changed(change),
             Event::OutOfMemory { node, program, used, limit } => {
                 self.ran_out_of_memory(node, &program, used, limit)
             }
@@ -429,6 +423,24 @@ impl BinaryWorld {
                 self.is_over = true;
                 self.is_abandoned = true;
             }
+        }
+    }
+
+    /// Passes a change of one of the world's own sockets on to the part that uses it.
+    fn socket_changed(&mut self, Change { socket, owner }: Change) {
+        let index = owner & owner::INDEX;
+        let class = owner & !owner::INDEX;
+        // A built-in client works either as a client of the load or for a monitor, and its sockets have that owner.
+        if matches!(class, owner::MODEL | owner::MONITOR)
+            && let Some(user) = self.built_in.user_of(socket)
+        {
+            return self.drive(user);
+        }
+        match class {
+            owner::MODEL => self.models.socket_changed(&mut self.shared, usize::from(index), socket),
+            owner::ORCHESTRATOR => self.connection_changed(socket),
+            owner::MONITOR => self.exchange_changed(socket),
+            _ => self.answer_lookups(HostIndex(index)),
         }
     }
 

@@ -62,6 +62,20 @@ pub(super) struct RealNode {
 }
 
 impl RealNode {
+    /// Forgets what the previous process has left, as `command` is about to start.
+    fn begin_life(&mut self, command: &crate::Command) {
+        self.is_ending = false;
+        self.exit = None;
+        self.partial_output.clear();
+        self.partial_error.clear();
+        self.log.restart();
+        self.seen = vec![Vec::new(); self.program.monitors.len()];
+        self.last_lines = LastLines::default();
+        self.environment.clone_from(&command.environment);
+        self.starts += 1;
+        self.is_wiped = false;
+    }
+
     fn partial_line(&mut self, is_error: bool) -> &mut Vec<u8> {
         if is_error { &mut self.partial_error } else { &mut self.partial_output }
     }
@@ -125,6 +139,34 @@ impl BinaryWorld {
         if let Some(settings) = self.real(node).built_in.clone() {
             return self.start_load_client(node, settings);
         }
+        self.prepare_disk(node, data);
+
+        let ip = self.shared.ip_of(node);
+        let former_ip = self.real(node).last_ip.replace(ip).filter(|last| *last != ip);
+        let start =
+            Start { ip, is_first: self.real(node).starts == 0, is_replaced: former_ip.is_some(), data };
+        let launch = self.prepare_launch(node, &start);
+        self.real(node).begin_life(&launch.command);
+        if let Some(former) = former_ip {
+            let note = format!("{NEW_ADDRESS}{ip} in the place of {former}");
+            self.announce(node, Shard(0), Observation::Note(note));
+        }
+
+        match self.launch(node, &launch) {
+            Ok(job) => {
+                self.real(node).job = Some(job);
+                self.jobs.insert(job, Purpose::Program(node));
+                self.begin_monitors(node);
+                if self.is_container(node) {
+                    self.container_started(node);
+                }
+            }
+            Err(error) => self.fail(node, &format!("cannot run `{}`: {error}", launch.command.program())),
+        }
+    }
+
+    /// Leaves a node with the files that this start is meant to find.
+    fn prepare_disk(&mut self, node: usize, data: Data) {
         if data != Data::Kept {
             // After a wipe, the commands of a restore may have filled a shared volume already.
             if !self.programs[&node].is_wiped {
@@ -137,46 +179,19 @@ impl BinaryWorld {
             // The commands of a restore ran in containers of their own.
             self.shared.linux.recreate_container(node, managed.spec.sandbox.clone());
         }
-        let ip = self.shared.ip_of(node);
+    }
+
+    /// Chooses the command and the files of a start. In a pod, the command is the one that the kubelet has asked for.
+    fn prepare_launch(&mut self, node: usize, start: &Start) -> Launch {
         let in_pod = self.shared.command_in_pod(node);
-        let real = self.real(node);
-        let former = real.last_ip.replace(ip).filter(|last| *last != ip);
-        let is_replaced = former.is_some();
-        let start = Start { ip, is_first: real.starts == 0, is_replaced, data };
-        let mut launch = self.launch_of_release(node, &start);
-        launch.command = in_pod.unwrap_or(launch.command);
+        let mut launch = self.launch_of_release(node, start);
+        if let Some(command) = in_pod {
+            launch.command = command;
+        }
         if self.real(node).client.is_some() {
             self.inform_client(node, &mut launch.command);
         }
-        let real = self.real(node);
-        real.is_ending = false;
-        real.exit = None;
-        real.partial_output.clear();
-        real.partial_error.clear();
-        real.log.restart();
-        real.seen = vec![Vec::new(); real.program.monitors.len()];
-        real.last_lines = LastLines::default();
-        real.environment.clone_from(&launch.command.environment);
-        real.starts += 1;
-        real.is_wiped = false;
-        if let Some(former) = former {
-            self.announce(
-                node,
-                Shard(0),
-                Observation::Note(format!("{NEW_ADDRESS}{ip} in the place of {former}")),
-            );
-        }
-        match self.launch(node, &launch) {
-            Ok(job) => {
-                self.real(node).job = Some(job);
-                self.jobs.insert(job, Purpose::Program(node));
-                self.begin_monitors(node);
-                if self.is_container(node) {
-                    self.container_started(node);
-                }
-            }
-            Err(error) => self.fail(node, &format!("cannot run `{}`: {error}", launch.command.program())),
-        }
+        launch
     }
 
     fn launch(&mut self, node: usize, launch: &Launch) -> std::io::Result<JobId> {

@@ -99,17 +99,7 @@ impl Linux {
         if transfer.is_vector && buffers.len() == 0 {
             return Ok(0);
         }
-        if let Kind::Regular { inode, offset, .. } = self.files[id].kind
-            && self.files[id].flags & O_DIRECT != 0
-            && at.unwrap_or(offset) < self.length_of(call.node, inode)
-        {
-            self.check_alignment(
-                call.node,
-                inode,
-                at.unwrap_or(offset),
-                buffers.is_aligned(SECTOR as usize),
-            )?;
-        }
+        self.check_direct_read(call.node, id, at, &buffers)?;
         if buffers.len() > CHUNK
             && matches!(self.files[id].kind, Kind::Device(Device::Zero | Device::Random, _))
         {
@@ -138,6 +128,7 @@ impl Linux {
                     self.charge_read(call.thread, inode, length);
                     self.charge_marks_read(call, id, &buffers, length);
                 }
+                // A read at a given position leaves the file's offset alone.
                 if at.is_none()
                     && let Kind::Regular { offset, .. } = &mut self.files[id].kind
                 {
@@ -169,7 +160,24 @@ impl Linux {
         Ok(length as u64)
     }
 
+    /// A read with `O_DIRECT` must be aligned, unless it begins at the end of the file or behind it.
+    fn check_direct_read(
+        &mut self,
+        node: usize,
+        id: FileId,
+        at: Option<u64>,
+        buffers: &Buffers,
+    ) -> Result<(), Errno> {
+        let Kind::Regular { inode, offset, .. } = self.files[id].kind else { return Ok(()) };
+        let start = at.unwrap_or(offset);
+        if self.files[id].flags & O_DIRECT == 0 || start >= self.length_of(node, inode) {
+            return Ok(());
+        }
+        self.check_alignment(node, inode, start, buffers.is_aligned(SECTOR as usize))
+    }
+
     pub(super) fn write(&mut self, call: &mut Call, transfer: Transfer) -> Reply {
+        // This call has written its bytes in an earlier slice, and only waits for the device.
         if call.sync.is_some() {
             return self.await_device(call).map(|_| call.progress as u64);
         }
@@ -214,16 +222,10 @@ impl Linux {
                 length
             }
             Kind::Counter { value, is_semaphore } => {
-                let added = u64::from_le_bytes(buffers.read(8)?.try_into().map_err(|_| Errno::INVAL)?);
-                if added == u64::MAX {
-                    return Err(Errno::INVAL.into());
-                }
-                let Some(value) = value.checked_add(added).filter(|sum| *sum <= COUNTER_MAX) else {
-                    return Err(self.would_block(call, id, 0, true));
-                };
+                let value = self.increased_count(call, id, value, &buffers)?;
                 self.files[id].kind = Kind::Counter { value, is_semaphore };
                 self.notify(Channel::File(id));
-                8
+                size_of::<u64>()
             }
             Kind::Device(Device::Full, _) => return Err(Errno::NOSPC.into()),
             Kind::Device(Device::Watchdog, _) => self.write_to_watchdog(call.node, &buffers.read(CHUNK)?),
@@ -235,6 +237,24 @@ impl Linux {
             _ => return Err(Errno::INVAL.into()),
         };
         Ok(length as u64)
+    }
+
+    /// Returns the value of an eventfd after a write. A write that would exceed the maximum waits for a read.
+    fn increased_count(
+        &mut self,
+        call: &mut Call,
+        id: FileId,
+        value: u64,
+        buffers: &Buffers,
+    ) -> Result<u64, Halt> {
+        let added = u64::from_le_bytes(buffers.read(8)?.try_into().map_err(|_| Errno::INVAL)?);
+        if added == u64::MAX {
+            return Err(Errno::INVAL.into());
+        }
+        match value.checked_add(added) {
+            Some(sum) if sum <= COUNTER_MAX => Ok(sum),
+            _ => Err(self.would_block(call, id, 0, true)),
+        }
     }
 
     fn write_to_proc(&mut self, node: usize, target: &Target, bytes: &[u8]) -> Result<(), Halt> {
@@ -281,6 +301,7 @@ impl Linux {
         if flags & O_DIRECT != 0 {
             self.check_alignment(call.node, inode, start, source.is_aligned)?;
         }
+        // A file in memory has no device that a write could bypass the cache for, or wait for.
         let flags = if self.stores[call.node].tree.inode(inode).is_volatile { 0 } else { flags };
         let length = self.writable_length(call, inode, start, source.length as u64)? as usize;
         let range = start..start + length as u64;
@@ -294,6 +315,7 @@ impl Linux {
         if is_direct && fails {
             return self.await_device(call).map(|_| 0);
         }
+        // The bytes are copied in chunks. A bad address after the first one makes the write a short one.
         while !bytes.is_empty() {
             call.note_written(&bytes);
             self.storage(call.node).write(inode, start + call.progress as u64, &bytes)?;

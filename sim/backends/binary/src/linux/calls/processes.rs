@@ -36,57 +36,70 @@ pub(super) struct NewTask {
 }
 
 impl Linux {
-    pub(super) fn clone_task(
-        &mut self,
-        call: &mut Call,
-        NewTask { flags, stack, parent_tid, child_tid, tls }: NewTask,
-    ) -> Reply {
+    pub(super) fn clone_task(&mut self, call: &mut Call, task: NewTask) -> Reply {
+        let is_vfork = task.flags & CLONE_VFORK != 0;
+        // The handler runs again after each wait of a `vfork`, so `progress` remembers the id of the child.
         if call.progress == 0 {
-            if flags & CLONE_PIDFD != 0 {
-                if flags & (CLONE_THREAD | CLONE_PARENT_SETTID | CLONE_DETACHED) != 0 {
-                    return Err(Errno::INVAL.into());
-                }
-                let descriptor = self.free_descriptor(call.process, 0)? as u32;
-                call.memory.write(parent_tid, &descriptor.to_le_bytes())?;
-            }
-            let child = self.start_task(call, flags)?;
-            if flags & CLONE_PIDFD != 0 {
-                self.pidfd_open(call, self.threads[child].tid, 0)?;
-            }
-            if flags & CLONE_VM == 0 {
-                self.charge_work_of_fork(call);
-            }
-            self.threads[child].scheduling = self.threads[call.thread].scheduling;
-            if flags & CLONE_THREAD == 0 {
-                self.threads[child].signal_stack = self.threads[call.thread].signal_stack;
-            }
-            let thread = &mut self.threads[child];
-            thread.tracee.set_result(0);
-            if stack != 0 {
-                *thread.tracee.registers().stack_pointer() = stack;
-            }
-            if flags & CLONE_SETTLS != 0 {
-                set_thread_pointer(&mut thread.tracee, tls)?;
-            }
-            thread.clear_tid = if flags & CLONE_CHILD_CLEARTID == 0 { 0 } else { child_tid };
-            // Linux ignores bad addresses here too.
-            let tid = thread.tid.to_le_bytes();
-            let _ = thread
-                .tracee
-                .memory()
-                .write_optional(if flags & CLONE_CHILD_SETTID == 0 { 0 } else { child_tid }, &tid);
-            let _ = call
-                .memory
-                .write_optional(if flags & CLONE_PARENT_SETTID == 0 { 0 } else { parent_tid }, &tid);
-            call.progress = thread.tid as usize;
+            call.progress = self.create_task(call, task)? as usize;
         }
-        if flags & CLONE_VFORK != 0
+        if is_vfork
             && let Some(child) = self.process_numbered(call.node, call.progress as i32)
             && self.processes[child].borrows_memory
         {
             return Err(self.wait_for(call, &[Channel::Children(call.process)], OnSignal::Defer));
         }
         Ok(call.progress as u64)
+    }
+
+    /// Creates a thread or a process, and returns its id as programs see it.
+    fn create_task(&mut self, call: &mut Call, task: NewTask) -> Result<i32, Halt> {
+        let flags = task.flags;
+        // The number of the pidfd is written first, so that a bad address fails before a child exists.
+        if flags & CLONE_PIDFD != 0 {
+            if flags & (CLONE_THREAD | CLONE_PARENT_SETTID | CLONE_DETACHED) != 0 {
+                return Err(Errno::INVAL.into());
+            }
+            let descriptor = self.free_descriptor(call.process, 0)? as u32;
+            call.memory.write(task.parent_tid, &descriptor.to_le_bytes())?;
+        }
+        let child = self.start_task(call, flags)?;
+        if flags & CLONE_PIDFD != 0 {
+            self.pidfd_open(call, self.threads[child].tid, 0)?;
+        }
+        if flags & CLONE_VM == 0 {
+            self.charge_work_of_fork(call);
+        }
+        self.prepare_child(call, child, task)?;
+        Ok(self.threads[child].tid)
+    }
+
+    /// Gives a new thread what it inherits, its registers, and the addresses at which its id is published.
+    fn prepare_child(&mut self, call: &Call, child: ThreadId, task: NewTask) -> Result<(), Halt> {
+        let NewTask { flags, stack, parent_tid, child_tid, tls } = task;
+        self.threads[child].scheduling = self.threads[call.thread].scheduling;
+        if flags & CLONE_THREAD == 0 {
+            self.threads[child].signal_stack = self.threads[call.thread].signal_stack;
+        }
+
+        let thread = &mut self.threads[child];
+        thread.tracee.set_result(0);
+        if stack != 0 {
+            *thread.tracee.registers().stack_pointer() = stack;
+        }
+        if flags & CLONE_SETTLS != 0 {
+            set_thread_pointer(&mut thread.tracee, tls)?;
+        }
+
+        thread.clear_tid = if flags & CLONE_CHILD_CLEARTID == 0 { 0 } else { child_tid };
+        // Linux ignores bad addresses here too.
+        let tid = thread.tid.to_le_bytes();
+        if flags & CLONE_CHILD_SETTID != 0 {
+            let _ = thread.tracee.memory().write_optional(child_tid, &tid);
+        }
+        if flags & CLONE_PARENT_SETTID != 0 {
+            let _ = call.memory.write_optional(parent_tid, &tid);
+        }
+        Ok(())
     }
 
     fn start_task(&mut self, call: &Call, flags: u32) -> Result<ThreadId, Halt> {

@@ -89,12 +89,14 @@ impl Linux {
         if path.is_empty() {
             return Err(Errno::NOENT);
         }
+        // `openat2` can confine the walk to the directory in which it starts.
         let is_scoped = limits.0 & Restrictions::SCOPED != 0;
         let root = if is_scoped { start.clone() } else { Target::Inode(self.processes[process].root) };
         let to_root = || limits.forbid(RESOLVE_BENEATH, Errno::XDEV).map(|()| root.clone());
         let mut wants_directory = path.ends_with(b"/") && follow != Follow::Never;
         let start = if path.starts_with(b"/") { to_root()? } else { start };
         let mut found = Resolved { place: None, target: Some(start) };
+        // This is a stack of the names that remain, onto which a symbolic link pushes those of its target.
         let mut rest: Vec<Vec<u8>> = components(path).collect();
         let mut links = 0;
         while let Some(name) = rest.pop() {
@@ -108,6 +110,7 @@ impl Linux {
             if is_last && wants_directory && follow == Follow::ToCreate && found.place.is_some() {
                 return Err(Errno::ISDIR);
             }
+            // Only the last name of a path can mean a link itself.
             let follows = !is_last || wants_directory || matches!(follow, Follow::Yes | Follow::ToCreate);
             if !follows {
                 continue;
@@ -120,6 +123,7 @@ impl Linux {
             } else if let Target::Proc(path) = target
                 && let Some(ProcEntry::Descriptor(file)) = self.proc_entry(process, path)
             {
+                // A link in `/proc/PID/fd` leads to the open file, even if that has no path any more.
                 limits.check_link(target)?;
                 found.target = Some(self.target_of(file));
             } else if let Some(link) = self.link_of(process, target) {

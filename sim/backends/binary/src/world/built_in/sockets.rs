@@ -153,13 +153,13 @@ impl Driver {
     /// Returns the sockets that await the answer to their farewell.
     pub(super) fn close(mut self, world: &mut Shared) -> Vec<SocketId> {
         let awaits_answer = awaits_answer(&self.client);
-        self.client.close().into_iter().for_each(|effect| {
-            if let Effect::Send(id, farewell) = effect {
-                if let Some(link) = self.links.get_mut(&id) {
-                    link.output.extend(&farewell);
-                }
+        for effect in self.client.close() {
+            if let Effect::Send(id, farewell) = effect
+                && let Some(link) = self.links.get_mut(&id)
+            {
+                link.output.extend(&farewell);
             }
-        });
+        }
         self.links.into_values().filter_map(|link| link.close(world, awaits_answer)).collect()
     }
 }
