@@ -656,7 +656,10 @@ impl<S: System> Driver<S> {
             Ok(stream) => stream,
             Err(error) => {
                 // Of peers that just went away nothing is said.
-                return Refusal::of(&error).into_iter().for_each(|why| self.count_refused(*from.ip(), &why));
+                if let Some(why) = Refusal::of(&error) {
+                    self.count_refused(*from.ip(), &why);
+                }
+                return;
             }
         };
         if self.sessions.len() >= self.setup.limits.sessions {
@@ -827,10 +830,8 @@ impl<S: System> Driver<S> {
 
     /// A cut drops datagrams, a slow link keeps them for a while; in that time they depend on this process.
     fn cast(&mut self, to: SocketAddrV4, message: &S::Message) {
-        let (Some(socket), Some(bytes)) = (&self.datagram_socket, self.setup.wire.encode_datagram(message))
-        else {
-            return;
-        };
+        let Some(bytes) = self.setup.wire.encode_datagram(message) else { return };
+        let Some(socket) = &self.datagram_socket else { return };
         self.setup.reports.carried(to, bytes.len());
         let link = (self.own_host(), *to.ip());
         if !self.setup.gate.is_open(link) {

@@ -1,4 +1,4 @@
-//! Describes the questions by which a roll call learns whether a member is a part of its cluster.
+//! Describes the questions by which a recovery check learns whether a member is a part of its cluster.
 
 use crate::Query;
 use firedrill_clients::{Request, Settings};
@@ -6,22 +6,26 @@ use std::rc::Rc;
 
 /// A question about one member.
 ///
-/// A server may hide a command, or demand TLS. So a question without an answer shows a flaw only if it had one before the first fault.
+/// A server may hide a command, or demand TLS. So a question without an answer shows a problem only if it had one before the first fault.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Question {
     pub node: usize,
-    pub way: Way,
-    /// The flaw that a bad answer shows. It continues a sentence that begins with the member's name.
+    pub way: QuestionRoute,
+    /// The problem that a bad answer shows. It continues a sentence that begins with the member's name.
     pub flaw: String,
-    /// Whether the lack of an answer is a flaw even before the first fault.
+    /// Whether the lack of an answer is a problem even before the first fault.
     pub needs_answer: bool,
     pub read: Rc<dyn Fn(&str) -> Answer>,
 }
 
+/// The released name of [`QuestionRoute`].
+pub use QuestionRoute as Way;
+
+/// How a question reaches its member.
 #[derive(Clone)]
 #[non_exhaustive]
-pub enum Way {
+pub enum QuestionRoute {
     /// The member is asked on its own machine.
     Ask(Query),
     /// A new client carries out this request from the clients' machines.
@@ -34,9 +38,9 @@ pub enum Way {
 pub enum Answer {
     /// The reply says nothing about the member, as a refused login does. The text quotes it.
     Useless(String),
-    /// The reply shows the flaw in these words.
+    /// The reply shows the problem in these words.
     Bad(String),
-    /// The reply shows the flaw if this number is lower than before the first fault.
+    /// The reply shows the problem if this number is lower than before the first fault.
     Counted(u64),
 }
 
@@ -67,13 +71,18 @@ impl Question {
     pub fn about_inventory(node: usize, client: Settings, server: firedrill_clients::Address) -> Question {
         Question::new(
             node,
-            Way::Connect(client, Request::Inventory(server)),
+            QuestionRoute::Connect(client, Request::Inventory(server)),
             firedrill_checkers::record::Sentence::LacksOwnData.wording(),
             |_| Answer::Counted(0),
         )
     }
 
-    pub fn new(node: usize, way: Way, flaw: &str, read: impl Fn(&str) -> Answer + 'static) -> Question {
+    pub fn new(
+        node: usize,
+        way: QuestionRoute,
+        flaw: &str,
+        read: impl Fn(&str) -> Answer + 'static,
+    ) -> Question {
         Question { node, way, flaw: flaw.to_owned(), needs_answer: false, read: Rc::new(read) }
     }
 }

@@ -37,7 +37,28 @@ pub const CAUSE: (&str, &str) = ("cause", "the node whose log line or system cal
 /// The words that take the number of a shard.
 const OF_A_SHARD: [&str; 5] = ["primary", "replica", "replicas", "minority", "majority"];
 /// Places that take a name (`zone:a`), or the node that stands there (`rack:primary`).
-const PLACES: [&str; 3] = ["rack", "zone", "region"];
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PlaceKind {
+    Rack,
+    Zone,
+    Region,
+}
+
+/// The reason why a target can never name a node of a system.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TargetError {
+    #[error("`{0}` is no target of this system")]
+    Unknown(String),
+    #[error("`{0}` names no rack: say in `racks` which nodes share one")]
+    NoRacks(String),
+    #[error("`{0}` names no node: this system has no arbiters, such as sentinels")]
+    NoArbiters(String),
+    #[error("`{0}` takes no number of a shard")]
+    UnexpectedShard(String),
+    #[error("`{target}` names no node: the system has {shards} shards, counted from 0")]
+    NoSuchShard { target: String, shards: u16 },
+}
 /// `pod:db-0` means all containers of that pod, and spares the node on which it runs.
 const POD: &str = "pod:";
 /// The words that need a system with arbiters.
@@ -372,23 +393,23 @@ impl View {
     }
 
     /// The machines of a place.
-    fn hosts_in(&self, kind: &str, name: &str) -> Vec<HostIndex> {
-        if kind == "rack" {
+    fn hosts_in(&self, kind: PlaceKind, name: &str) -> Vec<HostIndex> {
+        if kind == PlaceKind::Rack {
             return self.racks.get(name).cloned().unwrap_or_default();
         }
-        let is_there = |zone: &str, region: &str| name == if kind == "zone" { zone } else { region };
+        let is_there = |zone: &str, region: &str| name == if kind == PlaceKind::Zone { zone } else { region };
         let there = self.zones.iter().filter(|(_, zone, region)| is_there(zone, region));
         there.map(|(host, ..)| *host).collect()
     }
 
     /// The machines of the place in which this one stands. One that no rack names has its own.
-    fn around(&self, kind: &str, host: HostIndex) -> Vec<HostIndex> {
-        if kind == "rack" {
+    fn around(&self, kind: PlaceKind, host: HostIndex) -> Vec<HostIndex> {
+        if kind == PlaceKind::Rack {
             let rack = self.racks.values().find(|hosts| hosts.contains(&host));
             return rack.cloned().unwrap_or_else(|| vec![host]);
         }
         let (_, zone, region) = &self.zones[usize::from(host.0)];
-        self.hosts_in(kind, if kind == "zone" { zone } else { region })
+        self.hosts_in(kind, if kind == PlaceKind::Zone { zone } else { region })
     }
 
     /// Whether a part of a target can ever name somebody.
@@ -396,8 +417,14 @@ impl View {
     /// # Errors
     /// Why it cannot.
     pub fn check_target(&self, part: &str) -> Result<(), String> {
+        self.validate_target(part).map_err(|error| error.to_string())
+    }
+
+    /// As [`View::check_target`], with a typed error.
+    #[doc(hidden)]
+    pub fn validate_target(&self, part: &str) -> Result<(), TargetError> {
         if let Some(inside) = part.strip_prefix(POD).filter(|inside| !inside.starts_with(POD)) {
-            return self.check_target(inside);
+            return self.validate_target(inside);
         }
         let (word, shard) = part.split_once(':').map_or((part, None), |(word, shard)| (word, Some(shard)));
         if !WORDS.iter().any(|(known, _)| *known == word) {
@@ -405,24 +432,24 @@ impl View {
                 return Ok(());
             }
             return match place(part) {
-                Some(("rack", _)) if self.racks.is_empty() => {
-                    Err(format!("`{part}` names no rack: say in `racks` which nodes share one"))
+                Some((PlaceKind::Rack, _)) if self.racks.is_empty() => {
+                    Err(TargetError::NoRacks(part.to_owned()))
                 }
                 // Not the place of a place.
-                Some((_, inside)) if place(inside).is_none() && self.check_target(inside).is_ok() => Ok(()),
-                _ => Err(format!("`{part}` is no target of this system")),
+                Some((_, inside)) if place(inside).is_none() && self.validate_target(inside).is_ok() => {
+                    Ok(())
+                }
+                _ => Err(TargetError::Unknown(part.to_owned())),
             };
         }
         if OF_ARBITERS.contains(&word) && self.of_class(NodeClass::Arbiter).is_empty() {
-            return Err(format!("`{part}` names no node: this system has no arbiters, such as sentinels"));
+            return Err(TargetError::NoArbiters(part.to_owned()));
         }
         match shard.map(str::parse::<u16>) {
             None => Ok(()),
-            Some(_) if !OF_A_SHARD.contains(&word) => Err(format!("`{word}` takes no number of a shard")),
+            Some(_) if !OF_A_SHARD.contains(&word) => Err(TargetError::UnexpectedShard(word.to_owned())),
             Some(Ok(shard)) if shard < self.shards => Ok(()),
-            Some(_) => {
-                Err(format!("`{part}` names no node: the system has {} shards, counted from 0", self.shards))
-            }
+            Some(_) => Err(TargetError::NoSuchShard { target: part.to_owned(), shards: self.shards }),
         }
     }
 
@@ -618,8 +645,13 @@ impl View {
 }
 
 /// The parts of `zone:a`, if a word names a place.
-fn place(word: &str) -> Option<(&str, &str)> {
-    word.split_once(':').filter(|(kind, _)| PLACES.contains(kind))
+fn place(word: &str) -> Option<(PlaceKind, &str)> {
+    match word.split_once(':')? {
+        ("rack", name) => Some((PlaceKind::Rack, name)),
+        ("zone", name) => Some((PlaceKind::Zone, name)),
+        ("region", name) => Some((PlaceKind::Region, name)),
+        _ => None,
+    }
 }
 
 fn pick(nodes: &[NodeIndex], random: &mut ChaCha8Rng) -> Vec<NodeIndex> {

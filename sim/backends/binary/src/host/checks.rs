@@ -85,7 +85,7 @@ fn folder(path: &Path, is_cache: bool) -> Vec<Finding> {
 
 fn limits() -> Vec<Finding> {
     // Linux does not apply `ulimit -u` to root.
-    let of_user = limit("processes").filter(|_| !rustix::process::getuid().is_root());
+    let of_user = if rustix::process::getuid().is_root() { None } else { limit("processes") };
     let reserves = limit("address space").or(limit("data size")).is_some()
         || facts::setting("/proc/sys/vm/overcommit_memory").is_some_and(|mode| mode == "2");
     let little_memory =
@@ -103,15 +103,15 @@ fn limits() -> Vec<Finding> {
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 fn probe() -> Vec<Finding> {
     use crate::guest::arch::PROBE_DIGEST as DIGEST;
-    const CURE: &str = "report this with the kernel and the CPU, and use another machine meanwhile";
+    const FIX: &str = "report this with the kernel and the CPU, and use another machine meanwhile";
     let run = match super::tolerating(crate::world::digest_of_probe) {
         Ok(digest) if digest == DIGEST => None,
         Ok(digest) => Some(Trouble::new(
             format!("its digest is {digest} instead of {DIGEST}, so seeds give other runs here"),
-            CURE,
+            FIX,
         )),
         Err(error) => {
-            Some(error.downcast().unwrap_or_else(|it| Trouble::new(format!("it cannot run: {it}"), CURE)))
+            Some(error.downcast().unwrap_or_else(|it| Trouble::new(format!("it cannot run: {it}"), FIX)))
         }
     };
     let missing = crate::guest::Cpu::missing().join(", ");

@@ -190,7 +190,7 @@ impl Linux {
             busy_loops: Vec::new(),
             new_busy_loop: None,
             false_alarms: BTreeMap::new(),
-            meter: Default::default(),
+            costs: Default::default(),
             census: Default::default(),
             supervisor: Supervisor::new()?,
             folder,
@@ -215,14 +215,9 @@ impl Linux {
         }
         let first = self.nodes.len();
         for (spec, at) in nodes.zip(first as u32..) {
-            match self
-                .nodes
-                .iter()
-                .position(|node| node.container.is_some())
-                .filter(|_| spec.sandbox.is_some())
-            {
-                Some(container) => self.stores.share(container),
-                None => self.stores.push(Tree::empty(self.folder.path().join(at.to_string()))),
+            match self.nodes.iter().position(|node| node.container.is_some()) {
+                Some(container) if spec.sandbox.is_some() => self.stores.share(container),
+                _ => self.stores.push(Tree::empty(self.folder.path().join(at.to_string()))),
             }
             self.nodes.push(Node::new(spec, seed, at));
         }
@@ -503,7 +498,9 @@ impl Linux {
     pub fn reseed(&mut self, seed: u64) {
         self.net.reseed(seed);
         self.schedule.random = stream(seed, purpose::SCHEDULE, 0, 0);
-        self.late_wakes.iter_mut().for_each(|late| late.reseed(seed));
+        if let Some(late) = &mut self.late_wakes {
+            late.reseed(seed);
+        }
         for (node, at) in self.nodes.iter_mut().zip(0..) {
             node.random = stream(seed, purpose::NODE, at, 0);
             node.disk.random = stream(seed, purpose::DISK, at, 0);

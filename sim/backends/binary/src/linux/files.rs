@@ -36,7 +36,7 @@ pub struct OpenFile {
     pub socket: SocketOptions,
     /// If it reads a named pipe that had no writer when it was opened: how many that had had. It reports no hang-up until one more.
     pub writers_before: Option<u32>,
-    pub passage: super::costs::Passage,
+    pub costs: super::costs::FileCosts,
     references: u32,
     /// The epoll instances that have this file in their interest list.
     pub watched_by: Vec<(FileId, super::epoll::Key)>,
@@ -228,7 +228,7 @@ impl Linux {
     pub(super) fn open_file(&mut self, process: ProcessId, kind: Kind, flags: u32) -> FileId {
         let node = self.processes[process].node;
         let file = OpenFile {
-            passage: Default::default(),
+            costs: Default::default(),
             kind,
             flags,
             node,
@@ -240,7 +240,9 @@ impl Linux {
             references: 1,
             watched_by: Vec::new(),
         };
-        file.inode().into_iter().for_each(|inode| self.stores[node].tree.hold(inode));
+        if let Some(inode) = file.inode() {
+            self.stores[node].tree.hold(inode);
+        }
         self.files.insert(file)
     }
 
@@ -274,7 +276,9 @@ impl Linux {
             Kind::Unix(socket) => {
                 self.stores[node].unix_listeners.retain(|_, listener| *listener != id);
                 for waiting in socket.backlog.into_iter().flatten() {
-                    self.files[waiting].ends().into_iter().for_each(|ends| self.reset_unix_peer(ends));
+                    if let Some(ends) = self.files[waiting].ends() {
+                        self.reset_unix_peer(ends);
+                    }
                     self.release_file(waiting);
                 }
                 if socket.socket_type != SOCK_DGRAM
@@ -294,7 +298,9 @@ impl Linux {
     }
 
     fn reset_unix_peer(&mut self, ends: Ends) {
-        ends.output.into_iter().for_each(|pipe| self.pipes[pipe].was_reset = true);
+        if let Some(pipe) = ends.output {
+            self.pipes[pipe].was_reset = true;
+        }
     }
 
     fn release_locks(&mut self, node: usize, inode: InodeId, owners: &[LockOwner]) {
@@ -376,7 +382,7 @@ impl Linux {
             Kind::Tcp(socket) | Kind::Datagram(socket) => {
                 let ready = self.net.readiness(*socket);
                 when(ready.readable, READABLE)
-                    | when(ready.writable && !file.passage.is_held, WRITABLE)
+                    | when(ready.writable && !file.costs.is_throttled, WRITABLE)
                     | when(ready.read_closed, POLLRDHUP)
                     | when(ready.hung_up, POLLHUP)
                     | when(ready.error, POLLERR)

@@ -66,7 +66,7 @@ pub struct Process {
     pub arguments: (u64, usize),
     /// On the machine's monotonic clock.
     pub started: u64,
-    pub cpu_time: u64,
+    pub cpu_time: std::time::Duration,
     /// The start and the end of the heap of `brk`.
     pub heap: (u64, u64),
     /// It is null while the process has no program.
@@ -114,19 +114,14 @@ pub struct Thread {
     /// The address of the list of the robust mutexes that it holds.
     pub robust_list: u64,
     pub scheduling: Scheduling,
-    /// The virtual time that it has run for.
-    pub cpu_time: u64,
-    /// Since when it has run without waiting for anything.
-    pub busy_since: Option<u64>,
-    /// Its `cpu_time` when it last waited for something.
-    pub cpu_time_at_rest: u64,
+    pub cpu: super::scheduler::CpuUsage,
     /// When it last passed the breakpoint of a busy loop, and how often it has done so at that moment.
     pub turns: (u64, u32),
     /// The loop in which it was made to sleep.
     pub spin: Option<crate::guest::loops::Spin>,
     /// It has slept in a busy loop without `pause`, and has neither waited nor woken another thread since.
     pub has_spun: bool,
-    pub debt: super::costs::Debt,
+    pub costs: super::costs::ThreadCosts,
     pub fast_path: fast_path::ThreadState,
 }
 
@@ -168,7 +163,7 @@ impl Process {
             name: Vec::new(),
             arguments: (0, 0),
             started: 0,
-            cpu_time: 0,
+            cpu_time: std::time::Duration::ZERO,
             heap: (0, 0),
             memory: MemoryId::default(),
             shared_mappings: Vec::new(),
@@ -243,7 +238,7 @@ impl Linux {
 
     pub(super) fn process_numbered(&self, node: usize, pid: i32) -> Option<ProcessId> {
         let found = self.nodes_seen_by(node).find_map(|it| it.processes.get(&pid).copied());
-        found.or_else(|| self.pause_of(node).filter(|_| pid == 1))
+        if found.is_none() && pid == 1 { self.pause_of(node) } else { found }
     }
 
     pub(super) fn thread_numbered(&self, node: usize, tid: i32) -> Option<ThreadId> {
@@ -300,11 +295,9 @@ impl Linux {
             clear_tid: 0,
             robust_list: 0,
             scheduling: Scheduling::default(),
-            cpu_time: 0,
-            busy_since: None,
+            cpu: Default::default(),
             has_spun: false,
-            debt: Default::default(),
-            cpu_time_at_rest: 0,
+            costs: Default::default(),
             turns: (0, 0),
             spin: None,
             fast_path: Default::default(),
@@ -322,7 +315,9 @@ impl Linux {
         if self.nodes[thread.node].disk.syncing.remove(&id).is_some() {
             self.notify(Channel::Disk(thread.node));
         }
-        thread.call.and_then(|call| call.held).into_iter().for_each(|ends| self.close_ends(ends));
+        if let Some(ends) = thread.call.and_then(|call| call.held) {
+            self.close_ends(ends);
+        }
         self.measure_thread(&thread.tracee);
         thread.tracee
     }
@@ -387,7 +382,7 @@ impl Linux {
             self.events.push(Event::ChildCrashed { job, name, exit: exit_of(status) });
         }
         self.notify(Channel::End(id));
-        self.tell_parent(id, status);
+        self.notify_parent(id, status);
     }
 
     fn orphan_children(&mut self, id: ProcessId) {
@@ -401,7 +396,7 @@ impl Linux {
             process.parent = reaper;
             process.exit_signal = SIGCHLD;
             match (process.status, process.death_signal) {
-                (Some(status), _) => self.tell_parent(child, status),
+                (Some(status), _) => self.notify_parent(child, status),
                 (None, 0) => {}
                 (None, signal) => self.send_signal(
                     child,
@@ -412,9 +407,10 @@ impl Linux {
         }
     }
 
-    fn tell_parent(&mut self, id: ProcessId, status: i32) {
+    fn notify_parent(&mut self, id: ProcessId, status: i32) {
         let Process { parent, exit_signal, .. } = self.processes[id];
-        let (sender, Some(parent)) = (self.processes[id].sender(), parent) else { return self.reap(id) };
+        let Some(parent) = parent else { return self.reap(id) };
+        let sender = self.processes[id].sender();
         if self.is_pause(parent) {
             return self.reap(id);
         } else if self.is_built_in_init(parent) {

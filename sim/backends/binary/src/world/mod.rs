@@ -9,6 +9,7 @@ mod built_in;
 mod clients;
 mod consoles;
 mod data;
+mod discovery;
 mod dns;
 mod docker;
 mod faults;
@@ -20,20 +21,19 @@ mod monitors;
 mod pods;
 mod programs;
 mod real_time;
-mod roll_call;
+mod recovery_check;
 mod snapshot;
 mod start;
 mod startup;
-mod survey;
 mod upgrades;
 mod watchdog;
 mod witness;
 mod writers;
 
 pub(crate) use assembly::{Clients, Servers, divide};
+pub(crate) use discovery::Discovered;
 pub(crate) use images::{digest_of_probe, output_of, run_alone, run_container};
 pub(crate) use snapshot::Snapshot;
-pub(crate) use survey::Surveyed;
 
 use crate::activity;
 use crate::linux::{Event, JobId, Linux};
@@ -115,9 +115,9 @@ enum Task {
         chore: docker::Chore,
     },
     Orchestrate,
-    Check(application::Step),
-    /// The roll call with this number waits no longer for answers.
-    EndRollCall(u64),
+    Check(application::CheckTask),
+    /// The recovery check with this number waits no longer for answers.
+    EndRecoveryCheck(u64),
     /// Keeps time from jumping past a moment for which a caller waits.
     Wake,
 }
@@ -148,10 +148,10 @@ pub(crate) struct BinaryWorld {
     programs: BTreeMap<usize, RealNode>,
     models: Box<dyn Models>,
     built_in: built_in::BuiltIn,
-    name_servers: dns::NameServers,
+    dns_servers: dns::DnsServers,
     queries: BTreeMap<monitors::Key, monitors::Asked>,
     single_query: monitors::SingleQuery,
-    roll: roll_call::RollCall,
+    recovery: recovery_check::RecoveryCheck,
     consoles: consoles::Consoles,
     witness: witness::Witness,
     application: application::Tested,
@@ -284,6 +284,7 @@ impl BinaryWorld {
         self.step_until(None)
     }
 
+    /// As [`BinaryWorld::step`], but neither a jump in time nor a thread's naps pass `alarm`.
     fn step_until(&mut self, alarm: Option<u64>) -> bool {
         let next_task = self.next_task();
         let linux = &mut self.shared.linux;
@@ -293,8 +294,10 @@ impl BinaryWorld {
             let (_, task) = self.tasks.pop_first().expect("one is due");
             self.perform(task);
         } else if linux.run_slice(next_task.into_iter().chain(alarm).min()) {
+            // The slice has taken time, in which timers and packets may have become due.
             linux.advance(linux.now());
         } else {
+            // No thread can run, so time jumps to whatever happens next.
             let Some(next) = linux.next_event().into_iter().chain(next_task).chain(alarm).min() else {
                 return false;
             };
@@ -321,7 +324,7 @@ impl BinaryWorld {
             Task::Once(node) => self.run_once(node),
             Task::Ask(key) => self.ask(key),
             Task::GiveUp(key) => self.give_up(key),
-            Task::Answer(answer) => self.name_servers.send(&mut self.shared.linux.net, answer),
+            Task::Answer(answer) => self.dns_servers.send(&mut self.shared.linux.net, answer),
             Task::Inspect(number) => self.inspect_world(number),
             Task::Deadline(node) => self.meet_deadlines(node),
             Task::GiveUpOrder(job) => self.finish_order(job, None),
@@ -329,13 +332,14 @@ impl BinaryWorld {
             Task::Chore { node, starts, chore } => self.do_chore(node, starts, chore),
             Task::Orchestrate => self.step_orchestrator(),
             Task::Check(step) => self.take_step(step),
-            Task::EndRollCall(number) => self.end_roll_call(number),
+            Task::EndRecoveryCheck(number) => self.end_recovery_check(number),
             Task::Wake => {}
         }
     }
 
     fn handle_events(&mut self) {
         let mut events = Vec::new();
+        // Handling an event can cause further ones.
         loop {
             self.shared.linux.take_events(&mut events);
             if events.is_empty() {
@@ -398,17 +402,7 @@ impl BinaryWorld {
                     );
                 }
             }
-            Event::Socket(Change { socket, owner }) => match owner & !owner::INDEX {
-                owner::MODEL | owner::MONITOR if self.built_in.user_of(socket).is_some() => {
-                    self.built_in.user_of(socket).into_iter().for_each(|user| self.drive(user))
-                }
-                owner::MODEL => {
-                    self.models.socket_changed(&mut self.shared, usize::from(owner & owner::INDEX), socket)
-                }
-                owner::ORCHESTRATOR => self.connection_changed(socket),
-                owner::MONITOR => self.exchange_changed(socket),
-                _ => self.answer_look_ups(HostIndex(owner & owner::INDEX)),
-            },
+            Event::Socket(change) => self.socket_changed(change),
             Event::OutOfMemory { node, program, used, limit } => {
                 self.ran_out_of_memory(node, &program, used, limit)
             }
@@ -432,7 +426,25 @@ impl BinaryWorld {
         }
     }
 
-    /// The node of a socket's owner, unless the socket belongs to a monitor or a name server.
+    /// Passes a change of one of the world's own sockets on to the part that uses it.
+    fn socket_changed(&mut self, Change { socket, owner }: Change) {
+        let index = owner & owner::INDEX;
+        let class = owner & !owner::INDEX;
+        // A built-in client works either as a client of the load or for a monitor, and its sockets have that owner.
+        if matches!(class, owner::MODEL | owner::MONITOR)
+            && let Some(user) = self.built_in.user_of(socket)
+        {
+            return self.drive(user);
+        }
+        match class {
+            owner::MODEL => self.models.socket_changed(&mut self.shared, usize::from(index), socket),
+            owner::ORCHESTRATOR => self.connection_changed(socket),
+            owner::MONITOR => self.exchange_changed(socket),
+            _ => self.answer_lookups(HostIndex(index)),
+        }
+    }
+
+    /// The node of a socket's owner, unless the socket belongs to a monitor or a DNS server.
     fn node_of(owner: u16) -> Option<NodeIndex> {
         (owner < owner::MONITOR).then_some(NodeIndex(owner & owner::INDEX))
     }
@@ -465,7 +477,7 @@ impl World for BinaryWorld {
         if matches!(op, Op::Command { .. }) {
             self.witness_first_state();
             self.has_had_fault = true;
-            self.roll.see_fault(self.shared.linux.now());
+            self.recovery.see_fault(self.shared.linux.now());
         }
         if let Op::Command { node: to, words } = &op
             && let Some(words) = words.strip_prefix(firedrill_simulator::world::REDIS_WORDS)
@@ -487,7 +499,7 @@ impl World for BinaryWorld {
         self.shared.trace("fault", fault.0 as usize, &format!("{action:?}"));
         self.witness_fault(fault, action);
         self.has_had_fault = true;
-        self.roll.see_fault(self.shared.linux.now());
+        self.recovery.see_fault(self.shared.linux.now());
         if self.shared.real_time.is_none() || !self.inject_in_real_time(fault, action) {
             self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
         }
@@ -496,7 +508,7 @@ impl World for BinaryWorld {
 
     fn undo(&mut self, fault: FaultId) {
         self.shared.trace("heal", fault.0 as usize, &());
-        self.roll.see_fault(self.shared.linux.now());
+        self.recovery.see_fault(self.shared.linux.now());
         self.witness_heal(fault);
         self.heal(fault);
         self.handle_events();
@@ -519,12 +531,12 @@ impl World for BinaryWorld {
     }
 
     fn call_roll(&mut self, number: u64, client: NodeIndex) -> bool {
-        self.begin_roll_call(number, client.0.into());
+        self.begin_recovery_check(number, client.0.into());
         true
     }
 
     fn take_inventories(&mut self) {
-        self.add_inventories_to_roll_calls();
+        self.add_inventories_to_recovery_checks();
     }
 
     fn renew_client(&mut self, client: NodeIndex) {
@@ -538,7 +550,9 @@ impl World for BinaryWorld {
     fn reseed(&mut self, seed: u64) {
         self.shared.linux.reseed(seed);
         self.models.reseed(seed);
-        self.shared.pods.iter_mut().for_each(|pods| pods.reseed(seed));
+        if let Some(pods) = &mut self.shared.pods {
+            pods.reseed(seed);
+        }
     }
 
     fn inspect(&self, _: NodeIndex) -> Vec<Inspection> {

@@ -82,7 +82,7 @@ enum Input<S: System> {
     Timer(S::Timer, u64),
     Request(RequestId, Op, Duration),
     Terminate,
-    /// A look-up has ended, and found this address or none.
+    /// A lookup has ended, and found this address or none.
     Resolved(SessionId, Option<SocketAddrV4>),
     /// It is no longer busy.
     Free,
@@ -143,7 +143,7 @@ impl<S: System> Models for ModelsOf<S> {
                 notes: world.notes,
             },
             wire: self.wire.clone(),
-            user_timeout: self.client_timeout.filter(|_| process.class.is_client()),
+            user_timeout: if process.class.is_client() { self.client_timeout } else { None },
             listeners: BTreeMap::new(),
             sessions: BTreeMap::new(),
             by_socket: BTreeMap::new(),

@@ -46,8 +46,10 @@ pub(super) struct RealNode {
     /// The variables of its last start.
     environment: BTreeMap<String, String>,
     pub(super) log: LogReader,
-    /// The incomplete last line of its standard output, and of its standard error.
-    partial: [Vec<u8>; 2],
+    /// The incomplete last line of its standard output.
+    partial_output: Vec<u8>,
+    /// The incomplete last line of its standard error.
+    partial_error: Vec<u8>,
     pub(super) last_lines: LastLines,
     /// The lines of all its starts before the run, and the first and the last time at which it ended by itself.
     pub(super) start_log: VecDeque<String>,
@@ -60,6 +62,24 @@ pub(super) struct RealNode {
 }
 
 impl RealNode {
+    /// Forgets what the previous process has left, as `command` is about to start.
+    fn begin_life(&mut self, command: &crate::Command) {
+        self.is_ending = false;
+        self.exit = None;
+        self.partial_output.clear();
+        self.partial_error.clear();
+        self.log.restart();
+        self.seen = vec![Vec::new(); self.program.monitors.len()];
+        self.last_lines = LastLines::default();
+        self.environment.clone_from(&command.environment);
+        self.starts += 1;
+        self.is_wiped = false;
+    }
+
+    fn partial_line(&mut self, is_error: bool) -> &mut Vec<u8> {
+        if is_error { &mut self.partial_error } else { &mut self.partial_output }
+    }
+
     pub(super) fn new(mut program: Program, mut additions: Additions, image: Option<Arc<Tree>>) -> RealNode {
         RealNode {
             image,
@@ -78,7 +98,8 @@ impl RealNode {
             log: LogReader::new(
                 std::mem::replace(&mut program.log, Program::new(Command::default()).log).into(),
             ),
-            partial: Default::default(),
+            partial_output: Vec::new(),
+            partial_error: Vec::new(),
             last_lines: LastLines::default(),
             start_log: VecDeque::new(),
             ended_at: None,
@@ -118,6 +139,34 @@ impl BinaryWorld {
         if let Some(settings) = self.real(node).built_in.clone() {
             return self.start_load_client(node, settings);
         }
+        self.prepare_disk(node, data);
+
+        let ip = self.shared.ip_of(node);
+        let former_ip = self.real(node).last_ip.replace(ip).filter(|last| *last != ip);
+        let start =
+            Start { ip, is_first: self.real(node).starts == 0, is_replaced: former_ip.is_some(), data };
+        let launch = self.prepare_launch(node, &start);
+        self.real(node).begin_life(&launch.command);
+        if let Some(former) = former_ip {
+            let note = format!("{NEW_ADDRESS}{ip} in the place of {former}");
+            self.announce(node, Shard(0), Observation::Note(note));
+        }
+
+        match self.launch(node, &launch) {
+            Ok(job) => {
+                self.real(node).job = Some(job);
+                self.jobs.insert(job, Purpose::Program(node));
+                self.begin_monitors(node);
+                if self.is_container(node) {
+                    self.container_started(node);
+                }
+            }
+            Err(error) => self.fail(node, &format!("cannot run `{}`: {error}", launch.command.program())),
+        }
+    }
+
+    /// Leaves a node with the files that this start is meant to find.
+    fn prepare_disk(&mut self, node: usize, data: Data) {
         if data != Data::Kept {
             // After a wipe, the commands of a restore may have filled a shared volume already.
             if !self.programs[&node].is_wiped {
@@ -130,45 +179,19 @@ impl BinaryWorld {
             // The commands of a restore ran in containers of their own.
             self.shared.linux.recreate_container(node, managed.spec.sandbox.clone());
         }
-        let ip = self.shared.ip_of(node);
+    }
+
+    /// Chooses the command and the files of a start. In a pod, the command is the one that the kubelet has asked for.
+    fn prepare_launch(&mut self, node: usize, start: &Start) -> Launch {
         let in_pod = self.shared.command_in_pod(node);
-        let real = self.real(node);
-        let former = real.last_ip.replace(ip).filter(|last| *last != ip);
-        let is_replaced = former.is_some();
-        let start = Start { ip, is_first: real.starts == 0, is_replaced, data };
-        let mut launch = self.launch_of_release(node, &start);
-        launch.command = in_pod.unwrap_or(launch.command);
+        let mut launch = self.launch_of_release(node, start);
+        if let Some(command) = in_pod {
+            launch.command = command;
+        }
         if self.real(node).client.is_some() {
             self.inform_client(node, &mut launch.command);
         }
-        let real = self.real(node);
-        real.is_ending = false;
-        real.exit = None;
-        real.partial = Default::default();
-        real.log.restart();
-        real.seen = vec![Vec::new(); real.program.monitors.len()];
-        real.last_lines = LastLines::default();
-        real.environment.clone_from(&launch.command.environment);
-        real.starts += 1;
-        real.is_wiped = false;
-        if let Some(former) = former {
-            self.announce(
-                node,
-                Shard(0),
-                Observation::Note(format!("{NEW_ADDRESS}{ip} in the place of {former}")),
-            );
-        }
-        match self.launch(node, &launch) {
-            Ok(job) => {
-                self.real(node).job = Some(job);
-                self.jobs.insert(job, Purpose::Program(node));
-                self.begin_monitors(node);
-                if self.is_container(node) {
-                    self.container_started(node);
-                }
-            }
-            Err(error) => self.fail(node, &format!("cannot run `{}`: {error}", launch.command.program())),
-        }
+        launch
     }
 
     fn launch(&mut self, node: usize, launch: &Launch) -> std::io::Result<JobId> {
@@ -216,9 +239,9 @@ impl BinaryWorld {
         let linux = &mut self.shared.linux;
         linux.kill(node, None);
         let Some(image) = &real.image else { return linux.renew_container(node) };
-        let survivors = real.program.configuration.iter().filter(|_| data == Data::VolumeLost);
+        let survivors = if data == Data::VolumeLost { real.program.configuration.as_slice() } else { &[] };
         let kept: Vec<_> =
-            survivors.filter_map(|path| Some((path, linux.tree(node).read_file(path)?))).collect();
+            survivors.iter().filter_map(|path| Some((path, linux.tree(node).read_file(path)?))).collect();
         linux.replace_tree(node, image);
         kept.into_iter().for_each(|(path, bytes)| linux.tree(node).put_file(path, &bytes));
     }
@@ -245,7 +268,8 @@ impl BinaryWorld {
         let real = self.real(node);
         let Some(job) = real.job else { return };
         let was_ending = std::mem::replace(&mut real.is_ending, true);
-        let Some(hook) = real.program.pre_stop.clone().filter(|_| !was_ending) else {
+        let hook = if was_ending { None } else { real.program.pre_stop.clone() };
+        let Some(hook) = hook else {
             return self.shared.linux.signal_job(job, self.stop_signal(node));
         };
         match self.shared.linux.start_job(node, &hook, false) {
@@ -270,7 +294,7 @@ impl BinaryWorld {
             return;
         }
         for is_error in [false, true] {
-            if !self.real(node).partial[usize::from(is_error)].is_empty() {
+            if !self.real(node).partial_line(is_error).is_empty() {
                 self.read_output(node, is_error, b"\n");
             }
         }
@@ -336,7 +360,7 @@ impl BinaryWorld {
 
     pub(super) fn read_output(&mut self, node: usize, is_error: bool, bytes: &[u8]) {
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
-            let partial = &mut self.real(node).partial[usize::from(is_error)];
+            let partial = self.real(node).partial_line(is_error);
             partial.extend_from_slice(piece);
             if piece.ends_with(b"\n") || partial.len() > LINE_MAX {
                 let line = String::from_utf8_lossy(&std::mem::take(partial)).trim_end().to_owned();
@@ -420,7 +444,11 @@ impl BinaryWorld {
         let sees_host = !self.has_sandbox(*node);
         let mounts = self.programs.values().flat_map(|real| &real.program.mounts);
         let linux = &mut self.shared.linux;
-        mounts.filter(|_| sees_host).for_each(|(host, at)| linux.tree(*node).mount(host, at));
+        if sees_host {
+            for (host, at) in mounts {
+                linux.tree(*node).mount(host, at);
+            }
+        }
         match linux.start_job(*node, command, false) {
             Ok(job) => _ = self.jobs.insert(job, Purpose::Inspection(number)),
             Err(error) => {

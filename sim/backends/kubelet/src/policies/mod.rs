@@ -21,7 +21,7 @@ const BLOCKS_MAX: usize = 50;
 pub(crate) struct Policies {
     pub(crate) policies: Mirror,
     pub(crate) namespaces: Mirror,
-    /// The pods from which the present filters were computed. The name server is the last one.
+    /// The pods from which the present filters were computed. The DNS server is the last one.
     endpoints: Vec<Endpoint>,
     entrances: BTreeSet<Ipv4Addr>,
     /// A sentence for each kind of traffic that was dropped, after whether the clients had sent it.
@@ -72,9 +72,12 @@ impl Policies {
             && placed().zip(&self.endpoints).all(|((slot, (address, _)), known)| {
                 Rc::ptr_eq(&slot.pod, &known.pod) && address == known.address
             });
-        let routes = services.routes.iter().filter(|_| settings.has_outside_clients);
-        let entrances: BTreeSet<Ipv4Addr> =
-            routes.flat_map(|it| it.entrances(settings.nodes)).map(|it| *it.ip()).collect();
+        let mut entrances: BTreeSet<Ipv4Addr> = BTreeSet::new();
+        if settings.has_outside_clients {
+            entrances.extend(
+                services.routes.iter().flat_map(|it| it.entrances(settings.nodes)).map(|it| *it.ip()),
+            );
+        }
         let is_same = has_same_pods && self.entrances == entrances;
         if self.policies.step(runtime) | self.namespaces.step(runtime) || !is_same {
             self.entrances = entrances;
@@ -114,7 +117,7 @@ impl Policies {
         Some((is_client(from), text))
     }
 
-    /// The name server has no filter of its own.
+    /// The DNS server has no filter of its own.
     pub(crate) fn omissions(&self) -> Vec<String> {
         let server = &self.endpoints.last().expect("the name server is always there").pod;
         let policies = self.rules().isolating(server, true);

@@ -255,7 +255,7 @@ impl<S: System> Kernel<S> {
         }
         match step {
             DialStep::Again if attempt >= DIAL_ATTEMPTS_MAX + self.syn_linear_timeouts => {
-                self.tell_closed(id, Side::Dialler, Closed::Timeout);
+                self.notify_closed(id, Side::Dialler, Closed::Timeout);
             }
             DialStep::Again => self.attempt_dial(id, attempt),
             DialStep::Reaches => self.dial_reaches(id, attempt),
@@ -312,7 +312,7 @@ impl<S: System> Kernel<S> {
         let session = conn.dialler.session;
         conn.answered = true;
         if let Err(why) = answer {
-            self.tell_closed(id, Side::Dialler, why);
+            self.notify_closed(id, Side::Dialler, why);
             return;
         }
         self.input(node, incarnation, Input::Open(session, Opened::Dialled));
@@ -434,7 +434,10 @@ impl<S: System> Kernel<S> {
         if self.processes[node].class.is_client() {
             return self.tcp_user_timeout;
         }
-        S::user_timeout(kind).filter(|_| side == Side::Dialler).map(|span| span.as_micros() as u64)
+        if side != Side::Dialler {
+            return None;
+        }
+        S::user_timeout(kind).map(|span| span.as_micros() as u64)
     }
 
     /// Starts retransmitting data that has arrived but whose acknowledgement cannot return. This is modelled
@@ -601,8 +604,8 @@ impl<S: System> Kernel<S> {
             }
             Piece::Again if known => {}
             Piece::Message(_) | Piece::Again => self.transmit(id, to, Piece::Rst),
-            Piece::Fin if known => self.tell_closed(id, to, Closed::Eof),
-            Piece::Rst if known => self.tell_closed(id, to, Closed::Reset),
+            Piece::Fin if known => self.notify_closed(id, to, Closed::Eof),
+            Piece::Rst if known => self.notify_closed(id, to, Closed::Reset),
             Piece::Fin | Piece::Rst => {}
         }
     }
@@ -612,7 +615,9 @@ impl<S: System> Kernel<S> {
         let conn = self.conn(id);
         let receiver = conn.end(to).map(|end| end.node);
         let sender = conn.end(to.other()).map(|end| end.node);
-        if let (Some(from), Some(to)) = (sender, receiver) {
+        if let Some(from) = sender
+            && let Some(to) = receiver
+        {
             let from = NodeIndex(from);
             let to = NodeIndex(to);
             self.happenings.push(Happening::Message { sent: SimTime(sent), from, to, label });
@@ -625,15 +630,15 @@ impl<S: System> Kernel<S> {
         for id in (0..self.conns.len() as u32).map(ConnId) {
             for side in [Side::Dialler, Side::Listener] {
                 let conn = &mut self.conns[id.0 as usize];
-                let is_struck =
+                let is_affected =
                     |pair: Pair| pairs.contains(&pair) && self.hosts[usize::from(pair.0.0)].running;
                 if conn.answered
-                    && conn.pair(side).is_some_and(is_struck)
+                    && conn.pair(side).is_some_and(is_affected)
                     && let Some(end) = conn.end(side).filter(|end| end.open)
                     && self.processes[usize::from(end.node)].runs(end.incarnation)
                 {
                     end.stalled.clear();
-                    self.tell_closed(id, side, Closed::Reset);
+                    self.notify_closed(id, side, Closed::Reset);
                     count += 1;
                 }
             }
@@ -642,7 +647,7 @@ impl<S: System> Kernel<S> {
     }
 
     /// Notifies one end that its stream is closed.
-    fn tell_closed(&mut self, id: ConnId, side: Side, why: Closed) {
+    fn notify_closed(&mut self, id: ConnId, side: Side, why: Closed) {
         let Some(end) = self.conn(id).end(side) else { return };
         if !end.open {
             return;
@@ -732,8 +737,10 @@ impl<S: System> Kernel<S> {
 
     pub(super) fn retransmit(&mut self, id: ConnId, from: Side) {
         // Data that was queued during a dial is not retransmitted. It is sent when the dial is answered.
-        let unanswered = from == Side::Dialler && !self.conn(id).answered;
-        let Some(pair) = self.pair(id, from).filter(|_| !unanswered) else { return };
+        if from == Side::Dialler && !self.conn(id).answered {
+            return;
+        }
+        let Some(pair) = self.pair(id, from) else { return };
         let host_answers = self.hosts[usize::from(pair.1.0)].running;
         let last_arrival = self.conn(id).end(from).map_or(0, |end| end.last_arrival);
         if last_arrival >= self.now && self.has_gap(id, from) {
@@ -761,7 +768,7 @@ impl<S: System> Kernel<S> {
         let Some(end) = self.conn(id).end(from) else { return };
         if !end.stalled.is_empty() && end.stalled_since == since {
             end.stalled.clear();
-            self.tell_closed(id, from, Closed::Timeout);
+            self.notify_closed(id, from, Closed::Timeout);
         }
     }
 

@@ -100,9 +100,10 @@ impl Linux {
         let key = |address| Channel::Futex(FutexKey::Private(self.threads[id].process, address));
         let mut at = field::FUTEXES;
         for (channel, waiters) in self.waiters.range(key(0)..=key(u64::MAX)) {
-            let (Channel::Futex(FutexKey::Private(_, address)), ..field::NATIVE_DATA) = (channel, at) else {
+            let Channel::Futex(FutexKey::Private(_, address)) = channel else { return None };
+            if at >= field::NATIVE_DATA {
                 return None;
-            };
+            }
             self.supervisor.page.set(at, *address);
             self.supervisor.page.set(at + 8, waiters.len() as u64);
             at += 16;
@@ -141,7 +142,7 @@ impl Linux {
             Sysno::close => {
                 _ = habits.last_used.map(|it| self.replace_descriptor(process, it as usize, None))
             }
-            Sysno::nanosleep => self.book_nap(id, detail as u64),
+            Sysno::nanosleep => self.book_nap(id, std::time::Duration::from_nanos(detail as u64)),
             _ => {}
         }
     }

@@ -1,5 +1,5 @@
 //! Runs pods for an orchestrator. `runtime` carries out its requests, `transfers` its connections and commands, `placement` lets
-//! pods share the faults of their machines, `spares` lets a pod run beside its predecessor, and `names` passes look-ups on to it.
+//! pods share the faults of their machines, `spares` lets a pod run beside its predecessor, and `names` passes lookups on to it.
 
 mod names;
 mod placement;
@@ -39,8 +39,8 @@ pub(super) struct Pods {
     node_ports: BTreeMap<SocketAddr, SocketAddr>,
     /// The faults of links between machines, which must follow the pods.
     link_faults: Vec<(FaultId, Action)>,
-    /// The pods that a fault of links or look-ups has struck without their machines. Their successors are spared.
-    struck_alone: BTreeSet<(HostIndex, FaultId)>,
+    /// The pods that a fault of links or lookups affects without their machines. Their successors are spared.
+    isolated_alone: BTreeSet<(HostIndex, FaultId)>,
     translations: BTreeMap<HostIndex, Translations>,
     power_losses: BTreeMap<HostIndex, u32>,
     /// The Services that a failover has moved, each with the name whose records it has now.
@@ -52,7 +52,7 @@ pub(super) struct Pods {
     /// The time of the next step, in nanoseconds.
     wakes_at: Option<u64>,
     random: ChaCha8Rng,
-    /// The seed of `random`. It also decides where the name server's pods run.
+    /// The seed of `random`. It also decides where the DNS server's pods run.
     seed: u64,
     settings: Settings,
 }
@@ -63,8 +63,9 @@ struct PodContainer {
     stop_signal: Option<u8>,
     exit: Option<Exit>,
     is_held: bool,
-    /// The output of this container, and of the one before it.
-    outputs: [Output; 2],
+    output: Output,
+    /// The output of the container that this one has replaced, which `kubectl logs --previous` shows.
+    previous_output: Output,
     /// The role and the other states that it has announced last.
     facts: Vec<(Shard, Observation)>,
 }
@@ -130,7 +131,7 @@ impl Shared {
 
     pub(super) fn keep_pod_output(&mut self, node: usize, line: &str) {
         if let Some(container) = self.pods.as_mut().and_then(|pods| pods.containers.get_mut(&node)) {
-            container.outputs[0].push(std::time::Duration::from_nanos(self.linux.now()), line);
+            container.output.push(std::time::Duration::from_nanos(self.linux.now()), line);
         }
     }
 
@@ -167,7 +168,7 @@ impl BinaryWorld {
             holders: BTreeMap::new(),
             node_ports: BTreeMap::new(),
             link_faults: Vec::new(),
-            struck_alone: BTreeSet::new(),
+            isolated_alone: BTreeSet::new(),
             translations: BTreeMap::new(),
             power_losses: BTreeMap::new(),
             moved_names: Vec::new(),
@@ -210,6 +211,8 @@ impl BinaryWorld {
         let mut orchestrator = pods.orchestrator.take().expect("steps are not nested");
         orchestrator.step(self);
         self.shared.pods().orchestrator = Some(orchestrator);
-        self.shared.pods().wakes_at.into_iter().for_each(|at| self.plan(at, Task::Orchestrate));
+        if let Some(at) = self.shared.pods().wakes_at {
+            self.plan(at, Task::Orchestrate);
+        }
     }
 }

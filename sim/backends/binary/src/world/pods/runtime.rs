@@ -137,7 +137,8 @@ impl Runtime for BinaryWorld {
     }
 
     fn output(&self, node: usize, is_previous: bool) -> &Output {
-        &self.shared.pod_container(node).expect("it is a node of a slot").outputs[usize::from(is_previous)]
+        let container = self.shared.pod_container(node).expect("it is a node of a slot");
+        if is_previous { &container.previous_output } else { &container.output }
     }
 
     fn transfer(&mut self, handle: Handle) -> &mut Transfer {
@@ -145,7 +146,9 @@ impl Runtime for BinaryWorld {
     }
 
     fn kill_command(&mut self, handle: Handle) {
-        self.job_of(handle).into_iter().for_each(|job| self.shared.linux.kill_leader(job));
+        if let Some(job) = self.job_of(handle) {
+            self.shared.linux.kill_leader(job);
+        }
     }
 
     fn has_open_output(&self, handle: Handle) -> bool {
@@ -167,7 +170,7 @@ impl Runtime for BinaryWorld {
         shared.hosts.push(Host { name: names[0].clone(), zone: String::new(), region: String::new(), ip });
         shared.pods().slots.insert(host, None);
         let first = self.add_containers(host, names, true);
-        self.name_servers.add(&mut self.shared.linux.net, 1);
+        self.dns_servers.add(&mut self.shared.linux.net, 1);
         first
     }
 
@@ -222,8 +225,8 @@ impl Runtime for BinaryWorld {
     fn start_container(&mut self, node: usize, sandbox: Sandbox, command: Command) {
         let stop_signal = crate::signal_number(&sandbox.image.config.stop_signal);
         let container = self.shared.pods().containers.entry(node).or_default();
-        let outputs = [Output::default(), std::mem::take(&mut container.outputs[0])];
-        *container = PodContainer { command, stop_signal, outputs, ..PodContainer::default() };
+        let previous_output = std::mem::take(&mut container.output);
+        *container = PodContainer { command, stop_signal, previous_output, ..PodContainer::default() };
         self.shared.linux.replace_container(node, sandbox);
         self.start(node, Data::Kept);
     }

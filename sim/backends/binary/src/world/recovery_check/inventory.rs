@@ -1,14 +1,14 @@
 //! Compares the user's own data in each data node with its state before the first fault. The workload checks only its own keys, so it
 //! would pass a backup of the wrong database.
 
-use crate::roll_call::{Answer, Question, Way};
+use crate::roll_call::{Answer, Question, QuestionRoute};
 use crate::world::BinaryWorld;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Address, Request};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A flaw names this many parts.
+/// A problem names this many parts.
 const NAMED: usize = 3;
 
 type Counts = BTreeMap<String, u64>;
@@ -16,7 +16,7 @@ type Checksums = BTreeMap<String, String>;
 
 #[derive(Clone, Default)]
 pub(super) struct Inventories {
-    /// The questions that the roll calls ask only if the scenario demands that.
+    /// The questions that the recovery checks ask only if the scenario demands that.
     pub(super) questions: Vec<Question>,
     /// The first and the latest answer to each question.
     answers: BTreeMap<usize, [Counts; 2]>,
@@ -54,13 +54,17 @@ impl Inventories {
     }
 
     fn add_checksums(&mut self, at: usize, checksums: &Checksums) {
-        let latest = &mut self.checksums.entry(at).or_default()[usize::from(self.is_restored)];
+        let [before, after] = self.checksums.entry(at).or_default();
+        let latest = if self.is_restored { after } else { before };
         let changed = latest.iter().filter(|(name, sum)| checksums.get(*name).is_some_and(|it| it != *sum));
         self.changing.extend(changed.map(|(name, _)| name.clone()));
-        // A restore may still be filling a table, which is no sign of a writer.
-        let counts = self.answers.get(&at).filter(|_| self.is_restored);
         latest.clone_from(checksums);
-        latest.retain(|name, _| counts.is_none_or(|[first, now]| first.get(name) == now.get(name)));
+        // A restore may still be filling a table, which is no sign of a writer.
+        if self.is_restored
+            && let Some([first, now]) = self.answers.get(&at)
+        {
+            latest.retain(|name, _| first.get(name) == now.get(name));
+        }
     }
 
     /// Returns a table that no writer changes, and whose rows differ after the restore although their number is the same.
@@ -91,8 +95,8 @@ impl Inventories {
 }
 
 impl BinaryWorld {
-    pub(in crate::world) fn add_inventories_to_roll_calls(&mut self) {
-        let mut questions = std::mem::take(&mut self.roll.inventories.questions);
+    pub(in crate::world) fn add_inventories_to_recovery_checks(&mut self) {
+        let mut questions = std::mem::take(&mut self.recovery.inventories.questions);
         // Outside containers, only the clients have a login.
         if let Some(client) = self.programs.values().find_map(|it| it.built_in.as_ref())
             && questions.is_empty()
@@ -111,23 +115,23 @@ impl BinaryWorld {
                 ))
             }));
         }
-        self.roll.questions = self.roll.questions.iter().cloned().chain(questions).collect();
+        self.recovery.questions = self.recovery.questions.iter().cloned().chain(questions).collect();
     }
 
     pub(in crate::world) fn see_inventory(&mut self, ticket: u64, counts: &Counts, checksums: &Checksums) {
-        if let Some(at) = self.roll.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
-            self.roll.inventories.add(at as usize, counts, !self.has_had_fault);
-            self.roll.inventories.add_checksums(at as usize, checksums);
+        if let Some(at) = self.recovery.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
+            self.recovery.inventories.add(at as usize, counts, !self.has_had_fault);
+            self.recovery.inventories.add_checksums(at as usize, checksums);
         }
     }
 
     pub(in crate::world) fn expect_restored_contents(&mut self) {
-        self.roll.inventories.is_restored = true;
+        self.recovery.inventories.is_restored = true;
     }
 
     /// Returns the reason if no data node has shown any data before the first fault.
     pub(in crate::world) fn lack_of_inventory(&self) -> Option<String> {
-        let Inventories { answers, refusal, .. } = &self.roll.inventories;
+        let Inventories { answers, refusal, .. } = &self.recovery.inventories;
         let why = match answers.is_empty() {
             true => refusal.as_deref().unwrap_or("only a built-in client can list it"),
             false => "the deployment starts without any",
@@ -141,7 +145,7 @@ impl BinaryWorld {
 }
 
 pub(super) fn is_inventory(question: &Question) -> bool {
-    matches!(question.way, Way::Connect(_, Request::Inventory(_)))
+    matches!(question.way, QuestionRoute::Connect(_, Request::Inventory(_)))
 }
 
 #[cfg(test)]
