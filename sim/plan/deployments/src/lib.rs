@@ -1,12 +1,13 @@
 //! Turns a deployment of real programs into what the world of [`firedrill_binary`] runs. No model takes part.
 //!
 //! There are three kinds: a [`compose`] project, manifests for [`kubernetes`], and a description of installed [`programs`]. Each is a
-//! [`RealSystem`]. The first two say nothing about roles, so a `survey` starts them once while `discovery` watches. Each kind gives a
+//! [`RealSystem`]. The first two say nothing about roles, so `first_start` starts them once while `discovery` watches. Each kind gives a
 //! `topology`, which is all that the drills need.
 
 pub mod compose;
 mod containers;
 mod discovery;
+mod first_start;
 pub mod host;
 pub mod images;
 pub mod installed;
@@ -16,20 +17,26 @@ pub mod passwords;
 pub mod programs;
 mod quoted;
 mod real_programs;
+#[doc(hidden)]
+pub mod recovery_check;
 pub mod redis_text;
-pub mod roll_call;
 #[doc(hidden)]
 pub mod size;
 mod slots;
-mod survey;
 #[doc(hidden)]
 pub mod topology;
 
 #[doc(hidden)]
 pub use containers::Containers;
+pub use first_start::{keeping_discovery, keeping_discovery as keeping_survey};
 pub use quoted::read_unquoted;
 pub use real_programs::{Findings, RealPrograms};
-pub use survey::keeping_survey;
+
+/// Turns the field `whole` of the server profiles into the questions of a recovery check.
+pub mod roll_call {
+    #[doc(hidden)]
+    pub use crate::recovery_check::{consoles_for_programs, questions_for_programs, takes_connections};
+}
 
 use firedrill_checkers::measure::Voters;
 use firedrill_contract::units::Span;

@@ -17,12 +17,12 @@ pub struct Findings {
     #[doc(hidden)]
     pub project: String,
     pub passwords: BTreeSet<String>,
-    /// The processes of each container at the end of a survey.
+    /// The processes of each container at the end of the discovery.
     pub(crate) processes: Vec<Vec<firedrill_binary::Running>>,
-    /// The containers in which a survey has seen a database, even if it has failed.
+    /// The containers in which the discovery has seen a database, even if it has failed.
     pub(crate) databases: Vec<String>,
-    pub(crate) survey: Option<compose::Survey>,
-    pub(crate) survey_of_pods: Option<kubernetes::Survey>,
+    pub(crate) discovered_project: Option<compose::DiscoveredProject>,
+    pub(crate) discovered_pods: Option<kubernetes::DiscoveredCluster>,
 }
 
 impl Findings {

@@ -2,13 +2,13 @@
 //!
 //! Every run reads the user's files again, and `plan` turns them into containers. At their `start`, the module
 //! `discovery` finds the servers and their logins. A scenario therefore holds no password. Its `description`
-//! only lists the containers with their roles, which a first start, the `survey`, has found.
+//! only lists the containers with their roles, which the first start has `discovered`.
 
 mod description;
+mod discovered;
 mod plan;
 mod real_time;
 mod start;
-mod survey;
 
 pub use super::discovery::application::ManagedDatabase;
 #[doc(hidden)]
@@ -16,7 +16,7 @@ pub use super::discovery::hints::check_hints;
 pub use super::discovery::nodes::{Node, NodeRole};
 pub use crate::programs::application::TestedApplication;
 pub use description::Config;
-pub use survey::Survey;
+pub use discovered::{DiscoveredProject, DiscoveredProject as Survey};
 
 use crate::{RealPrograms, RealSystem};
 use firedrill_binary::Container;
@@ -42,7 +42,7 @@ const CONTAINERS_MAX: usize = 100;
 
 impl Config {
     /// Returns the project with the containers that its files have now, none of which has a role yet.
-    pub(crate) fn before_survey(&self) -> Result<Config, String> {
+    pub(crate) fn before_discovery(&self) -> Result<Config, String> {
         Ok(Config { containers: Plan::read(self)?.nodes(), shards: Vec::new(), ..self.clone() })
     }
 
@@ -55,15 +55,15 @@ impl Config {
     }
 
     /// Starts only the databases, to learn whether one of them gets a standby. The application, which may take long, then starts once.
-    pub(crate) fn survey_of_databases(&self) -> Option<Config> {
+    pub(crate) fn discover_databases(&self) -> Option<Config> {
         let plan = || Plan::read(self).ok()?.only_databases();
         let config = Config { containers: plan()?.nodes(), shards: Vec::new(), ..self.clone() };
         let programs =
             |layout: &Layout<NoModel>| config.programs_of(plan().ok_or("a file has changed")?, layout);
-        Some(crate::survey::start(&config, &programs).ok()?.1.survey?.config)
+        Some(crate::first_start::start(&config, &programs).ok()?.1.discovered_project?.config)
     }
 
-    fn is_surveyed(&self) -> bool {
+    fn has_roles(&self) -> bool {
         self.containers.iter().any(|node| node.role == NodeRole::Data)
     }
 
@@ -160,7 +160,7 @@ impl RealSystem for Config {
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |node: &Node| usize::from(node.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
-            || !self.is_surveyed()
+            || !self.has_roles()
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `compose` needs its `files` and `containers` as `firedrill new --from compose.yaml --real` writes them";

@@ -1,12 +1,12 @@
 //! Lets the discovery watch the containers of a plan while they start.
 
 use super::plan::{self, Plan};
-use super::{Config, Node, Survey};
+use super::{Config, DiscoveredProject, Node};
 use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::watch::{self, Memory, Watch};
 use crate::discovery::{Instance, Presence, Subject};
-use crate::survey::Seen;
+use crate::first_start::Seen;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_compose::Restart;
 use std::cell::RefCell;
@@ -66,12 +66,12 @@ pub(super) fn prepare(
         ..Findings::default()
     });
     let start = Rc::new(Start { plan, config, subject, clients, findings });
-    if start.config.continues_survey || !start.config.is_surveyed() {
+    if start.config.continues_survey || !start.config.has_roles() {
         let first = start.clone();
         let second = start.clone();
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
-            Box::new(move |world| Ok(Box::new(first.survey(world)?))),
+            Box::new(move |world| Ok(Box::new(first.find_roles(world)?))),
             Box::new(move |world, seen| second.watch(world, Some(Seen::from(seen)))),
         ));
     }
@@ -102,7 +102,7 @@ impl Start {
     }
 
     /// Finds the roles, as if no drills existed.
-    fn survey(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+    fn find_roles(&self, world: &mut dyn Startup) -> Result<Seen, String> {
         let plan = &self.plan;
         let findings = &mut *self.findings.borrow_mut();
         let subject = Subject { nodes: plan.nodes(), shards: Vec::new(), ..self.subject.clone() };
@@ -110,9 +110,9 @@ impl Start {
         let formation = watch.await_cluster();
         findings.databases = watch.containers_with_databases();
         let mut formation = formation?;
-        // The survey begins again with a standby, so the checks can wait until then.
+        // The discovery begins again with a standby, so the checks can wait until then.
         let single = watch.single_database(&formation).filter(|_| {
-            !self.config.is_surveyed()
+            !self.config.has_roles()
                 && self.config.managed.is_none()
                 && plan.has_own_network(formation.first_target())
         });
@@ -123,16 +123,17 @@ impl Start {
         if single.is_none() {
             watch.compare_members(&mut formation, plan.scripts())?;
         }
-        watch.survey_size(&mut formation)?;
+        watch.discover_size(&mut formation)?;
         findings.processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
-        let mut survey = Survey::new(plan, &subject, &self.config, &formation, &findings.software);
-        survey.config.managed = single.or(survey.config.managed);
+        let mut discovered =
+            DiscoveredProject::new(plan, &subject, &self.config, &formation, &findings.software);
+        discovered.config.managed = single.or(discovered.config.managed);
         let memory = watch.memory;
-        findings.survey = Some(survey);
+        findings.discovered_project = Some(discovered);
         Ok(Seen::new(formation, memory, findings))
     }
 
-    /// Whether a survey has found what the drills expect. The files may have changed since those were written.
+    /// Whether the discovery has found what the drills expect. The files may have changed since those were written.
     fn agrees_with(&self, found: &Config) -> bool {
         let role = |it: &Node| (it.role, it.port, it.shard, it.product.clone());
         let own = &self.config;
@@ -145,7 +146,7 @@ impl Start {
     fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
         let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
-        let agrees = findings.survey.as_ref().is_some_and(|it| self.agrees_with(&it.config));
+        let agrees = findings.discovered_project.as_ref().is_some_and(|it| self.agrees_with(&it.config));
         let mut watch = Watch::new(world, &self.subject, self.clients.clone(), &mut findings.passwords);
         watch.memory = memory.unwrap_or_default();
         let formation = match formed.filter(|_| agrees) {

@@ -140,13 +140,13 @@ impl ProjectHints {
         self.scripts.iter().map(move |(name, (_, text))| (format!("the check {name}"), digest(text)))
     }
 
-    /// Applies what the drills have stored. `is_surveyed` is false while they are being written.
+    /// Applies what the drills have stored. `has_roles` is false while they are being written.
     pub(crate) fn settle_checks(
         &mut self,
         stored: Option<&TestedApplication>,
-        is_surveyed: bool,
+        has_roles: bool,
     ) -> Result<(), String> {
-        if is_surveyed && !self.invariant.is_empty() && stored.is_none_or(|it| !it.has_invariant) {
+        if has_roles && !self.invariant.is_empty() && stored.is_none_or(|it| !it.has_invariant) {
             return Err(format!(
                 "the hint `invariant` was added after the drills were written: {HOW_TO_UPDATE}"
             ));
@@ -157,7 +157,7 @@ impl ProjectHints {
                 self.test.extend(stored.test.iter().cloned());
                 self.invariant.extend(stored.invariant.iter().cloned());
             }
-            _ if !is_surveyed || stored.is_some() == self.tests_application() => {}
+            _ if !has_roles || stored.is_some() == self.tests_application() => {}
             // In drills without `tested_application`, the check takes the place of the database's client.
             (None, [check]) if self.test.is_empty() && self.client.is_none() => {
                 self.client = Some(ClientProgram::BuiltIn(client_of(check)?.into()));

@@ -105,12 +105,12 @@ fn values<'a>(options: &'a Options, name: &str) -> impl Iterator<Item = &'a Stri
 
 impl Risk {
     fn found_in<'a>(&self, options: &'a Options) -> Option<&'a str> {
-        let is_cured = self
+        let is_fixed = self
             .unless
             .as_ref()
-            .is_some_and(|cure| values(options, &self.option).any(|it| cure.whole.is_match(it)));
+            .is_some_and(|fix| values(options, &self.option).any(|it| fix.whole.is_match(it)));
         let found =
-            values(options, &self.option).find_map(|it| self.is.whole.captures(it)).filter(|_| !is_cured)?;
+            values(options, &self.option).find_map(|it| self.is.whole.captures(it)).filter(|_| !is_fixed)?;
         Some(found.get(1).or(found.get(0))?.as_str())
     }
 }
@@ -134,9 +134,9 @@ impl Audit {
         };
         let scripts = Vec::from_iter(scripts.iter().map(|(name, text)| (name, code(text))));
         let warning = |risk: &RiskInScript| {
-            let is_cured = |text| risk.unless.as_ref().is_some_and(|cure| cure.anywhere.is_match(text));
+            let is_fixed = |text| risk.unless.as_ref().is_some_and(|fix| fix.anywhere.is_match(text));
             let (name, _) =
-                scripts.iter().find(|(_, text)| risk.has.anywhere.is_match(text) && !is_cured(text))?;
+                scripts.iter().find(|(_, text)| risk.has.anywhere.is_match(text) && !is_fixed(text))?;
             Some(format!("{name} {}", risk.means))
         };
         self.scripts.iter().filter_map(warning).collect()
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_has_a_risk_only_outside_its_comments_and_without_the_cure() {
+    fn a_script_has_a_risk_only_outside_its_comments_and_without_the_fix() {
         let wipe = "rm -rf $PGDATA/*\npg_basebackup -R -D $PGDATA";
         for (folder, risky, sound) in [
             ("postgresql", wipe, &*format!("if [ ! -s $PGDATA/PG_VERSION ]; then\n{wipe}\nfi")),

@@ -29,10 +29,10 @@ use std::time::Duration;
 pub(crate) const HOW_TO_UPDATE: &str =
     "run `firedrill new --update --real --out FOLDER` for the folder of the drills";
 
-/// The containers that are watched, and what an earlier survey has found about them.
+/// The containers that are watched, and what an earlier discovery has found about them.
 #[derive(Clone, Default)]
 pub(crate) struct Subject {
-    /// Both lists are in the order of the world's nodes. The nodes have no roles in the survey itself.
+    /// Both lists are in the order of the world's nodes. The nodes have no roles in the discovery itself.
     pub(crate) instances: Vec<Instance>,
     pub(crate) nodes: Vec<Node>,
     pub(crate) hints: ProjectHints,
@@ -90,19 +90,19 @@ pub(crate) enum Presence {
 }
 
 impl Subject {
-    pub(crate) fn is_surveyed(&self) -> bool {
+    pub(crate) fn has_roles(&self) -> bool {
         self.nodes.iter().any(|node| node.role == NodeRole::Data)
     }
 
-    /// Takes the files, and the date that the drills have. A survey chooses the date itself.
+    /// Takes the files, and the date that the drills have. The discovery chooses the date itself.
     pub(crate) fn with_texts(
         self,
         texts: certificates::Texts,
         stored: Option<&str>,
     ) -> Result<Subject, String> {
         let certificates = certificates::Certificates::of(&texts);
-        let given = if self.is_surveyed() { stored } else { self.hints.date.as_deref() };
-        let chosen = certificates.date().filter(|_| !self.is_surveyed());
+        let given = if self.has_roles() { stored } else { self.hints.date.as_deref() };
+        let chosen = certificates.date().filter(|_| !self.has_roles());
         Ok(Subject {
             date: given.map(certificates::read_date).transpose()?.or(chosen),
             texts,

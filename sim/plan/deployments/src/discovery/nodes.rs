@@ -1,4 +1,4 @@
-//! Defines what a survey stores about each container.
+//! Defines what the discovery stores about each container.
 
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::settings;

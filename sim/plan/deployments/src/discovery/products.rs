@@ -30,7 +30,7 @@ fn check(product: &Product) -> Result<(), String> {
         monitor.map_err(|it| placed(&product.status, "status", it))?;
     }
     super::audit::Audit::of(product)?;
-    crate::roll_call::questions(product, &Default::default())?;
+    crate::recovery_check::questions(product, &Default::default())?;
     match client(product)? {
         Some(ClientProgram::BuiltIn(client)) => client.settings(&Variables::default()).map(drop),
         Some(program) => program.check(&ClientSetting::default()),

@@ -224,14 +224,14 @@ fn is_used(product: &Product, formation: &Formation) -> bool {
 }
 
 pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
-    let mut flaws = BTreeMap::<&String, Vec<String>>::new();
+    let mut problems = BTreeMap::<&String, Vec<String>>::new();
     formation
-        .flaws
+        .problems
         .iter()
-        .for_each(|(node, flaw)| flaws.entry(flaw).or_default().push(nodes[*node].name.clone()));
-    let flaws = flaws.into_iter().map(|(flaw, names)| {
+        .for_each(|(node, problem)| problems.entry(problem).or_default().push(nodes[*node].name.clone()));
+    let problems = problems.into_iter().map(|(problem, names)| {
         format!(
-            "before any fault, {}{} {flaw}",
+            "before any fault, {}{} {problem}",
             if names.len() > 1 { "each of " } else { "" },
             listed(&names)
         )
@@ -250,7 +250,7 @@ let hint = subject.wording().hint("role: service");
         )
     });
     let alone = formation.with_role(NodeRole::Data).len() == 1 && subject.managed.is_none();
-    flaws
+    problems
         .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
         .chain(other_databases(subject, nodes, formation))

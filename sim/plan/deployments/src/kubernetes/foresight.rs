@@ -1,5 +1,5 @@
-//! Tells from the manifests which pods they will start. If that proves right, the survey has had the layout of the runs, and the first
-//! seed continues from it. Any other pod still gets a slot during the survey, and the cluster then starts again.
+//! Tells from the manifests which pods they will start. If that proves right, the discovery has had the layout of the runs, and the first
+//! seed continues from it. Any other pod still gets a slot during the discovery, and the cluster then starts again.
 
 use super::manifests::Manifests;
 use super::{CONTAINERS_MAX, Config, Container};
@@ -58,7 +58,7 @@ impl Config {
         own.eq(others)
     }
 
-    /// Returns the system as its survey has known it.
+    /// Returns the system as its discovery has known it.
     pub(super) fn without_roles(&self) -> Config {
         let plain = |it: &Container| Container {
             role: NodeRole::Service,
@@ -71,7 +71,7 @@ impl Config {
         Config { containers, shards: Vec::new(), service: None, ..self.clone() }
     }
 
-    /// Whether a survey has found what these drills expect. The manifests may have changed since those were written.
+    /// Whether the discovery has found what these drills expect. The manifests may have changed since those were written.
     pub(super) fn agrees_with(&self, found: &Config) -> bool {
         let role = |it: &Container| (it.role, it.port, it.shard, it.product.clone());
         self.containers.iter().map(role).eq(found.containers.iter().map(role))

@@ -136,7 +136,7 @@ impl Manifests {
         manifests.catalog = catalog_beside(&config.files)?;
         let Hints { project, place, .. } = &mut manifests.hints;
         project.read_files(&config.files, place, Wording::Manifests)?;
-        project.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
+        project.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
         project.read_scripts(&config.files)?;
         Ok(manifests)
     }

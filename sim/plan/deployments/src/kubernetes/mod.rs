@@ -2,10 +2,11 @@
 //!
 //! Every run reads the `manifests` again. `programs` joins the `control_plane` and the images, and `firedrill-kubelet` runs the pods.
 //! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
-//! containers that a first start, the `survey`, has shown. A single database can get a `standby`.
+//! containers that the first start has `discovered`. A single database can get a `standby`.
 
 mod control_plane;
 mod description;
+mod discovered;
 mod foresight;
 mod hints;
 mod manifests;
@@ -16,14 +17,13 @@ mod readiness;
 mod services;
 mod standby;
 mod start;
-mod survey;
 
 pub use description::{Config, Container};
+pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
 #[doc(hidden)]
 pub use manifests::{reason_to_skip, separate_secrets};
 #[doc(hidden)]
 pub use namespace::check_namespace;
-pub use survey::{PodFacts, SeenPod, Survey};
 
 use super::discovery::nodes::NodeRole;
 use crate::slots::shard_of_key;
@@ -49,7 +49,7 @@ fn identity_of(slot: &Slot) -> Ipv4Addr {
 
 impl Config {
     /// Returns the system with the containers that can be foreseen, and with the size of the cluster that the hints ask for.
-    pub(crate) fn before_survey(&self) -> Result<Config, String> {
+    pub(crate) fn before_discovery(&self) -> Result<Config, String> {
         let manifests = Manifests::read(self)?;
         let mut config = manifests.hints.applied_to(self)?;
         config.check_size()?;
@@ -62,7 +62,7 @@ impl Config {
         self.namespace.as_deref().unwrap_or("default")
     }
 
-    fn is_surveyed(&self) -> bool {
+    fn has_roles(&self) -> bool {
         self.containers.iter().any(|container| container.role == NodeRole::Data)
     }
 
@@ -101,7 +101,7 @@ impl Config {
         let mut slots: Vec<Slot> = self.containers.chunk_by(|a, b| a.pod == b.pod).map(slot).collect();
         // The spares follow the control plane and the kubelets. A pod with a generated name has none.
         next_node += PROCESSES.len() + usize::from(self.nodes);
-        // A survey does not know the data nodes yet, so it sets a spare aside for each pod that could be one.
+        // The discovery does not know the data nodes yet, so it sets a spare aside for each pod that could be one.
         let may_need = |it: &&mut Slot| it.is_checked || self.continues_survey;
         for slot in
             slots.iter_mut().filter(may_need).filter(|it| it.group.ends_with(&format!("/{}", it.names[0])))
@@ -187,7 +187,7 @@ impl RealSystem for Config {
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |it: &Container| usize::from(it.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
-            || !self.is_surveyed()
+            || !self.has_roles()
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";

@@ -46,7 +46,7 @@ fn common_value(wishes: &[&Value]) -> Option<Option<String>> {
     [None].into_iter().chain(others.map(Some)).find(|it| wishes.iter().all(|wish| meets(wish, it.as_deref())))
 }
 
-/// Gives the zones the names that pods select. They stay apart, so that the loss of a zone strikes the pods which it would strike.
+/// Gives the zones the names that pods select. They stay apart, so that the loss of a zone hits the same pods as in production.
 fn zone_names(wishes: &[&Value], zones: u8) -> Vec<String> {
     let lists =
         Vec::from_iter(wishes.iter().filter(|it| it["operator"] == "In").map(|it| it["values"].texts()));

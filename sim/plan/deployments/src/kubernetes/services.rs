@@ -132,7 +132,7 @@ pub(super) fn place_of_clients(cluster: &Cluster, config: &Config) -> Option<Str
     }
 }
 
-/// Sends the clients through the Service that the survey has chosen, or chooses one in the survey itself.
+/// Sends the clients through the Service that the discovery has chosen, or chooses one in the discovery itself.
 pub(super) fn choose(
     watch: &mut Watch<'_>,
     formation: &mut Formation,
@@ -144,7 +144,7 @@ pub(super) fn choose(
         return Ok(());
     }
     if matches!(formation.route, Route::Hinted | Route::Application)
-        || config.is_surveyed() && config.service.is_none()
+        || config.has_roles() && config.service.is_none()
     {
         return Ok(());
     }

@@ -2,13 +2,15 @@
 
 use super::manifests::Manifests;
 use super::readiness::{await_pods, get};
-use super::{Config, Container, Survey, hints, identity_of, namespace, programs, services, standby};
+use super::{
+    Config, Container, DiscoveredCluster, hints, identity_of, namespace, programs, services, standby,
+};
 use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{self, Formation, Memory, Watch};
 use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject};
-use crate::survey::Seen;
+use crate::first_start::Seen;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
@@ -74,7 +76,7 @@ pub(super) fn prepare(
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
             Box::new(move |world| {
-                Ok(Box::new(first.survey(world).map_err(|why| first.explained(why, world))?))
+                Ok(Box::new(first.find_roles(world).map_err(|why| first.explained(why, world))?))
             }),
             Box::new(move |world, seen| {
                 second.watch(world, Some(Seen::from(seen))).map_err(|why| second.explained(why, world))
@@ -105,7 +107,7 @@ impl Start {
     }
 
     /// Finds the roles, as if no drills existed.
-    fn survey(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+    fn find_roles(&self, world: &mut dyn Startup) -> Result<Seen, String> {
         let manifests = &self.manifests;
         let config = self.config.without_roles();
         let findings = &mut *self.findings.borrow_mut();
@@ -115,16 +117,17 @@ impl Start {
         let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
         let mut formation = discover(&mut watch, &config, not_ready.clone(), &mut findings.software)?;
         watch.compare_members(&mut formation, manifests.scripts())?;
-        watch.survey_size(&mut formation)?;
+        watch.discover_size(&mut formation)?;
         let cluster = cluster_of(watch.world);
-        let mut survey = Survey::new(cluster, &subject, &config, &formation, &findings.software);
-        survey.warnings.splice(0..0, blocked_traffic(cluster, &[false]));
-        complete(&mut survey, manifests, not_ready.as_deref())?;
-        survey.with_standby = watch
+        let mut discovered =
+            DiscoveredCluster::new(cluster, &subject, &config, &formation, &findings.software);
+        discovered.warnings.splice(0..0, blocked_traffic(cluster, &[false]));
+        complete(&mut discovered, manifests, not_ready.as_deref())?;
+        discovered.with_standby = watch
             .single_database(&formation)
-            .and_then(|it| standby::planned(&survey.config, it, (cluster, manifests)));
+            .and_then(|it| standby::planned(&discovered.config, it, (cluster, manifests)));
         let memory = watch.memory;
-        findings.survey_of_pods = Some(survey);
+        findings.discovered_pods = Some(discovered);
         Ok(Seen::new(formation, memory, findings))
     }
 
@@ -133,7 +136,7 @@ impl Start {
         let config = &self.config;
         let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
-        let agrees = findings.survey_of_pods.as_ref().is_some_and(|it| config.agrees_with(&it.config));
+        let agrees = findings.discovered_pods.as_ref().is_some_and(|it| config.agrees_with(&it.config));
         let not_ready = if agrees { None } else { await_pods(world, &self.manifests, config)? };
         let mut subject = self.subject.clone();
         add_instances(&mut subject, cluster_of(world))?;
@@ -185,30 +188,34 @@ fn blocked_traffic(cluster: &Cluster, origins: &[bool]) -> Option<String> {
     })
 }
 
-/// Adds to a survey what only the manifests tell, and the reason why a pod is not ready.
-fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>) -> Result<(), String> {
-    survey.pods.rolling_workloads.retain(|name| manifests.rolls(name));
-    survey.pods.ready_time.0 += manifests
+/// Adds to the discovery what only the manifests tell, and the reason why a pod is not ready.
+fn complete(
+    discovered: &mut DiscoveredCluster,
+    manifests: &Manifests,
+    not_ready: Option<&str>,
+) -> Result<(), String> {
+    discovered.pods.rolling_workloads.retain(|name| manifests.rolls(name));
+    discovered.pods.ready_time.0 += manifests
         .workloads()
         .filter_map(|it| it["spec"]["minReadySeconds"].seconds())
         .max()
         .unwrap_or_default();
-    survey.assumed.extend(
+    discovered.assumed.extend(
         manifests
             .has_hooks()
             .then(|| "the hooks of `helm install` are applied together with the other objects".to_owned()),
     );
-    survey.warnings.splice(0..0, namespace::misplaced_service(manifests));
-    survey.config.starts_degraded |= not_ready.is_some();
-    survey.warnings.extend(not_ready.map(Sentence::without_last_lines).map(str::to_owned));
-    survey.config.digests = programs::digests(&survey.config, manifests)?;
-    survey.left_out = manifests.left_out.clone();
+    discovered.warnings.splice(0..0, namespace::misplaced_service(manifests));
+    discovered.config.starts_degraded |= not_ready.is_some();
+    discovered.warnings.extend(not_ready.map(Sentence::without_last_lines).map(str::to_owned));
+    discovered.config.digests = programs::digests(&discovered.config, manifests)?;
+    discovered.left_out = manifests.left_out.clone();
     Ok(())
 }
 
 /// Describes the containers of all slots. Those that were not foreseen follow the other nodes of the layout, which are not looked at.
 fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String> {
-    let is_surveyed = subject.is_surveyed();
+    let has_roles = subject.has_roles();
     for slot in cluster.slots() {
         let end = slot.first_node + slot.names.len();
         subject.instances.resize(end, Instance::absent());
@@ -223,7 +230,7 @@ fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String>
             subject.pod_addresses.extend(
                 slot.pod["status"]["podIP"].text().parse::<std::net::Ipv4Addr>().map(|ip| (node, ip)),
             );
-            if !is_surveyed {
+            if !has_roles {
                 let Instance { name, image, .. } = subject.instances[node].clone();
                 subject.nodes[node] = Node {
                     name,

@@ -23,7 +23,7 @@ pub(crate) struct Folder {
     pub prepare: Vec<Statement>,
     pub logs: Vec<String>,
     pub log_keeps: Formula,
-    pub steps: Vec<Step>,
+    pub steps: Vec<WorkRule>,
     pub limits: Vec<Limit>,
 }
 
@@ -57,9 +57,10 @@ pub(crate) struct Statement {
     pub when: Option<Formula>,
 }
 
+/// An entry of `steps`: a kind of work that takes time, the events with which it begins, and the bytes that it moves.
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Step {
+#[serde(deny_unknown_fields, expecting = "struct Step")]
+pub(crate) struct WorkRule {
     pub work: WorkKind,
     #[serde(default)]
     pub logs: Vec<String>,

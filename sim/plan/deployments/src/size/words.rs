@@ -9,7 +9,7 @@ use firedrill_contract::units::Span;
 /// A smaller setting or volume is no sign of a size that would change a recovery.
 const WORTH_SUGGESTING: u64 = 1 << 30;
 
-/// The result of a survey for the size of the data.
+/// The result of the discovery for the size of the data.
 #[derive(Clone, Default)]
 pub(crate) struct Findings {
     pub size: Size,
@@ -77,18 +77,21 @@ impl Estimate<'_> {
         if self.folder.place.is_empty() {
             return Ok(format!("{SMALL}. `--data-size` does not cover this server"));
         }
-        let mut signs = Vec::new();
-        for sign in &self.folder.suggests {
-            signs.push((format!("`{}`", sign.setting), self.bytes(&sign.bytes)?.into_iter().flatten().max()));
+        let mut capacities = Vec::new();
+        for source in &self.folder.suggests {
+            capacities.push((
+                format!("`{}`", source.setting),
+                self.bytes(&source.bytes)?.into_iter().flatten().max(),
+            ));
         }
-        signs.push((
+        capacities.push((
             "the memory limit".to_owned(),
             self.nodes.iter().filter_map(|it| it.memory_limit).max().filter(|_| self.folder.in_memory),
         ));
-        signs.push(("a volume".to_owned(), volume));
-        Ok(match signs.into_iter().find(|(_, bytes)| *bytes >= Some(WORTH_SUGGESTING)) {
-            Some((sign, Some(bytes))) => format!(
-                "{SMALL}, although {sign} has room for {} (`--data-size {}GiB` tests that)",
+        capacities.push(("a volume".to_owned(), volume));
+        Ok(match capacities.into_iter().find(|(_, bytes)| *bytes >= Some(WORTH_SUGGESTING)) {
+            Some((source, Some(bytes))) => format!(
+                "{SMALL}, although {source} has room for {} (`--data-size {}GiB` tests that)",
                 data_size(bytes),
                 bytes >> 30
             ),

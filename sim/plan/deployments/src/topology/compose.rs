@@ -1,7 +1,7 @@
 //! Gives the topology of a Compose project.
 
 use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
-use crate::compose::{Config, Node, Survey};
+use crate::compose::{Config, DiscoveredProject, Node};
 use firedrill_checkers::text::plural;
 
 fn member(node: &Node) -> Member {
@@ -31,29 +31,34 @@ impl From<&Config> for Topology {
     }
 }
 
-impl From<Survey> for FirstStart {
-    fn from(survey: Survey) -> FirstStart {
+impl From<DiscoveredProject> for FirstStart {
+    fn from(discovered: DiscoveredProject) -> FirstStart {
         let mut topology = Topology {
-            alike: survey.alike,
-            first_primary: survey.primary,
-            asks_sentinels: survey.asks_sentinels,
-            ..Topology::from(&survey.config)
+            alike: discovered.alike,
+            first_primary: discovered.primary,
+            asks_sentinels: discovered.asks_sentinels,
+            ..Topology::from(&discovered.config)
         };
         for member in &mut topology.members {
-            member.stop_grace = survey.stop_graces.get(&member.name).copied().unwrap_or(survey.stop_grace);
-            member.has_restart_policy = !survey.without_restart.contains(&member.name);
+            member.stop_grace =
+                discovered.stop_graces.get(&member.name).copied().unwrap_or(discovered.stop_grace);
+            member.has_restart_policy = !discovered.without_restart.contains(&member.name);
         }
         FirstStart {
-            summary: format!("{} in {}", survey.software, plural(topology.members.len() as u64, "container")),
+            summary: format!(
+                "{} in {}",
+                discovered.software,
+                plural(topology.members.len() as u64, "container")
+            ),
             topology,
-            system: serde_json::json!({ "compose": survey.config }),
-            choices: survey.choices,
-            warnings: survey.warnings,
-            assumed: survey.assumed,
-            left_out: survey.left_out,
-            not_simulated: survey.not_simulated,
-            profile: survey.profile,
-            quorums: survey.quorums,
+            system: serde_json::json!({ "compose": discovered.config }),
+            choices: discovered.choices,
+            warnings: discovered.warnings,
+            assumed: discovered.assumed,
+            left_out: discovered.left_out,
+            not_simulated: discovered.not_simulated,
+            profile: discovered.profile,
+            quorums: discovered.quorums,
         }
     }
 }

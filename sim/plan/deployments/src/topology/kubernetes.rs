@@ -2,7 +2,7 @@
 
 use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
 use crate::RealSystem;
-use crate::kubernetes::{Config, Container, PodFacts, Survey};
+use crate::kubernetes::{Config, Container, DiscoveredCluster, PodFacts};
 use firedrill_checkers::text::plural;
 
 fn member(container: &Container) -> Member {
@@ -31,28 +31,28 @@ impl From<&Config> for Topology {
     }
 }
 
-impl From<Survey> for FirstStart {
-    fn from(survey: Survey) -> FirstStart {
+impl From<DiscoveredCluster> for FirstStart {
+    fn from(discovered: DiscoveredCluster) -> FirstStart {
         let pods =
-            survey.config.containers.iter().filter(|container| container.name == container.pod).count();
+            discovered.config.containers.iter().filter(|container| container.name == container.pod).count();
         FirstStart {
             topology: Topology {
-                platform: PlatformKind::Kubernetes(survey.pods),
-                with_standby: survey.with_standby.map(Box::new),
-                alike: survey.alike,
-                first_primary: survey.primary,
-                asks_sentinels: survey.asks_sentinels,
-                ..Topology::from(&survey.config)
+                platform: PlatformKind::Kubernetes(discovered.pods),
+                with_standby: discovered.with_standby.map(Box::new),
+                alike: discovered.alike,
+                first_primary: discovered.primary,
+                asks_sentinels: discovered.asks_sentinels,
+                ..Topology::from(&discovered.config)
             },
-            system: serde_json::json!({ "kubernetes": survey.config }),
-            summary: format!("{} in {}", survey.software, plural(pods as u64, "pod")),
-            choices: survey.choices,
-            warnings: survey.warnings,
-            assumed: survey.assumed,
-            left_out: survey.left_out,
-            not_simulated: survey.config.omissions,
-            profile: survey.profile,
-            quorums: survey.quorums,
+            system: serde_json::json!({ "kubernetes": discovered.config }),
+            summary: format!("{} in {}", discovered.software, plural(pods as u64, "pod")),
+            choices: discovered.choices,
+            warnings: discovered.warnings,
+            assumed: discovered.assumed,
+            left_out: discovered.left_out,
+            not_simulated: discovered.config.omissions,
+            profile: discovered.profile,
+            quorums: discovered.quorums,
         }
     }
 }

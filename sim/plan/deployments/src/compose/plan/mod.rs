@@ -136,7 +136,7 @@ impl Plan {
         let mut hints =
             ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose).map_err(hide)?;
         hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
-        hints.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
+        hints.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
         hints.read_scripts(&config.files)?;
         let catalog = catalog_beside(&config.files).map_err(hide)?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
@@ -224,7 +224,7 @@ impl Plan {
 
     /// Fails if the scenario's faults and checks would be about other containers than those that run.
     pub(super) fn check_against(&self, config: &Config) -> Result<(), String> {
-        if config.is_surveyed() && config.basis != self.basis() {
+        if config.has_roles() && config.basis != self.basis() {
             return Err(format!(
                 "a `stop_grace_period`, a hint, the folder of a server or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
             ));
@@ -232,7 +232,7 @@ impl Plan {
         let is_same = |(instance, node): (&Instance, &Node)| {
             (&instance.name, instance.address, &instance.hints.machine)
                 == (&node.name, node.address, &node.machine)
-                && instance.hints.role.is_none_or(|role| role == node.role || !config.is_surveyed())
+                && instance.hints.role.is_none_or(|role| role == node.role || !config.has_roles())
         };
         match self.instances.len() == config.containers.len()
             && self.instances.iter().zip(&config.containers).all(is_same)

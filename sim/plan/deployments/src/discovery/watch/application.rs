@@ -161,7 +161,7 @@ impl Watch<'_> {
     /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.
     pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
-            let warning = (!self.subject.is_surveyed()).then(|| self.untested_application(formation));
+            let warning = (!self.subject.has_roles()).then(|| self.untested_application(formation));
             formation.bypassed.extend(warning.flatten());
             return Ok(());
         }
@@ -203,7 +203,7 @@ impl Watch<'_> {
                 .filter(|it| !is_visible && tested.members.iter().any(|name| name == self.name(*it))),
         );
         if let Some(doubt) = tested.doubt.clone()
-            && self.subject.is_surveyed()
+            && self.subject.has_roles()
         {
             return Err(doubt);
         }
@@ -227,7 +227,7 @@ impl Watch<'_> {
         let workers = others.iter().filter(|it| self.world.bytes_sent(&[**it], &database) > Some(0));
         let all = Vec::from_iter(BTreeSet::from_iter(workers.chain(&plan.members).copied()));
         tested.members = all.iter().map(|it| self.name(*it).to_owned()).collect();
-        if !self.subject.is_surveyed() {
+        if !self.subject.has_roles() {
             let stores =
                 Vec::from_iter(formation.with_role(NodeRole::Data).iter().map(|it| it.product.purpose));
             tested.libraries = self.libraries_in(&all, &stores);

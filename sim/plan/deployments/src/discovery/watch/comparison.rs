@@ -1,4 +1,4 @@
-//! Looks once, in the survey, for weaknesses that the workload cannot show: data nodes that differ in their settings or in the user's
+//! Looks once, in the discovery, for weaknesses that the workload cannot show: data nodes that differ in their settings or in the user's
 //! own data, and ways to the data that the clients do not take.
 
 use super::{Formation, Route, Server, Watch};

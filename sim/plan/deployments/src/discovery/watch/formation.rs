@@ -36,12 +36,12 @@ pub(crate) struct Formation {
     pub(crate) follows_application: bool,
     pub(crate) timing: Timing,
     /// The ways in which the cluster is incomplete, each with the node that shows it.
-    pub(crate) flaws: Vec<(usize, String)>,
+    pub(crate) problems: Vec<(usize, String)>,
     /// The ways in which the sentinels contradict each other, in words.
     pub(crate) discord: Option<String>,
     /// A warning for each proxy that the clients do not use, although an application may.
     pub(crate) bypassed: Vec<String>,
-    /// The warnings of the survey about the settings and the data of the data nodes.
+    /// The warnings of the discovery about the settings and the data of the data nodes.
     pub(crate) risks: Vec<String>,
     pub(crate) size: Option<crate::size::Findings>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
@@ -107,15 +107,15 @@ impl Watch<'_> {
             for server in data.iter().filter(|server| server.node != primary) {
                 if !self.has_trial_write(server, &formation) {
                     formation
-                        .flaws
+                        .problems
                         .push((server.node, format!("does not get the writes of {}", self.name(primary))));
                 }
             }
         }
-        match formation.flaws.first() {
-            Some((node, flaw)) if self.subject.is_surveyed() && !self.subject.starts_degraded => {
-                Err(explained(self.obstacle(*node, &format!("{flaw}, unlike when the drills were written"))))
-            }
+        match formation.problems.first() {
+            Some((node, problem)) if self.subject.has_roles() && !self.subject.starts_degraded => Err(
+                explained(self.obstacle(*node, &format!("{problem}, unlike when the drills were written"))),
+            ),
             _ => Ok(formation),
         }
     }

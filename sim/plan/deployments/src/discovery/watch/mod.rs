@@ -2,7 +2,7 @@
 //!
 //! In each round, `progress` runs the user's commands, `servers` sees what listens in the containers, `logins` tries the `accounts`
 //! at each server, `formation` asks them for their roles, and `route` finds the way that an application would take, from the first
-//! of the `proxies`. At the end, `observe` follows the roles during the run, `questions` prepares its roll calls, and `libraries`
+//! of the `proxies`. At the end, `observe` follows the roles during the run, `questions` prepares its recovery checks, and `libraries`
 //! informs the client programs. `application` tries the checks of the user's application, whose single database gets a `standby`.
 //! A `sample` stands for the data that the deployment has in production.
 
@@ -43,7 +43,7 @@ const ROUND: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(240);
 const START_WITHIN: Duration = Duration::from_secs(900);
 /// A cluster that takes writes but is incomplete is tested as it is, once it has not changed for this long.
-const FLAWED_FOR: Duration = Duration::from_secs(70);
+const INCOMPLETE_FOR: Duration = Duration::from_secs(70);
 
 /// The reason why the run cannot begin yet.
 struct Obstacle {
@@ -119,9 +119,9 @@ impl Watch<'_> {
         Obstacle { node: Some(node), ..Obstacle::new(format!("{} {what}", self.name(node))) }
     }
 
-    /// The role that the survey has found, or in the survey the role that a hint gives.
+    /// The role that the discovery has found, or in the discovery the role that a hint gives.
     fn given_role(&self, node: usize) -> Option<NodeRole> {
-        match self.subject.is_surveyed() {
+        match self.subject.has_roles() {
             true => Some(self.subject.nodes[node].role),
             false => self.subject.instances[node].hints.role,
         }
@@ -154,13 +154,13 @@ impl Watch<'_> {
                     let starts: u32 =
                         formation.servers.iter().map(|server| self.world.state(server.node).starts).sum();
                     let state =
-                        (starts, formation.primary, formation.flaws.clone(), formation.silent.clone());
+                        (starts, formation.primary, formation.problems.clone(), formation.silent.clone());
                     let since =
                         stable.take().filter(|(before, _)| *before == state).map_or(now, |(_, since)| since);
-                    let news = formation.silent.iter().map(|node| self.last_news(*node)).max();
-                    let is_complete = formation.flaws.is_empty() && formation.silent.is_empty();
-                    let wait = if is_complete { formation.timing.stable } else { FLAWED_FOR };
-                    if now >= since.max(news.unwrap_or_default()) + wait {
+                    let activity = formation.silent.iter().map(|node| self.last_activity(*node)).max();
+                    let is_complete = formation.problems.is_empty() && formation.silent.is_empty();
+                    let wait = if is_complete { formation.timing.stable } else { INCOMPLETE_FOR };
+                    if now >= since.max(activity.unwrap_or_default()) + wait {
                         return Ok(self.completed(formation));
                     }
                     stable = Some((state, since));
@@ -180,7 +180,8 @@ impl Watch<'_> {
                         progress_at = now;
                     }
                     let job = node.filter(|node| self.given_role(*node) == Some(NodeRole::Job));
-                    progress_at = progress_at.max(job.map(|node| self.last_news(node)).unwrap_or_default());
+                    progress_at =
+                        progress_at.max(job.map(|node| self.last_activity(node)).unwrap_or_default());
                     if is_final || now > limit.min(progress_at + PATIENCE) {
                         return Err(self.failed_start(Obstacle { node, what, is_final }));
                     }
@@ -191,7 +192,7 @@ impl Watch<'_> {
     }
 
     fn completed(&mut self, formation: Formation) -> Formation {
-        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.is_surveyed();
+        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_roles();
         let start_time = self.world.now();
         let expiry = formation
             .client

@@ -134,7 +134,7 @@ impl Watch<'_> {
         // Stored drills may rely on a primary that appears only with the load.
         let is_hinted = data.iter().any(|it| self.subject.instances[it.node].hints.tell_primary());
         let what = "has not announced that it is the primary, and neither has any other node. Compare `log` and `status` with its output";
-        let must_wait = is_hinted && (!self.subject.is_surveyed() || self.world.now() < PRIMARY_WITHIN);
+        let must_wait = is_hinted && (!self.subject.has_roles() || self.world.now() < PRIMARY_WITHIN);
         if must_wait { Err(self.obstacle(data[0].node, what)) } else { Ok(false) }
     }
 
@@ -184,7 +184,7 @@ impl Watch<'_> {
             self.world.observe(node, log, monitors);
             self.repeat_announcement(server)?;
         }
-        self.prepare_roll_calls(formation)?;
+        self.prepare_recovery_checks(formation)?;
         // The first answers must come before the first fault looks for the primary.
         self.world.wait(ARBITER_EVERY + DATA_EVERY);
         Ok(())

@@ -10,7 +10,7 @@ const SERVERS_WITHIN: Duration = Duration::from_secs(60);
 const COMMAND_WITHIN: Duration = Duration::from_secs(180);
 /// A longer `sleep` only keeps a container alive.
 const SLEEP_MAX: Duration = Duration::from_secs(300);
-/// A container that keeps showing news after this time is no job.
+/// A container that is still active after this time is no job.
 const JOB_MAX: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
@@ -19,8 +19,8 @@ pub(super) struct Progress {
     began: Option<Duration>,
     /// The number of the commands of `set_up` that have succeeded.
     commands: usize,
-    /// For each node, the commands and lines that it has shown, and the time of its last news.
-    news: BTreeMap<usize, (BTreeSet<String>, Duration)>,
+    /// For each node, the commands and lines that it has shown, and the time of its last activity.
+    activity: BTreeMap<usize, (BTreeSet<String>, Duration)>,
 }
 
 /// Returns the time that a command line of `sleep` waits.
@@ -68,9 +68,9 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Returns the time of the last news of a container that may end. News is a line or a command that differs in more than its
-    /// numbers, and a `sleep` counts until its end.
-    pub(super) fn last_news(&mut self, node: usize) -> Duration {
+    /// Returns the time of the last activity of a container that may end. That is a line or a command that differs from the earlier
+    /// ones in more than its numbers, and a `sleep` counts until its end.
+    pub(super) fn last_activity(&mut self, node: usize) -> Duration {
         let now = self.world.now();
         if !self.subject.instances[node].may_end {
             return Duration::ZERO;
@@ -79,7 +79,7 @@ impl Watch<'_> {
             self.world.running(node).into_iter().map(|it| (it.arguments.join(" "), sleep_of(&it.arguments)));
         let lines = self.world.last_start_lines(node, 10).into_iter().map(|line| (line, None));
         let is_early = now < self.memory.progress.began.unwrap_or_default() + JOB_MAX;
-        let (seen, last) = self.memory.progress.news.entry(node).or_default();
+        let (seen, last) = self.memory.progress.activity.entry(node).or_default();
         for (text, sleep) in commands.chain(lines).filter(|_| is_early) {
             if seen.insert(text.replace(|letter: char| letter.is_ascii_digit() && sleep.is_none(), "")) {
                 *last = (*last).max(now + sleep.unwrap_or_default());

@@ -1,9 +1,9 @@
-//! Chooses the questions of the roll calls: those of each server's folder, and a write through each proxy and each sentinel.
+//! Chooses the questions of the recovery checks: those of each server's folder, and a write through each proxy and each sentinel.
 
 use super::redis::sentinels_in;
 use super::{Formation, Route, Server, Watch};
 use crate::discovery::NodeRole;
-use crate::roll_call::{self, Member};
+use crate::recovery_check::{self, Member};
 use firedrill_binary::roll_call::{Answer, Question, Way};
 use firedrill_clients::{Action, Operation, Protocol, Request, Settings};
 use firedrill_servers::Purpose;
@@ -11,7 +11,7 @@ use firedrill_servers::Purpose;
 const HEALTH_WITHIN: std::time::Duration = std::time::Duration::from_secs(70);
 
 impl Watch<'_> {
-    pub(super) fn prepare_roll_calls(&mut self, formation: &Formation) -> Result<(), String> {
+    pub(super) fn prepare_recovery_checks(&mut self, formation: &Formation) -> Result<(), String> {
         let data = formation.with_role(NodeRole::Data);
         let is_manager = |it: &Server| {
             it.product.purpose == Purpose::Manager
@@ -37,11 +37,11 @@ impl Watch<'_> {
                 environment: self.subject.instances[server.node].command_environment.clone(),
                 numbers: Some((asked.iter().filter(is_peer).count(), data.len())),
             };
-            consoles.push(roll_call::console(&member));
+            consoles.push(recovery_check::console(&member));
             for product in
                 [&server.product].into_iter().chain(cluster.filter(|_| server.role == NodeRole::Data))
             {
-                questions.extend(roll_call::questions(product, &member)?);
+                questions.extend(recovery_check::questions(product, &member)?);
             }
         }
         questions.extend(self.writes_through_each(formation));
@@ -76,8 +76,8 @@ impl Watch<'_> {
                 }("1".to_owned()),
             };
             let way = Way::Connect(settings, Request::Perform(write));
-            let flaw = "does not lead a new client to the primary";
-            let mut question = Question::new(server.node, way, flaw, |_| Answer::Counted(0));
+            let problem = "does not lead a new client to the primary";
+            let mut question = Question::new(server.node, way, problem, |_| Answer::Counted(0));
             // Clients behind a proxy need not be able to reach the address that a sentinel names.
             question.needs_answer = server.role != NodeRole::Arbiter
                 || matches!(formation.route, Route::Sentinels | Route::Routers);

@@ -1,7 +1,7 @@
 //! Creates the clients' queue or stream, with every data node as a possible member.
 
 use super::accounts::Account;
-use super::{FLAWED_FOR, Formation, Obstacle, Server, Watch};
+use super::{Formation, INCOMPLETE_FOR, Obstacle, Server, Watch};
 use crate::programs::application::on_test_key;
 use firedrill_clients::{Action, Failure, Request, Settings};
 use std::time::Duration;
@@ -51,7 +51,7 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// A survey does not know the data nodes in advance, and its runs keep its queue. With too few members, that queue would fail
+    /// The discovery does not know the data nodes in advance, and its runs keep its queue. With too few members, that queue would fail
     /// drills that the deployment survives. So the containers that may still start a server are awaited first.
     fn await_members(&mut self, data: &[Server], silent: &[usize]) -> Result<(), Obstacle> {
         let now = self.world.now();
@@ -71,7 +71,7 @@ impl Watch<'_> {
         };
         self.memory.queue = Queue::Due(since);
         for node in silent {
-            if now < (since.max(self.last_news(*node)) + FLAWED_FOR).min(since + MEMBERS_WITHIN) {
+            if now < (since.max(self.last_activity(*node)) + INCOMPLETE_FOR).min(since + MEMBERS_WITHIN) {
                 return Err(self.obstacle(*node, "may still start a server"));
             }
         }

@@ -151,8 +151,8 @@ impl Watch<'_> {
         if data[0].product.purpose != Purpose::Store(Protocol::Redis) {
             return Ok(());
         }
-        formation.never_syncs = !self.subject.is_surveyed() && data.iter().any(|it| self.never_syncs(it));
-        if !self.subject.is_surveyed() {
+        formation.never_syncs = !self.subject.has_roles() && data.iter().any(|it| self.never_syncs(it));
+        if !self.subject.has_roles() {
             let asked = data.iter().filter(|it| !it.product.settings.is_empty());
             let told = Vec::from_iter(asked.map(|server| (&*server.product, self.told_settings(server))));
             formation.hides_settings =
@@ -220,7 +220,7 @@ impl Watch<'_> {
         let working = states.filter(|state| *state == ("slave", "ok")).count();
         let peers = number(&primary, "num-other-sentinels").unwrap_or(0) as usize;
         let names_replica = values(&primary, "role-reported") == ["slave"];
-        let flaws = [
+        let problems = [
             (names_replica, "takes a replica for the primary".to_owned()),
             (
                 values(&primary, "flags") != ["master"] && !names_replica,
@@ -234,10 +234,10 @@ impl Watch<'_> {
             ),
             (peers < others, format!("knows only {peers} of the {others} other sentinels")),
         ];
-        formation
-            .flaws
-            .extend(flaws.into_iter().filter(|(applies, _)| *applies).map(|(_, flaw)| (sentinel.node, flaw)));
-        formation.logs_votes &= self.subject.is_surveyed()
+        formation.problems.extend(
+            problems.into_iter().filter(|(applies, _)| *applies).map(|(_, problem)| (sentinel.node, problem)),
+        );
+        formation.logs_votes &= self.subject.has_roles()
             || self.world.explanation(sentinel.node).contains(&dialect.log_of_sentinel);
         add_timeout(formation, &sentinel.product, &primary)?;
         formation.quorum = formation.quorum.max(number(&primary, "quorum").unwrap_or(0) as usize);
@@ -265,15 +265,15 @@ impl Watch<'_> {
                 return Err(self.obstacle(server.node, &what));
             };
             if reply.contains(&dialect.link_is_down) {
-                formation.flaws.push((server.node, "does not get the writes of its primary".to_owned()));
+                formation.problems.push((server.node, "does not get the writes of its primary".to_owned()));
             } else if members.iter().filter(|member| !member.slots.is_empty()).count() < data.len() {
-                formation.flaws.push((server.node, "does not know all other nodes".to_owned()));
+                formation.problems.push((server.node, "does not know all other nodes".to_owned()));
             }
             formation.shard_of.insert(server.node, shard);
             formation.members = members;
             formation.shards = shards;
         }
-        if self.subject.is_surveyed() && formation.shards != self.subject.shards {
+        if self.subject.has_roles() && formation.shards != self.subject.shards {
             return Err(Obstacle::new(format!(
                 "the shards have other slots than when the drills were written: {HOW_TO_UPDATE}"
             )));

@@ -38,7 +38,7 @@ fn described_client(subject: &Subject, product: Option<&Product>) -> Result<Opti
     }
 }
 
-/// Whether the clients are programs. A survey does not know the server yet, whose folder may bring one.
+/// Whether the clients are programs. The discovery does not know the server yet, whose folder may bring one.
 pub(crate) fn has_client_program(subject: &Subject) -> bool {
     let client = described_client(subject, tested_product(subject));
     !matches!(client, Ok(None | Some(ClientProgram::BuiltIn(_))))
@@ -414,7 +414,7 @@ impl Watch<'_> {
         ends.into_iter().min()
     }
 
-    /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` strikes.
+    /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` kills.
     pub(crate) fn direct_clients(&mut self, formation: &Formation) {
         let product = &formation.with_role(NodeRole::Data)[0].product;
         let described = described_client(self.subject, Some(product)).unwrap_or_default();

@@ -70,8 +70,8 @@ impl Watch<'_> {
         data.iter().map(of_server).collect()
     }
 
-    /// Completes the declared figures with the hints and the server's folder, in the survey.
-    pub(crate) fn survey_size(&mut self, formation: &mut Formation) -> Result<(), String> {
+    /// Completes the declared figures with the hints and the server's folder, in the discovery.
+    pub(crate) fn discover_size(&mut self, formation: &mut Formation) -> Result<(), String> {
         let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
         let data = formation.with_role(NodeRole::Data);
         let hints = &self.subject.hints;
@@ -151,7 +151,7 @@ impl Watch<'_> {
         rows.iter().find_map(|row| row.strip_prefix(&held.after)?.trim().parse().ok())
     }
 
-    /// Returns the login of the survey at one server, with the database of the workload.
+    /// Returns the login of the discovery at one server, with the database of the workload.
     fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
         let own =
             self.account(server).settings(server.protocol().expect("a server with a size has a protocol"));
@@ -198,7 +198,7 @@ impl Watch<'_> {
                 self.insist(&client, &Request::Perform(on(number, Action::Write(sample_value(number)))))
                     .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
             }
-            let follows = |it: &&Server| formation.flaws.iter().all(|(node, _)| *node != it.node);
+            let follows = |it: &&Server| formation.problems.iter().all(|(node, _)| *node != it.node);
             for copy in data.iter().filter(follows).filter(|_| shards.is_empty()) {
                 self.insist(
                     &self.direct_client(copy, formation),

@@ -17,7 +17,7 @@ use std::time::Duration;
 /// The result of the first start of manifests. It holds no password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Survey {
+pub struct DiscoveredCluster {
     /// The system, with its containers and digests.
     pub config: Config,
     /// The servers with their releases.
@@ -106,14 +106,14 @@ impl SeenPod {
     }
 }
 
-impl Survey {
+impl DiscoveredCluster {
     pub(super) fn new(
         cluster: &Cluster,
         subject: &Subject,
         before: &Config,
         formation: &Formation,
         software: &str,
-    ) -> Survey {
+    ) -> DiscoveredCluster {
         let nodes = summary::nodes(subject, formation);
         let mut config = Config {
             containers: cluster.slots().iter().flat_map(|slot| containers_in(slot, &nodes)).collect(),
@@ -126,7 +126,7 @@ impl Survey {
             tested_application: formation.application.clone(),
             follows_application: formation.follows_application,
             size: formation.size.as_ref().map(|it| it.size.clone()),
-            starts_degraded: !formation.flaws.is_empty(),
+            starts_degraded: !formation.problems.is_empty(),
             omissions: cluster.omissions().iter().cloned().collect(),
             ..before.clone()
         };
@@ -137,7 +137,7 @@ impl Survey {
             "network policies are enforced, and admit the clients to each port that a rule opens to any peer".to_owned()
         }));
         of_network.extend(services::place_of_clients(cluster, &config));
-        Survey {
+        DiscoveredCluster {
             software: software.to_owned(),
             choices: summary::choices(subject, &nodes, formation),
             warnings: summary::warnings(subject, &nodes, formation),

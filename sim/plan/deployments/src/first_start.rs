@@ -17,11 +17,11 @@ use std::cell::RefCell;
 const SEED: u64 = TwoWatchers::SEED;
 
 thread_local! {
-    /// The world of the last survey, while [`keeping_survey`] asks for it.
+    /// The world of the last discovery, while [`keeping_discovery`] asks for it.
     static KEPT: RefCell<Option<Snapshots>> = const { RefCell::new(None) };
 }
 
-/// The state that a run needs to continue from a survey.
+/// The state that a run needs to continue from the discovery.
 pub(crate) struct Seen {
     formation: Formation,
     memory: Memory,
@@ -37,7 +37,7 @@ impl Seen {
         Seen { formation, memory, findings: findings.clone(), masked }
     }
 
-    /// Hands the survey's findings and passwords to the run of this thread.
+    /// Hands the discovery's findings and passwords to the run of this thread.
     pub(crate) fn resume(self, findings: &mut Findings) -> (Formation, Memory) {
         run::with_passwords(|all| self.masked.iter().for_each(|password| all.insert(password)));
         *findings = self.findings;
@@ -51,9 +51,9 @@ impl From<firedrill_binary::Seen> for Seen {
     }
 }
 
-/// Does some work, and also returns the world of its last survey, from which a run on this thread can continue.
+/// Does some work, and also returns the world of its last discovery, from which a run on this thread can continue.
 #[doc(hidden)]
-pub fn keeping_survey<T>(work: impl FnOnce() -> T) -> (T, Snapshots) {
+pub fn keeping_discovery<T>(work: impl FnOnce() -> T) -> (T, Snapshots) {
     struct Forget;
     impl Drop for Forget {
         fn drop(&mut self) {
@@ -70,11 +70,11 @@ impl compose::Config {
     ///
     /// # Errors
     /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<compose::Survey, String> {
-        if let Some(result) = self.surveyed_with_standby() {
+    pub fn surveyed(&self) -> Result<compose::DiscoveredProject, String> {
+        if let Some(result) = self.discover_with_standby() {
             return result;
         }
-        let first = survey(&self.before_survey()?, |findings| findings.survey)?;
+        let first = survey(&self.before_discovery()?, |findings| findings.discovered_project)?;
         match first.config.managed.clone().filter(|_| self.managed.is_none()) {
             None => Ok(first),
             managed => compose::Config { managed, ..self.clone() }.surveyed(),
@@ -82,15 +82,19 @@ impl compose::Config {
     }
 
     /// Gives the database its standby at once. It returns `None` if the databases alone do not show that it needs one.
-    fn surveyed_with_standby(&self) -> Option<Result<compose::Survey, String>> {
-        let alone = self.managed.is_none().then(|| self.survey_of_databases())??;
+    fn discover_with_standby(&self) -> Option<Result<compose::DiscoveredProject, String>> {
+        let alone = self.managed.is_none().then(|| self.discover_databases())??;
         let standby = alone.managed.clone()?.standby;
-        let whole = compose::Config { managed: alone.managed, ..self.clone() }.before_survey().ok()?;
+        let whole = compose::Config { managed: alone.managed, ..self.clone() }.before_discovery().ok()?;
         let (report, findings) = start(&whole, &|layout| whole.programs(layout)).ok()?;
         let was_foreseen = |name: &String| {
             Some(name) == standby.as_ref() || alone.containers.iter().any(|it| it.name == *name)
         };
-        findings.databases.iter().all(was_foreseen).then(|| unless_failed(report, findings.survey))
+        findings
+            .databases
+            .iter()
+            .all(was_foreseen)
+            .then(|| unless_failed(report, findings.discovered_project))
     }
 
     /// Starts the project once, and returns the processes of each container when the cluster has formed.
@@ -99,7 +103,7 @@ impl compose::Config {
     /// Fails as [`surveyed`](Self::surveyed) does.
     #[doc(hidden)]
     pub fn processes(&self) -> Result<Vec<Vec<firedrill_binary::Running>>, String> {
-        survey(&self.before_survey()?, |findings| findings.survey.map(|_| findings.processes))
+        survey(&self.before_discovery()?, |findings| findings.discovered_project.map(|_| findings.processes))
     }
 }
 
@@ -108,8 +112,8 @@ impl kubernetes::Config {
     ///
     /// # Errors
     /// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<kubernetes::Survey, String> {
-        survey(&self.before_survey()?, |findings| findings.survey_of_pods)
+    pub fn surveyed(&self) -> Result<kubernetes::DiscoveredCluster, String> {
+        survey(&self.before_discovery()?, |findings| findings.discovered_pods)
     }
 }
 
@@ -155,15 +159,15 @@ pub(crate) fn start(
         let mut report =
             world.survey(layout, &settings, deployment).map_err(|error| mask(&error.to_string()))?;
         activity::leave_if_stopped();
-        // As a run does, the survey begins again for each busy loop that counts its turns.
+        // As a run does, the discovery begins again for each busy loop that counts its turns.
         if let Some(found) = report.known_loop.take().filter(|found| found.is_new_among(&loops)) {
             loops.push(found);
             continue;
         }
         let mut findings = findings.take();
         findings.mask_passwords();
-        let warnings = findings.survey.iter_mut().flat_map(|survey| &mut survey.warnings);
-        let of_pods = findings.survey_of_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
+        let warnings = findings.discovered_project.iter_mut().flat_map(|survey| &mut survey.warnings);
+        let of_pods = findings.discovered_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
         let logs = report.start_logs.iter_mut().map(|(_, log)| log);
         warnings.chain(of_pods).chain(&mut report.problems).chain(logs).for_each(|text| *text = mask(text));
         KEPT.with_borrow_mut(|kept| *kept = kept.is_some().then_some(world));

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// The result of a project's first start. It holds no password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Survey {
+pub struct DiscoveredProject {
     /// The system, with its containers and digests.
     pub config: Config,
     /// The servers with their releases.
@@ -49,14 +49,14 @@ pub struct Survey {
     pub asks_sentinels: bool,
 }
 
-impl Survey {
+impl DiscoveredProject {
     pub(super) fn new(
         plan: &Plan,
         subject: &Subject,
         before: &Config,
         formation: &Formation,
         software: &str,
-    ) -> Survey {
+    ) -> DiscoveredProject {
         let primary = &plan.instances[formation.first_target()];
         let config = Config {
             containers: summary::nodes(subject, formation),
@@ -69,7 +69,7 @@ impl Survey {
             date: subject.date.map(crate::discovery::certificates::date_in_words),
             follows_application: formation.follows_application,
             size: formation.size.as_ref().map(|it| it.size.clone()),
-            starts_degraded: !formation.flaws.is_empty(),
+            starts_degraded: !formation.problems.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),
             continues_survey: true,
@@ -77,7 +77,7 @@ impl Survey {
             starts: before.starts.or(before.managed.as_ref().map(|_| 1)),
             ..before.clone()
         };
-        let mut survey = Survey {
+        let mut discovered = DiscoveredProject {
             software: software.to_owned(),
             choices: summary::choices(subject, &config.containers, formation),
             warnings: [
@@ -111,8 +111,8 @@ impl Survey {
             asks_sentinels: summary::asks_sentinels(subject, formation),
             config,
         };
-        survey.add_omissions(plan);
-        survey
+        discovered.add_omissions(plan);
+        discovered
     }
 
     fn add_omissions(&mut self, plan: &Plan) {

@@ -1,4 +1,4 @@
-//! Turns the field `whole` of the servers' folders into the questions of a roll call.
+//! Turns the field `whole` of the servers' folders into the questions of a recovery check.
 
 use crate::redis_text::{exchange, quoted};
 use firedrill_binary::roll_call::{Answer, Console, Question, Way};
@@ -183,22 +183,24 @@ pub(crate) fn console(member: &Member) -> Console {
 #[doc(hidden)]
 pub fn consoles_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -> u16) -> Vec<Console> {
     let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
-    servers.map(|(node, program)| console(&FirstStart::of(program).member(*node, port_of(*node)))).collect()
+    servers
+        .map(|(node, program)| console(&InstalledServer::of(program).member(*node, port_of(*node))))
+        .collect()
 }
 
 /// The command of a program outside containers, and the text of its configuration files.
-struct FirstStart {
+struct InstalledServer {
     command: Command,
     configuration: String,
 }
 
-impl FirstStart {
-    fn of(program: &Program) -> FirstStart {
+impl InstalledServer {
+    fn of(program: &Program) -> InstalledServer {
         let start = Start { ip: Ipv4Addr::UNSPECIFIED, is_first: true, is_replaced: false, data: Data::Kept };
         let launch = (program.launch)(&start);
         let files = program.files.iter().chain(&launch.files).filter(|(path, _)| path.ends_with(".conf"));
         let configuration = files.map(|(_, bytes)| String::from_utf8_lossy(bytes) + "\n").collect();
-        FirstStart { command: launch.command, configuration }
+        InstalledServer { command: launch.command, configuration }
     }
 
     fn setting(&self, name: &str) -> String {
@@ -223,22 +225,22 @@ pub fn questions_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -
 }
 
 fn questions_for_program(node: usize, port: u16, program: &Program) -> Vec<Question> {
-    let start = FirstStart::of(program);
+    let server = InstalledServer::of(program);
     let catalog = Catalog::built_in();
-    let parts = start.command.words.iter().chain(&start.command.path);
+    let parts = server.command.words.iter().chain(&server.command.path);
     let words: Vec<String> = parts.flat_map(|word| word.split([' ', ';', '\n'])).map(str::to_owned).collect();
     let mut products: Vec<_> = words.iter().filter_map(|word| catalog.by_process(word, &words)).collect();
     products.extend(
         catalog
             .with_purpose(Purpose::Cluster)
-            .filter(|_| start.setting("cluster-enabled ") == "yes")
+            .filter(|_| server.setting("cluster-enabled ") == "yes")
             .cloned(),
     );
     let products: BTreeMap<&str, &Product> =
         products.iter().map(|product| (product.id(), &**product)).collect();
     let of_product = |product: &Product| {
         let port = if product.purpose == Purpose::Manager { product.port } else { port };
-        questions(product, &start.member(node, port)).expect("a test checks the built-in folders")
+        questions(product, &server.member(node, port)).expect("a test checks the built-in folders")
     };
     products.into_values().flat_map(of_product).collect()
 }
