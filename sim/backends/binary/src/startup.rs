@@ -164,6 +164,20 @@ pub trait Startup {
     }
 }
 
+impl Running {
+    /// Describes a process without arguments, variables or ports, so that other crates can implement [`Startup::running`].
+    #[doc(hidden)]
+    pub fn new(program: String, working_directory: String) -> Running {
+        Running {
+            program,
+            arguments: Vec::new(),
+            environment: BTreeMap::new(),
+            working_directory,
+            listens: Vec::new(),
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ContainerState {

@@ -1,5 +1,6 @@
 //! Defines what the systems `compose` and `kubernetes` have in common, so that their users need not tell them apart.
 
+use crate::error::{DiscoveryError, InputError};
 use crate::topology::FirstStart;
 use crate::{compose, kubernetes};
 use firedrill_checkers::record::NodeIndex;
@@ -15,13 +16,13 @@ pub trait Containers {
     fn stored_digests(&self) -> &BTreeMap<String, String>;
 
     /// Reads the files and images again, and returns their digests.
-    fn read_digests(&self) -> Result<BTreeMap<String, String>, String>;
+    fn read_digests(&self) -> Result<BTreeMap<String, String>, InputError>;
 
     /// The time after which a fault leaves a killed container to the platform, unless that would not restart it.
     fn restart_delay(&self, node: NodeIndex) -> Option<Span>;
 
     /// Starts the containers once.
-    fn first_start(&self) -> Result<FirstStart, String>;
+    fn first_start(&self) -> Result<FirstStart, DiscoveryError>;
 }
 
 impl Containers for compose::Config {
@@ -33,16 +34,16 @@ impl Containers for compose::Config {
         &self.digests
     }
 
-    fn read_digests(&self) -> Result<BTreeMap<String, String>, String> {
-        self.current_digests()
+    fn read_digests(&self) -> Result<BTreeMap<String, String>, InputError> {
+        self.digests_of_files()
     }
 
     fn restart_delay(&self, node: NodeIndex) -> Option<Span> {
         self.restart_time(node)
     }
 
-    fn first_start(&self) -> Result<FirstStart, String> {
-        self.surveyed().map(FirstStart::from)
+    fn first_start(&self) -> Result<FirstStart, DiscoveryError> {
+        self.discover().map(FirstStart::from)
     }
 }
 
@@ -55,15 +56,15 @@ impl Containers for kubernetes::Config {
         &self.digests
     }
 
-    fn read_digests(&self) -> Result<BTreeMap<String, String>, String> {
-        self.current_digests()
+    fn read_digests(&self) -> Result<BTreeMap<String, String>, InputError> {
+        self.digests_of_files()
     }
 
     fn restart_delay(&self, node: NodeIndex) -> Option<Span> {
         self.release_time(node)
     }
 
-    fn first_start(&self) -> Result<FirstStart, String> {
-        self.surveyed().map(FirstStart::from)
+    fn first_start(&self) -> Result<FirstStart, DiscoveryError> {
+        self.discover().map(FirstStart::from)
     }
 }

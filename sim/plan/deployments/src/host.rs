@@ -1,5 +1,6 @@
 //! Checks that this machine can simulate real programs.
 
+use crate::error::HostError;
 use firedrill_binary::activity::{self, Activity};
 use std::sync::OnceLock;
 
@@ -8,11 +9,17 @@ use std::sync::OnceLock;
 /// # Errors
 /// Returns the reason as a message for the user.
 pub fn check_host() -> Result<(), String> {
-    static HOST: OnceLock<Result<(), String>> = OnceLock::new();
+    Ok(validate_host()?)
+}
+
+/// Does the same with a typed error. Only the first call of a process examines the machine.
+#[doc(hidden)]
+pub fn validate_host() -> Result<(), HostError> {
+    static HOST: OnceLock<Result<(), firedrill_binary::Error>> = OnceLock::new();
     let check = || {
         // The check starts a process, which an interrupt must wait for.
         let _listed = activity::begin(Activity::default());
-        firedrill_binary::check_host().map_err(|error| error.to_string())
+        firedrill_binary::check_host()
     };
-    HOST.get_or_init(check).clone()
+    HOST.get_or_init(check).as_ref().copied().map_err(HostError)
 }

@@ -7,6 +7,8 @@
 pub mod compose;
 mod containers;
 mod discovery;
+#[doc(hidden)]
+pub mod error;
 mod first_start;
 pub mod host;
 pub mod images;
@@ -21,6 +23,8 @@ mod real_programs;
 pub mod recovery_check;
 pub mod redis_text;
 #[doc(hidden)]
+pub mod runtime;
+#[doc(hidden)]
 pub mod size;
 mod slots;
 #[doc(hidden)]
@@ -28,9 +32,9 @@ pub mod topology;
 
 #[doc(hidden)]
 pub use containers::Containers;
-pub use first_start::{keeping_discovery, keeping_discovery as keeping_survey};
 pub use quoted::read_unquoted;
 pub use real_programs::{Findings, RealPrograms};
+pub use runtime::{keeping_discovery, keeping_discovery as keeping_survey};
 
 /// Turns the field `whole` of the server profiles into the questions of a recovery check.
 pub mod roll_call {

@@ -5,6 +5,7 @@
 //! only lists the containers with their roles, which the first start has `discovered`.
 
 mod description;
+mod discover;
 mod discovered;
 mod plan;
 mod real_time;
@@ -12,12 +13,14 @@ mod start;
 
 pub use super::discovery::application::ManagedDatabase;
 #[doc(hidden)]
-pub use super::discovery::hints::check_hints;
+pub use super::discovery::hints::{check_hints, validate_hints};
 pub use super::discovery::nodes::{Node, NodeRole};
 pub use crate::programs::application::TestedApplication;
 pub use description::Config;
 pub use discovered::{DiscoveredProject, DiscoveredProject as Survey};
 
+use crate::error::InputError;
+use crate::runtime::{ContainerRuntime, Simulation};
 use crate::{RealPrograms, RealSystem};
 use firedrill_binary::Container;
 use firedrill_checkers::measure::Voters;
@@ -41,9 +44,14 @@ pub const MODE: &str = "the mode of ";
 const CONTAINERS_MAX: usize = 100;
 
 impl Config {
-    /// Returns the project with the containers that its files have now, none of which has a role yet.
-    pub(crate) fn before_discovery(&self) -> Result<Config, String> {
-        Ok(Config { containers: Plan::read(self)?.nodes(), shards: Vec::new(), ..self.clone() })
+    fn programs_on(
+        &self,
+        runtime: &dyn ContainerRuntime,
+        layout: &Layout<NoModel>,
+    ) -> Result<RealPrograms, String> {
+        let plan = Plan::read_on(runtime, self)?;
+        plan.check_against(self)?;
+        self.programs_of(plan, layout)
     }
 
     fn programs_of(&self, plan: Plan, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
@@ -52,15 +60,6 @@ impl Config {
         plan.add_upgrade(self, &mut real.deployment)?;
         start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
         Ok(real)
-    }
-
-    /// Starts only the databases, to learn whether one of them gets a standby. The application, which may take long, then starts once.
-    pub(crate) fn discover_databases(&self) -> Option<Config> {
-        let plan = || Plan::read(self).ok()?.only_databases();
-        let config = Config { containers: plan()?.nodes(), shards: Vec::new(), ..self.clone() };
-        let programs =
-            |layout: &Layout<NoModel>| config.programs_of(plan().ok_or("a file has changed")?, layout);
-        Some(crate::first_start::start(&config, &programs).ok()?.1.discovered_project?.config)
     }
 
     fn has_roles(&self) -> bool {
@@ -72,6 +71,10 @@ impl Config {
     /// # Errors
     /// A file or an image is missing or invalid.
     pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
+        Ok(self.digests_of_files()?)
+    }
+
+    pub(crate) fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
         Ok(Plan::read(self)?.digests())
     }
 
@@ -152,9 +155,7 @@ impl RealSystem for Config {
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        let plan = Plan::read(self)?;
-        plan.check_against(self)?;
-        self.programs_of(plan, layout)
+        self.programs_on(&Simulation, layout)
     }
 
     fn mistakes(&self) -> Vec<String> {

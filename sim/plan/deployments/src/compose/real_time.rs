@@ -3,6 +3,7 @@
 use super::plan::Plan;
 use super::{Config, Node, start};
 use crate::RealPrograms;
+use crate::error::EngineError;
 use firedrill_binary::Running;
 use firedrill_contract::Ipv4Addr;
 use firedrill_servers::{Catalog, Purpose};
@@ -24,13 +25,17 @@ impl Config {
     /// The files no longer fit the drills, or the containers reach each other through the host.
     #[doc(hidden)]
     pub fn containers_for_engine(&self) -> Result<Vec<Node>, String> {
+        Ok(self.engine_containers()?)
+    }
+
+    /// Does the same as [`containers_for_engine`](Self::containers_for_engine), with a typed error.
+    #[doc(hidden)]
+    pub fn engine_containers(&self) -> Result<Vec<Node>, EngineError> {
         let plan = Plan::read(self)?;
         plan.check_against(self)?;
         match plan.host_address {
             None => Ok(plan.nodes()),
-            Some(host) => Err(format!(
-                "the containers reach each other through ports of the host {host}, and no port is published on Docker. Simulate with --real"
-            )),
+            Some(host) => Err(EngineError::UsesHostPorts(host)),
         }
     }
 
@@ -56,14 +61,20 @@ impl Config {
     /// A file or an image is missing or invalid.
     #[doc(hidden)]
     pub fn programs_for_engine(&self, processes: usize) -> Result<RealPrograms, String> {
+        Ok(self.engine_programs(processes)?)
+    }
+
+    /// Does the same as [`programs_for_engine`](Self::programs_for_engine), with a typed error.
+    #[doc(hidden)]
+    pub fn engine_programs(&self, processes: usize) -> Result<RealPrograms, EngineError> {
         let mut plan = Plan::read(self)?;
         let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
-        plan.add_containers(&mut real.deployment)?;
-        plan.instances
-            .iter_mut()
-            .zip(&self.containers)
-            .for_each(|(instance, node)| instance.address = node.address);
-        start::prepare(plan, self, self.containers.len()..processes, &mut real)?;
+        plan.add_containers(&mut real.deployment).map_err(EngineError::SetUp)?;
+        for (instance, node) in plan.instances.iter_mut().zip(&self.containers) {
+            instance.address = node.address;
+        }
+        start::prepare(plan, self, self.containers.len()..processes, &mut real)
+            .map_err(EngineError::SetUp)?;
         #[expect(clippy::disallowed_methods, reason = "real containers have the real date")]
         let today = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         real.deployment.date = today.ok();

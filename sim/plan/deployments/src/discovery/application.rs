@@ -3,6 +3,7 @@
 use super::HOW_TO_UPDATE;
 use super::Wording;
 use super::hints::ProjectHints;
+use crate::error::CheckOptionError;
 use crate::programs::application::notation::{Requests, content_of, is_file};
 use crate::programs::application::{Line, TestedApplication, client_of, has_written_secret, lines};
 use crate::programs::description::ClientProgram;
@@ -60,7 +61,7 @@ impl TestedApplication {
     /// A value has the wrong form.
     #[doc(hidden)]
     pub fn of_options(check: &[String], test: &[String]) -> Result<Option<TestedApplication>, String> {
-        TestedApplication::of_all_options([check, test, &[]], &|_| None)
+        Ok(TestedApplication::from_options([check, test, &[]], &|_| None)?)
     }
 
     /// Takes the values of `--invariant` too. `stored` returns the path of a file as it is seen from the deployment's first file.
@@ -73,13 +74,23 @@ impl TestedApplication {
         options: [&[String]; 3],
         stored: &dyn Fn(&Path) -> Option<PathBuf>,
     ) -> Result<Option<TestedApplication>, String> {
+        Ok(TestedApplication::from_options(options, stored)?)
+    }
+
+    /// Does the same as [`of_all_options`](Self::of_all_options), with a typed error.
+    #[doc(hidden)]
+    pub fn from_options(
+        options: [&[String]; 3],
+        stored: &dyn Fn(&Path) -> Option<PathBuf>,
+    ) -> Result<Option<TestedApplication>, CheckOptionError> {
         let mut given = TestedApplication::default();
         for line in lines(options) {
-            line.check_form(Wording::Compose).map_err(|why| format!("--{why}"))?;
+            line.check_form(Wording::Compose).map_err(CheckOptionError::Form)?;
             let option = line.option;
             let mut text = line.text.to_owned();
             if line.is_request && is_file(&text) {
-                let content = content_of(Path::new(&text)).map_err(|why| format!("--{option}: {why}"))?;
+                let content = content_of(Path::new(&text))
+                    .map_err(|why| CheckOptionError::UnreadableFile { option, why })?;
                 text = stored(Path::new(&text)).map_or(content, |path| path.display().to_string());
             }
             let requests = Requests::read(&text).ok().filter(|_| line.is_request);
@@ -89,9 +100,7 @@ impl TestedApplication {
                 } else {
                     "of its container"
                 };
-                return Err(format!(
-                    "--{option} would write a password or a token into the drills\n  help: use a variable {variable}, or the hint `{option}`"
-                ));
+                return Err(CheckOptionError::Secret { option, variable });
             }
             given.titles.push(requests.map_or_else(|| text.clone(), |it| it.title()));
             given.has_invariant |= line.is_invariant();

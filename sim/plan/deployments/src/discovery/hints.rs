@@ -3,6 +3,7 @@
 use super::application::one_or_more;
 use super::products::catalog_beside;
 use super::{NodeRole, Wording};
+use crate::error::InputError;
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use firedrill_compose::{Place, Project};
 use firedrill_contract::units::Span;
@@ -89,21 +90,23 @@ fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place, wording: Wo
 /// # Errors
 /// A hint is invalid. The message gives its file and line.
 pub fn check_hints(project: &Project) -> Result<(), String> {
+    Ok(validate_hints(project)?)
+}
+
+/// Does the same as [`check_hints`], with a typed error.
+pub fn validate_hints(project: &Project) -> Result<(), InputError> {
     let files = Vec::from_iter(project.files.iter().map(|path| path.display().to_string()));
-    let of_services = |_| {
-        project.services.iter().try_for_each(|it| {
-            ServiceHints::read(&it.hints, it.place_of("x-firedrill"), Wording::Compose).map(drop)
-        })
-    };
-    ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose)
-        .and_then(|mut hints| {
-            hints
-                .read_files(&files, &project.hints_place, Wording::Compose)
-                .and_then(|()| hints.read_scripts(&files))
-        })
-        .and_then(of_services)
-        .and_then(|()| catalog_beside(&files).map(drop))
-        .map_err(|why| project.passwords.hide(&why))
+    let invalid = |why: String| InputError::Hints(project.passwords.hide(&why));
+    let mut hints =
+        ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose).map_err(invalid)?;
+    hints.read_files(&files, &project.hints_place, Wording::Compose).map_err(invalid)?;
+    hints.read_scripts(&files).map_err(invalid)?;
+    for service in &project.services {
+        ServiceHints::read(&service.hints, service.place_of("x-firedrill"), Wording::Compose)
+            .map_err(invalid)?;
+    }
+    catalog_beside(&files).map_err(|why| InputError::Profile(project.passwords.hide(&why)))?;
+    Ok(())
 }
 
 impl ProjectHints {

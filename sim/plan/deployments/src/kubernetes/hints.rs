@@ -3,6 +3,7 @@
 use super::Config;
 use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
+use crate::error::InputError;
 use firedrill_input::nearest::is_misspelling;
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
@@ -95,14 +96,21 @@ impl Config {
     /// A file is missing or invalid, or a hint is.
     #[doc(hidden)]
     pub fn checked_hints(&self) -> Result<(String, Value), String> {
+        Ok(self.validated_hints()?)
+    }
+
+    /// Does the same as [`checked_hints`](Self::checked_hints), with a typed error.
+    #[doc(hidden)]
+    pub fn validated_hints(&self) -> Result<(String, Value), InputError> {
         let manifests = super::Manifests::read(self)?;
-        manifests.hints.applied_to(self)?.check_size()?;
+        let config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;
+        config.check_size().map_err(InputError::Hints)?;
         for object in manifests.objects() {
             let mut pod = if object["kind"] == "Pod" { object } else { &object["spec"]["template"] }.clone();
             if pod["metadata"].is_object() {
                 pod["metadata"]["name"] = json!(object.name());
                 let checked = containers_of(&pod).try_for_each(|it| of_container(&pod, it).map(drop));
-                checked.map_err(|why| manifests.passwords.hide(&why))?;
+                checked.map_err(|why| InputError::Hints(manifests.passwords.hide(&why)))?;
             }
         }
         Ok((format!("{}: {HINTS}", manifests.hints.place), manifests.hints.fields.into()))

@@ -5,6 +5,7 @@ use super::hints::{self, Hints};
 use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
+use crate::error::InputError;
 use firedrill_input::secrets::Passwords;
 use firedrill_input::{Ledger, Place, text, yaml};
 use firedrill_kubelet::object::{Object, data_of};
@@ -87,7 +88,12 @@ fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Docume
 /// # Errors
 /// The text is no YAML.
 pub fn separate_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], String> {
-    let documents = documents_in(ledger, text, &Place::of(Path::new("-")))?;
+    Ok(split_off_secrets(ledger, text)?)
+}
+
+/// Does the same as [`separate_secrets`], with a typed error.
+pub fn split_off_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], InputError> {
+    let documents = documents_in(ledger, text, &Place::of(Path::new("-"))).map_err(InputError::Files)?;
     Ok([false, true]
         .map(|wanted| documents.iter().filter(|it| it.is_secret() == wanted).map(|it| &*it.text).collect()))
 }
@@ -127,17 +133,19 @@ impl Manifests {
         sizes.map(|firedrill_contract::units::Bytes(bytes)| bytes).max()
     }
 
-    pub(super) fn read(config: &Config) -> Result<Manifests, String> {
+    pub(super) fn read(config: &Config) -> Result<Manifests, InputError> {
         let ledger = Ledger::default();
         let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };
         let result = config.files.iter().try_for_each(|file| manifests.add_file(&ledger, Path::new(file)));
         manifests.passwords = ledger.secrets().passwords();
-        result.map_err(|why| manifests.passwords.hide(&why))?;
-        manifests.catalog = catalog_beside(&config.files)?;
+        result.map_err(|why| InputError::Files(manifests.passwords.hide(&why)))?;
+        manifests.catalog = catalog_beside(&config.files).map_err(InputError::Profile)?;
         let Hints { project, place, .. } = &mut manifests.hints;
-        project.read_files(&config.files, place, Wording::Manifests)?;
-        project.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
-        project.read_scripts(&config.files)?;
+        project.read_files(&config.files, place, Wording::Manifests).map_err(InputError::Hints)?;
+        project
+            .settle_checks(config.tested_application.as_ref(), config.has_roles())
+            .map_err(InputError::Hints)?;
+        project.read_scripts(&config.files).map_err(InputError::Hints)?;
         Ok(manifests)
     }
 

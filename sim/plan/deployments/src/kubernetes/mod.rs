@@ -21,11 +21,14 @@ mod start;
 pub use description::{Config, Container};
 pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
 #[doc(hidden)]
-pub use manifests::{reason_to_skip, separate_secrets};
+pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets};
 #[doc(hidden)]
-pub use namespace::check_namespace;
+pub use namespace::{check_namespace, validate_namespace};
 
 use super::discovery::nodes::NodeRole;
+use crate::error::{DiscoveryError, InputError};
+use crate::first_start;
+use crate::runtime::Simulation;
 use crate::slots::shard_of_key;
 use crate::{RealPrograms, RealSystem};
 use firedrill_checkers::measure::Voters;
@@ -48,12 +51,28 @@ fn identity_of(slot: &Slot) -> Ipv4Addr {
 }
 
 impl Config {
+    /// Applies the manifests once, and finds their pods, their servers and the way to them.
+    ///
+    /// # Errors
+    /// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
+    pub fn surveyed(&self) -> Result<DiscoveredCluster, String> {
+        Ok(self.discover()?)
+    }
+
+    /// Does the same as [`surveyed`](Self::surveyed), with a typed error.
+    #[doc(hidden)]
+    pub fn discover(&self) -> Result<DiscoveredCluster, DiscoveryError> {
+        let config = self.before_discovery()?;
+        let (report, findings) = first_start::start(&Simulation, &config, &|layout| config.programs(layout))?;
+        first_start::unless_failed(report, findings.discovered_pods)
+    }
+
     /// Returns the system with the containers that can be foreseen, and with the size of the cluster that the hints ask for.
-    pub(crate) fn before_discovery(&self) -> Result<Config, String> {
+    fn before_discovery(&self) -> Result<Config, InputError> {
         let manifests = Manifests::read(self)?;
-        let mut config = manifests.hints.applied_to(self)?;
-        config.check_size()?;
-        config.node_labels = node_labels::chosen(&config, manifests.objects())?;
+        let mut config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;
+        config.check_size().map_err(InputError::Hints)?;
+        config.node_labels = node_labels::chosen(&config, manifests.objects()).map_err(InputError::Files)?;
         let containers = foresight::containers(&manifests, &config);
         Ok(Config { containers, managed: None, continues_survey: true, ..config }.without_roles())
     }
@@ -78,7 +97,11 @@ impl Config {
     /// # Errors
     /// A file or an image is missing or invalid.
     pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
-        programs::digests(self, &Manifests::read(self)?)
+        Ok(self.digests_of_files()?)
+    }
+
+    pub(crate) fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
+        programs::digests(self, &Manifests::read(self)?).map_err(|why| InputError::Images(vec![why]))
     }
 
     /// The time after which a fault leaves a killed container to the kubelet, which needs longer than that to restart it.
@@ -191,12 +214,12 @@ impl RealSystem for Config {
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";
-        let of_namespace = self.namespace.as_deref().and_then(|name| check_namespace(name).err());
+        let of_namespace = self.namespace.as_deref().and_then(|name| validate_namespace(name).err());
         is_wrong
             .then(|| what.to_owned())
             .into_iter()
             .chain(self.check_size().err())
-            .chain(of_namespace)
+            .chain(of_namespace.map(String::from))
             .collect()
     }
 

@@ -1,6 +1,7 @@
 //! Checks the namespace in which the objects land that name none.
 
 use super::manifests::Manifests;
+use crate::error::InvalidNamespace;
 use firedrill_kubelet::object::Object;
 use regex_lite::Regex;
 
@@ -9,13 +10,15 @@ use regex_lite::Regex;
 /// # Errors
 /// Kubernetes would refuse the name.
 pub fn check_namespace(name: &str) -> Result<(), String> {
+    Ok(validate_namespace(name)?)
+}
+
+/// Does the same as [`check_namespace`], with a typed error.
+pub fn validate_namespace(name: &str) -> Result<(), InvalidNamespace> {
     if Regex::new("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$").expect("it is valid").is_match(name) {
         return Ok(());
     }
-    Err(format!(
-        "`{}` is no valid name of a namespace: use up to 63 lower-case letters, digits and inner hyphens",
-        name.escape_debug()
-    ))
+    Err(InvalidNamespace(name.to_owned()))
 }
 
 /// Returns a warning if a host name seeks a Service of the manifests in a namespace that does not get it.
@@ -24,7 +27,7 @@ pub(super) fn misplaced_service(manifests: &Manifests) -> Option<String> {
     let services = Vec::from_iter(manifests.objects().filter(|it| it["kind"] == "Service"));
     manifests.public_texts().flat_map(|text| host.captures_iter(text)).find_map(|found| {
         let name = &found[1];
-let wanted = &found[2];
+        let wanted = &found[2];
         let mut named = services.iter().filter(|it| it.name() == name);
         let is_there = named.clone().any(|it| manifests.namespace_of(it) == wanted);
         let unplaced = named.find(|it| !is_there && it["metadata"]["namespace"].text().is_empty())?;

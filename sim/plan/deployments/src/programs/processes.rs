@@ -217,7 +217,7 @@ impl Config {
 
     pub(super) fn real_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
         self.mistake().map_or(Ok(()), Err)?;
-        let installed = self.installed()?;
+        let installed = self.find_installed()?;
         let environment = Installed::search_path(&installed);
         let (mut programs, additions) = self.servers_of(layout, &environment)?;
         programs.values_mut().for_each(|program| installed.iter().for_each(|needed| needed.show_to(program)));

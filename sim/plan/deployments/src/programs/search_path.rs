@@ -1,6 +1,7 @@
 //! Finds the programs that a description lists under `needs` on this machine.
 
 use super::Config;
+use crate::error::ProgramError;
 use crate::installed::Installed;
 use std::path::{Path, PathBuf};
 
@@ -8,18 +9,21 @@ impl Config {
     /// The programs of `needs`, the one that `run` names first.
     #[doc(hidden)]
     pub fn installed(&self) -> Result<Vec<Installed>, String> {
-        let named = self
-            .run
-            .as_deref()
-            .map(|run| self.find(run, None).ok_or(format!("there is no program `{run}`")))
-            .transpose()?;
-        if let Some(named) = named.as_ref().filter(|named| !self.needs.contains_key(named.name())) {
-            let needs: Vec<&str> = self.needs.keys().map(String::as_str).collect();
-            return Err(format!(
-                "`{}` is none of the programs that it needs: {}",
-                named.name(),
-                needs.join(", ")
-            ));
+        Ok(self.find_installed()?)
+    }
+
+    /// Does the same as [`installed`](Self::installed), with a typed error.
+    #[doc(hidden)]
+    pub fn find_installed(&self) -> Result<Vec<Installed>, ProgramError> {
+        let named = match &self.run {
+            Some(run) => Some(self.find(run, None).ok_or_else(|| ProgramError::NotFound(run.clone()))?),
+            None => None,
+        };
+        if let Some(named) = &named
+            && !self.needs.contains_key(named.name())
+        {
+            let needs = self.needs.keys().cloned().collect();
+            return Err(ProgramError::NotNeeded { name: named.name().to_owned(), needs });
         }
         let mut found: Vec<Installed> = named.iter().cloned().collect();
         for (need, package) in &self.needs {
@@ -28,7 +32,7 @@ impl Config {
                 Some(program) => found.push(program),
                 None if is_file => {}
                 None => {
-                    return Err(format!("`{need}` is not installed: the package `{package}` provides it"));
+                    return Err(ProgramError::NotInstalled { name: need.clone(), package: package.clone() });
                 }
             }
         }

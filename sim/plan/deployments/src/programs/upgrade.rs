@@ -30,11 +30,11 @@ impl Config {
         deployment: &mut Deployment,
     ) -> Result<(), String> {
         let Some(path) = &self.upgrade_to else { return Ok(()) };
-        let new = Config { run: Some(path.clone()), ..self.clone() }.installed();
+        let new = Config { run: Some(path.clone()), ..self.clone() }.find_installed();
         let new = new.map_err(|why| format!("the upgrade to {path} is not possible: {why}"))?;
         let new = Vec::from_iter(new.into_iter().map(Installed::beside_another));
         let file_of = |program: &Installed| Path::new(&program.path()).canonicalize().ok();
-        if self.installed()?.iter().any(|old| file_of(old) == file_of(&new[0])) {
+        if self.find_installed()?.iter().any(|old| file_of(old) == file_of(&new[0])) {
             return Err(format!(
                 "{path} runs already: give `--upgrade-to` another program, or `--run` the old one"
             ));

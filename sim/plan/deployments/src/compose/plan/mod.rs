@@ -15,6 +15,8 @@ use super::{CONTAINERS_MAX, Config, Node};
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use crate::discovery::products::catalog_beside;
 use crate::discovery::{HOW_TO_UPDATE, Wording};
+use crate::error::InputError;
+use crate::runtime::{ContainerRuntime, Simulation};
 use firedrill_compose::{Project, Request, Service};
 use firedrill_contract::Ipv4Addr;
 use firedrill_images::{Image, Store};
@@ -90,12 +92,12 @@ fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>
     Ok(())
 }
 
-fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
+fn image_of(service: &Service, runtime: &dyn ContainerRuntime, store: &Store) -> Result<Arc<Image>, String> {
     let name = &service.name;
     let image = &service.image;
-    let found = store.image(image).or_else(|error| {
-        let other = service.other_image.as_ref().filter(|_| service.is_built && error.is_missing());
-        other.and_then(|other| store.image(other).ok()).ok_or(error)
+    let found = runtime.image(store, image).or_else(|error| match &service.other_image {
+        Some(other) if service.is_built && error.is_missing() => runtime.image(store, other).or(Err(error)),
+        _ => Err(error),
     });
     found.map_err(|error| match (error.is_missing(), service.is_built) {
         (true, true) => format!(
@@ -128,54 +130,79 @@ fn node_name(project: &Project, service: &Service, number: u32) -> String {
     }
 }
 
+fn read_hints(project: &Project, config: &Config) -> Result<ProjectHints, String> {
+    let mut hints = ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose)
+        .map_err(|why| project.passwords.hide(&why))?;
+    hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
+    hints.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
+    hints.read_scripts(&config.files)?;
+    Ok(hints)
+}
+
+/// Lists the containers of all services that are not ignored. They have no addresses yet.
+fn instances_of(
+    project: &Project,
+    runtime: &dyn ContainerRuntime,
+    store: &Store,
+) -> Result<Vec<Instance>, InputError> {
+    let mut instances = Vec::new();
+    // All missing images are named together, so that the user can fetch them at once.
+    let mut missing = BTreeMap::new();
+    for service in &project.services {
+        let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill"), Wording::Compose)
+            .map_err(|why| InputError::Hints(project.passwords.hide(&why)))?;
+        if hints.ignore || service.replicas == 0 {
+            continue;
+        }
+        if instances.len() + service.replicas as usize > CONTAINERS_MAX {
+            let how = Wording::Compose.how_to_ignore();
+            return Err(InputError::Files(format!(
+                "{}: the project has more than {CONTAINERS_MAX} containers. {how}",
+                service.place
+            )));
+        }
+        let image = match image_of(service, runtime, store) {
+            Ok(image) => image,
+            Err(why) => {
+                missing.entry(&service.image).or_insert(why);
+                continue;
+            }
+        };
+        for number in 1..=service.replicas {
+            let usual_name = || project.usual_container_name(&service.name, number);
+            instances.push(Instance {
+                name: node_name(project, service, number),
+                container_name: service.container_name.clone().unwrap_or_else(usual_name),
+                service: service.clone(),
+                hints: hints.clone(),
+                image: image.clone(),
+                address: Ipv4Addr::UNSPECIFIED,
+                prefix_length: 0,
+                gateway: None,
+            });
+        }
+    }
+    if !missing.is_empty() {
+        return Err(InputError::Images(missing.into_values().collect()));
+    }
+    Ok(instances)
+}
+
 impl Plan {
-    pub(super) fn read(config: &Config) -> Result<Plan, String> {
-        let mut project = load(config)?;
-        replace_images(&mut project, &config.replace_images)?;
-        let hide = |message: String| project.passwords.hide(&message);
-        let mut hints =
-            ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose).map_err(hide)?;
-        hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
-        hints.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
-        hints.read_scripts(&config.files)?;
-        let catalog = catalog_beside(&config.files).map_err(hide)?;
+    pub(super) fn read(config: &Config) -> Result<Plan, InputError> {
+        Plan::read_on(&Simulation, config)
+    }
+
+    /// Reads the project with the images of this runtime.
+    pub(super) fn read_on(runtime: &dyn ContainerRuntime, config: &Config) -> Result<Plan, InputError> {
+        let mut project = load(config).map_err(InputError::Files)?;
+        replace_images(&mut project, &config.replace_images).map_err(InputError::Files)?;
+        let hints = read_hints(&project, config).map_err(InputError::Hints)?;
+        let catalog =
+            catalog_beside(&config.files).map_err(|why| InputError::Profile(project.passwords.hide(&why)))?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
-        let mut instances = Vec::new();
-        let mut missing = BTreeMap::new();
-        for service in &project.services {
-            let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill"), Wording::Compose)
-                .map_err(hide)?;
-            let count = if hints.ignore { 0 } else { service.replicas };
-            if instances.len() + count as usize > CONTAINERS_MAX {
-                let how = Wording::Compose.how_to_ignore();
-                return Err(format!(
-                    "{}: the project has more than {CONTAINERS_MAX} containers. {how}",
-                    service.place
-                ));
-            }
-            for number in 1..=count {
-                let Ok(image) =
-                    image_of(service, &store).map_err(|why| _ = missing.entry(&service.image).or_insert(why))
-                else {
-                    break;
-                };
-                let usual_name = || project.usual_container_name(&service.name, number);
-                instances.push(Instance {
-                    name: node_name(&project, service, number),
-                    container_name: service.container_name.clone().unwrap_or_else(usual_name),
-                    service: service.clone(),
-                    hints: hints.clone(),
-                    image,
-                    address: Ipv4Addr::UNSPECIFIED,
-                    prefix_length: 0,
-                    gateway: None,
-                });
-            }
-        }
-        if !missing.is_empty() {
-            return Err(Vec::from_iter(missing.into_values()).join("\n"));
-        }
-        Plan {
+        let instances = instances_of(&project, runtime, &store)?;
+        let plan = Plan {
             project,
             hints,
             catalog,
@@ -183,17 +210,21 @@ impl Plan {
             host_address: None,
             managed: config.managed.clone(),
             has_only_databases: false,
-        }
-        .connected()
+        };
+        plan.connected().map_err(InputError::Files)
     }
 
     /// Adds the standby of a managed database, and all addresses.
     fn connected(mut self) -> Result<Plan, String> {
         let managed = self.managed.clone();
         self.host_address = self.hints.host_address.or_else(|| self.guess_host_address());
-        managed.iter().try_for_each(|it| self.add_standby(it))?;
+        if let Some(managed) = &managed {
+            self.add_standby(managed)?;
+        }
         self.assign_addresses()?;
-        managed.iter().try_for_each(|it| self.prepare_pair(it))?;
+        if let Some(managed) = &managed {
+            self.prepare_pair(managed)?;
+        }
         Ok(self)
     }
 
@@ -223,25 +254,25 @@ impl Plan {
     }
 
     /// Fails if the scenario's faults and checks would be about other containers than those that run.
-    pub(super) fn check_against(&self, config: &Config) -> Result<(), String> {
+    pub(super) fn check_against(&self, config: &Config) -> Result<(), InputError> {
         if config.has_roles() && config.basis != self.basis() {
-            return Err(format!(
+            return Err(InputError::Outdated(format!(
                 "a `stop_grace_period`, a hint, the folder of a server or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
-            ));
+            )));
         }
         let is_same = |(instance, node): (&Instance, &Node)| {
             (&instance.name, instance.address, &instance.hints.machine)
                 == (&node.name, node.address, &node.machine)
                 && instance.hints.role.is_none_or(|role| role == node.role || !config.has_roles())
         };
-        match self.instances.len() == config.containers.len()
-            && self.instances.iter().zip(&config.containers).all(is_same)
+        if self.instances.len() != config.containers.len()
+            || !self.instances.iter().zip(&config.containers).all(is_same)
         {
-            true => Ok(()),
-            false => Err(format!(
+            return Err(InputError::Outdated(format!(
                 "the containers of {} are no longer those of the drills: {HOW_TO_UPDATE}",
                 config.files.join(", ")
-            )),
+            )));
         }
+        Ok(())
     }
 }

@@ -1,0 +1,100 @@
+//! Starts a project to discover its roles. A single database gets a standby, which takes another start.
+
+use super::plan::Plan;
+use super::{Config, DiscoveredProject};
+use crate::Findings;
+use crate::error::{DiscoveryError, InputError};
+use crate::first_start::{self, unless_failed};
+use crate::runtime::{ContainerRuntime, Simulation};
+use firedrill_binary::{Report, Running};
+
+impl Config {
+    /// Starts the project once, and finds its servers, their roles and the way to them.
+    ///
+    /// # Errors
+    /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
+    pub fn surveyed(&self) -> Result<DiscoveredProject, String> {
+        Ok(self.discover()?)
+    }
+
+    /// Does the same as [`surveyed`](Self::surveyed), with a typed error.
+    #[doc(hidden)]
+    pub fn discover(&self) -> Result<DiscoveredProject, DiscoveryError> {
+        self.discover_on(&Simulation)
+    }
+
+    /// Does the same with the images and containers of this runtime.
+    #[doc(hidden)]
+    pub fn discover_on(&self, runtime: &dyn ContainerRuntime) -> Result<DiscoveredProject, DiscoveryError> {
+        if let Some(result) = self.discover_with_standby(runtime) {
+            return result;
+        }
+        let (report, findings) = self.start_once(runtime)?;
+        let discovered = unless_failed(report, findings.discovered_project)?;
+        let needs_standby = self.managed.is_none() && discovered.config.managed.is_some();
+        if needs_standby {
+            return Config { managed: discovered.config.managed, ..self.clone() }.discover_on(runtime);
+        }
+        Ok(discovered)
+    }
+
+    /// Starts the project once, and returns the processes of each container when the cluster has formed.
+    ///
+    /// # Errors
+    /// Fails as [`surveyed`](Self::surveyed) does.
+    #[doc(hidden)]
+    pub fn processes(&self) -> Result<Vec<Vec<Running>>, String> {
+        Ok(self.discover_processes()?)
+    }
+
+    /// Does the same as [`processes`](Self::processes), with a typed error.
+    #[doc(hidden)]
+    pub fn discover_processes(&self) -> Result<Vec<Vec<Running>>, DiscoveryError> {
+        let (report, findings) = self.start_once(&Simulation)?;
+        unless_failed(report, findings.discovered_project)?;
+        Ok(findings.processes)
+    }
+
+    /// Gives the database its standby at once. It returns `None` if the databases alone do not show that it needs one.
+    fn discover_with_standby(
+        &self,
+        runtime: &dyn ContainerRuntime,
+    ) -> Option<Result<DiscoveredProject, DiscoveryError>> {
+        if self.managed.is_some() {
+            return None;
+        }
+        let databases = self.discover_databases(runtime)?;
+        let standby = databases.managed.clone()?.standby;
+        let with_standby = Config { managed: databases.managed, ..self.clone() };
+        let (report, findings) = with_standby.start_once(runtime).ok()?;
+        let was_foreseen = |name: &String| {
+            Some(name) == standby.as_ref() || databases.containers.iter().any(|it| it.name == *name)
+        };
+        findings
+            .databases
+            .iter()
+            .all(was_foreseen)
+            .then(|| unless_failed(report, findings.discovered_project))
+    }
+
+    /// Starts only the databases, to learn whether one of them gets a standby. The application, which may take long, then starts once.
+    fn discover_databases(&self, runtime: &dyn ContainerRuntime) -> Option<Config> {
+        let plan = || Plan::read_on(runtime, self).ok()?.only_databases();
+        let config = Config { containers: plan()?.nodes(), shards: Vec::new(), ..self.clone() };
+        let (_, findings) = first_start::start(runtime, &config, &|layout| {
+            config.programs_of(plan().ok_or("a file has changed")?, layout)
+        })
+        .ok()?;
+        Some(findings.discovered_project?.config)
+    }
+
+    fn start_once(&self, runtime: &dyn ContainerRuntime) -> Result<(Report, Findings), DiscoveryError> {
+        let config = self.before_discovery(runtime)?;
+        first_start::start(runtime, &config, &|layout| config.programs_on(runtime, layout))
+    }
+
+    /// Returns the project with the containers that its files have now, none of which has a role yet.
+    fn before_discovery(&self, runtime: &dyn ContainerRuntime) -> Result<Config, InputError> {
+        Ok(Config { containers: Plan::read_on(runtime, self)?.nodes(), shards: Vec::new(), ..self.clone() })
+    }
+}
