@@ -153,7 +153,8 @@ impl Installed {
         let file = self.folder.join(&self.name);
         for file in [file.canonicalize().ok(), Some(file)].into_iter().flatten() {
             let folder = file.parent().unwrap_or(Path::new("/"));
-            let prefix = folder.parent().filter(|_| folder.ends_with("bin") || folder.ends_with("sbin"));
+            let prefix =
+                if folder.ends_with("bin") || folder.ends_with("sbin") { folder.parent() } else { None };
             // The node keeps its own folder if it has one of that name already, so the smaller parts follow.
             for path in prefix.into_iter().chain([folder, &file]).filter(|path| path.parent().is_some()) {
                 program.mounts.push((path.to_owned(), path.to_owned()));

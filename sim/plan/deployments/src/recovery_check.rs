@@ -51,7 +51,7 @@ pub(crate) struct Member {
 impl Entry {
     fn query(&self, member: &Member) -> Result<Query, String> {
         let port = self.port.unwrap_or(member.port);
-        let tls = member.login.tls.clone().filter(|_| port == member.port);
+        let tls = if port == member.port { member.login.tls.clone() } else { None };
         let until_closed = |request| Query::Exchange { port, request, is_complete: |_| false }.secured(tls);
         match (&self.redis, &self.http, &self.send, &self.command) {
             (Some(words), None, None, None) => {
@@ -230,12 +230,9 @@ fn questions_for_program(node: usize, port: u16, program: &Program) -> Vec<Quest
     let parts = server.command.words.iter().chain(&server.command.path);
     let words: Vec<String> = parts.flat_map(|word| word.split([' ', ';', '\n'])).map(str::to_owned).collect();
     let mut products: Vec<_> = words.iter().filter_map(|word| catalog.by_process(word, &words)).collect();
-    products.extend(
-        catalog
-            .with_purpose(Purpose::Cluster)
-            .filter(|_| server.setting("cluster-enabled ") == "yes")
-            .cloned(),
-    );
+    if server.setting("cluster-enabled ") == "yes" {
+        products.extend(catalog.with_purpose(Purpose::Cluster).cloned());
+    }
     let products: BTreeMap<&str, &Product> =
         products.iter().map(|product| (product.id(), &**product)).collect();
     let of_product = |product: &Product| {

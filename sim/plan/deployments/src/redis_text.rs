@@ -13,7 +13,10 @@ pub fn quoted(text: &str) -> String {
 pub fn parse(line: &str) -> Option<(char, Vec<&str>)> {
     let mut words = line.split_whitespace();
     let (pid, role) = words.next()?.split_once(':')?;
-    let role = role.chars().next().filter(|_| role.len() == 1 && pid.parse::<u32>().is_ok())?;
+    if role.len() != 1 || pid.parse::<u32>().is_err() {
+        return None;
+    }
+    let role = role.chars().next()?;
     // Day, month, year, time, level.
     Some((role, words.skip(5).collect()))
 }

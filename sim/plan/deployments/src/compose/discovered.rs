@@ -153,10 +153,13 @@ fn assumed(plan: &Plan) -> Vec<String> {
             "the look-up of a stopped container's name fails at once (`x-firedrill: {failed_look_up: TIME}` describes a host with a slow name server)",
         ),
     ];
-    let guessed = plan.host_address.filter(|_| plan.hints.host_address.is_none()).map(|address| {
-        format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)")
-    });
-    of_docker.into_iter().flatten().map(str::to_owned).chain(guessed).collect()
+    let mut assumed = Vec::from_iter(of_docker.into_iter().flatten().map(str::to_owned));
+    if let Some(address) = plan.host_address
+        && plan.hints.host_address.is_none()
+    {
+        assumed.push(format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)"));
+    }
+    assumed
 }
 
 /// The ways in which a service runs differently than in Docker, each with the key that causes it.

@@ -111,11 +111,10 @@ impl Start {
         findings.databases = watch.containers_with_databases();
         let mut formation = formation?;
         // The discovery begins again with a standby, so the checks can wait until then.
-        let single = watch.single_database(&formation).filter(|_| {
-            !self.config.has_roles()
-                && self.config.managed.is_none()
-                && plan.has_own_network(formation.first_target())
-        });
+        let may_get_standby = !self.config.has_roles()
+            && self.config.managed.is_none()
+            && plan.has_own_network(formation.first_target());
+        let single = if may_get_standby { watch.single_database(&formation) } else { None };
         if single.is_none() && !plan.has_only_databases {
             watch.try_application(&mut formation)?;
         }
@@ -149,9 +148,9 @@ impl Start {
         let agrees = findings.discovered_project.as_ref().is_some_and(|it| self.agrees_with(&it.config));
         let mut watch = Watch::new(world, &self.subject, self.clients.clone(), &mut findings.passwords);
         watch.memory = memory.unwrap_or_default();
-        let formation = match formed.filter(|_| agrees) {
-            Some(formation) => formation,
-            None => {
+        let formation = match formed {
+            Some(formation) if agrees => formation,
+            _ => {
                 let mut formation = watch.await_cluster()?;
                 watch.try_application(&mut formation)?;
                 findings.software = watch.software(&formation);

@@ -93,7 +93,7 @@ impl TestedApplication {
                     .map_err(|why| CheckOptionError::UnreadableFile { option, why })?;
                 text = stored(Path::new(&text)).map_or(content, |path| path.display().to_string());
             }
-            let requests = Requests::read(&text).ok().filter(|_| line.is_request);
+            let requests = if line.is_request { Requests::read(&text).ok() } else { None };
             if requests.as_ref().map_or(has_written_secret(&text), Requests::has_written_secret) {
                 let variable = if line.is_request {
                     "`{{ NAME }}`, from your shell or a service"

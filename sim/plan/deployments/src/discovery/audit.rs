@@ -109,8 +109,10 @@ impl Risk {
             .unless
             .as_ref()
             .is_some_and(|fix| values(options, &self.option).any(|it| fix.whole.is_match(it)));
-        let found =
-            values(options, &self.option).find_map(|it| self.is.whole.captures(it)).filter(|_| !is_fixed)?;
+        if is_fixed {
+            return None;
+        }
+        let found = values(options, &self.option).find_map(|it| self.is.whole.captures(it))?;
         Some(found.get(1).or(found.get(0))?.as_str())
     }
 }

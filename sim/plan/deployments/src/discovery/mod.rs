@@ -102,7 +102,7 @@ impl Subject {
     ) -> Result<Subject, String> {
         let certificates = certificates::Certificates::of(&texts);
         let given = if self.has_roles() { stored } else { self.hints.date.as_deref() };
-        let chosen = certificates.date().filter(|_| !self.has_roles());
+        let chosen = if self.has_roles() { None } else { certificates.date() };
         Ok(Subject {
             date: given.map(certificates::read_date).transpose()?.or(chosen),
             texts,
@@ -163,17 +163,15 @@ impl Subject {
 impl Instance {
     /// An instance that is not looked at.
     pub(crate) fn absent() -> Instance {
-        let (name, image, host_names, hints, hints_place, environment, command_environment) =
-            Default::default();
         Instance {
-            name,
-            image,
+            name: String::new(),
+            image: String::new(),
             address: Ipv4Addr::UNSPECIFIED,
-            host_names,
-            hints,
-            hints_place,
-            environment,
-            command_environment,
+            host_names: Vec::new(),
+            hints: ServiceHints::default(),
+            hints_place: String::new(),
+            environment: BTreeMap::new(),
+            command_environment: BTreeMap::new(),
             presence: Presence::Absent,
             may_end: false,
         }

@@ -29,7 +29,10 @@ pub(crate) fn asks_sentinels(subject: &Subject, formation: &Formation) -> bool {
 
 /// The addresses of the user's application, if the clients use that in the place of the database.
 pub(crate) fn application(formation: &Formation) -> Option<String> {
-    let client = formation.client.as_ref().filter(|_| formation.route == Route::Application)?;
+    if formation.route != Route::Application {
+        return None;
+    }
+    let client = formation.client.as_ref()?;
     Some(listed(&Vec::from_iter(client.servers.iter().map(ToString::to_string))))
 }
 
@@ -166,18 +169,19 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
         let is_named = |it: &&std::sync::Arc<Product>| {
             it.files.iter().flat_map(|it| it.words.split_whitespace()).any(|word| Some(word) == image)
         };
-        let unknown =
-            subject.catalog.with_purpose(Purpose::Unknown).find(is_named).filter(|_| !own.is_empty());
-        let store = own.into_iter().find(|it| matches!(it.purpose, Purpose::Store(_))).or(unknown);
-        // A member without data belongs to the tested database, unless a hint has set it apart.
-        let is_other = |it: &&std::sync::Arc<Product>| {
-            it.name != tested.name || subject.instances[at].hints.role.is_some()
+        let is_application = formation.application.iter().any(|it| it.members.contains(&node.name));
+        if own.is_empty() || is_application {
+            continue;
+        }
+        let known = own.into_iter().find(|it| matches!(it.purpose, Purpose::Store(_)));
+        let Some(store) = known.or_else(|| subject.catalog.with_purpose(Purpose::Unknown).find(is_named))
+        else {
+            continue;
         };
-        store
-            .filter(is_other)
-            .filter(|_| formation.application.iter().all(|it| !it.members.contains(&node.name)))
-            .into_iter()
-            .for_each(|it| others.entry(&it.name).or_default().push(node.name.clone()));
+        // A member without data belongs to the tested database, unless a hint has set it apart.
+        if store.name != tested.name || subject.instances[at].hints.role.is_some() {
+            others.entry(&store.name).or_default().push(node.name.clone());
+        }
     }
     let warning = |(product, names): (&String, Vec<String>)| {
         format!(
@@ -238,7 +242,7 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
     });
     let silent = formation.silent.iter().map(|node| {
         let name = &nodes[*node].name;
-let hint = subject.wording().hint("role: service");
+        let hint = subject.wording().hint("role: service");
         format!("{name} listens on no port that others can reach ({hint} says that it need not, and `role: job` that the drills must wait for its end)")
     });
     let unused = subject.catalog.own().filter(|product| !is_used(product, formation));

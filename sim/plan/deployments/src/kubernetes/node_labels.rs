@@ -72,8 +72,10 @@ fn values_for(config: &Config, key: &str, wishes: &[&Value]) -> Option<Vec<Strin
     } else if key.ends_with("/zone") {
         Some(zone_names(wishes, config.zones))
             .filter(|names| suit(&Vec::from_iter(names.iter().cloned().map(Some))))
+    } else if FIXED.contains(&key) {
+        None
     } else {
-        common_value(wishes).flatten().filter(|_| !FIXED.contains(&key)).map(|value| vec![value])
+        common_value(wishes).flatten().map(|value| vec![value])
     }
 }
 

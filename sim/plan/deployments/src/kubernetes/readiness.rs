@@ -16,8 +16,10 @@ pub(super) const ROUND: Duration = Duration::from_secs(1);
 /// The start is given up if nothing new has happened for the first time, and in any case after the second.
 const PATIENCE: Duration = Duration::from_secs(180);
 const START_WITHIN: Duration = Duration::from_secs(1_800);
-/// No further pod is expected when all have been ready for this long. An operator gets the longer time.
-const SETTLED_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(30)];
+/// No further pod is expected when all have been ready for this long.
+const SETTLED_AFTER: Duration = Duration::from_secs(2);
+/// An operator creates its pods only after it has become ready itself.
+const SETTLED_WITH_OPERATOR_AFTER: Duration = Duration::from_secs(30);
 
 /// Returns null if the API server gives no answer.
 pub(super) fn get(world: &mut dyn Startup, path: &str) -> Value {
@@ -74,8 +76,8 @@ pub(super) fn await_pods(
     manifests: &Manifests,
     config: &Config,
 ) -> Result<Option<String>, String> {
-    let settled_after =
-        SETTLED_AFTER[usize::from(manifests.objects().any(|it| it["kind"] == "CustomResourceDefinition"))];
+    let has_operator = manifests.objects().any(|it| it["kind"] == "CustomResourceDefinition");
+    let settled_after = if has_operator { SETTLED_WITH_OPERATOR_AFTER } else { SETTLED_AFTER };
     let mut seen = BTreeSet::new();
     let mut progress_at = Duration::ZERO;
     let mut waited_at = Duration::ZERO;

@@ -59,9 +59,11 @@ fn of_each_router(cluster: &Cluster, formation: &Formation) -> Option<Vec<Addres
 
 /// Returns a port that leads to exactly these servers, if possible at a cluster address.
 fn leading_to(cluster: &Cluster, servers: &[Server]) -> Option<ServicePort> {
+    if servers.is_empty() {
+        return None;
+    }
     let address = |server: &Server| pod_address(cluster, server);
-    let wanted: BTreeSet<SocketAddrV4> =
-        servers.iter().map(address).collect::<Option<_>>().filter(|_| !servers.is_empty())?;
+    let wanted: BTreeSet<SocketAddrV4> = servers.iter().map(address).collect::<Option<_>>()?;
     // A chart without failovers pins its Service to the primary's pod. Where each pod has such a Service, they only give addresses.
     let mut pinned =
         cluster.routes().iter().filter(|route| route.is_for_one_pod).flat_map(|route| &route.backends);
@@ -138,8 +140,10 @@ pub(super) fn choose(
     formation: &mut Formation,
     config: &Config,
 ) -> Result<(), String> {
-    let own = of_each_router(cluster_of(watch.world), formation).filter(|_| config.service.is_none());
-    if let Some((servers, client)) = own.zip(formation.client.as_mut()) {
+    if config.service.is_none()
+        && let Some(servers) = of_each_router(cluster_of(watch.world), formation)
+        && let Some(client) = &mut formation.client
+    {
         client.servers = servers;
         return Ok(());
     }

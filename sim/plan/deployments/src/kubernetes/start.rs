@@ -142,9 +142,9 @@ impl Start {
         add_instances(&mut subject, cluster_of(world))?;
         let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
         watch.memory = memory.unwrap_or_default();
-        let formation = match formed.filter(|_| agrees) {
-            Some(formation) => formation,
-            None => discover(&mut watch, config, not_ready, &mut findings.software)?,
+        let formation = match formed {
+            Some(formation) if agrees => formation,
+            _ => discover(&mut watch, config, not_ready, &mut findings.software)?,
         };
         watch.prepare_run(&formation)
     }

@@ -237,12 +237,14 @@ impl Question {
         };
         let has_databases = named.has_databases() && named != Protocol::RedisSentinel;
         named.refuse_foreign(&[("database", self.database.is_some(), has_databases)])?;
-        let Some(protocol) = named.of_one_server().filter(|_| named != Protocol::Amqp) else {
-            let what = match named {
-                Protocol::Amqp => "AMQP tells no role: recognise it in `log`",
-                _ => "HTTP has no standard query: write \"http\": \"/PATH\" in the place of `protocol`",
-            };
-            return Err(Mistake::new(what).below(&["protocol"]));
+        let refusal = |what: &str| Err(Mistake::new(what).below(&["protocol"]));
+        if named == Protocol::Amqp {
+            return refusal("AMQP tells no role: recognise it in `log`");
+        }
+        let Some(protocol) = named.of_one_server() else {
+            return refusal(
+                "HTTP has no standard query: write \"http\": \"/PATH\" in the place of `protocol`",
+            );
         };
         settings(protocol, texts, fill).map(Some)
     }

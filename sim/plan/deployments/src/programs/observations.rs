@@ -67,7 +67,9 @@ impl Patterns {
             self.events.iter().filter_map(|(event, regex)| Some((*event, regex.captures(text_for(*event))?)))
         {
             let epoch = found.iter().skip(1).flatten().find_map(|group| group.as_str().parse().ok());
-            facts.extend(epoch.filter(|_| event != Event::Blocked).map(Observation::Epoch));
+            if event != Event::Blocked {
+                facts.extend(epoch.map(Observation::Epoch));
+            }
             facts.extend(observations_of(event, self.me));
             if let (Event::Aborted | Event::Blocked, Some(whole)) = (event, found.get(0)) {
                 facts.push(failover_blocked(&text_for(event)[whole.start()..]));

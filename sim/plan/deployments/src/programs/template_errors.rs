@@ -25,9 +25,11 @@ pub(super) fn explain(error: &Error, template: &str, variables: &Variables) -> M
         }
     };
     // The place of an error shows only the start of a long text.
-    let what = match number.filter(|_| template.trim_end().contains('\n')) {
-        Some(number) => format!("{what} (line {number} of the template)"),
-        None => what,
+    let what = match number {
+        Some(number) if template.trim_end().contains('\n') => {
+            format!("{what} (line {number} of the template)")
+        }
+        _ => what,
     };
     Mistake { line: number, what, help: Some(help), ..Mistake::default() }
 }
@@ -66,9 +68,9 @@ fn choices(wrong: &str, kind: &str, known: &BTreeSet<&str>) -> String {
         true => format!("there are no {kind} here"),
         false => format!("the {kind} are {}", known.iter().copied().collect::<Vec<_>>().join(", ")),
     };
-    match nearest(wrong, known.iter().copied()).filter(|_| !wrong.is_empty()) {
-        Some(near) => format!("did you mean `{near}`? T{}", &all[1..]),
-        None => all,
+    match nearest(wrong, known.iter().copied()) {
+        Some(near) if !wrong.is_empty() => format!("did you mean `{near}`? T{}", &all[1..]),
+        _ => all,
     }
 }
 

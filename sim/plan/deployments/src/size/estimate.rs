@@ -107,6 +107,9 @@ impl Estimate<'_> {
         let mut all = Vec::new();
         for step in &self.folder.steps {
             let bytes = self.bytes(&step.bytes)?.into_iter().flatten().max().unwrap_or(0);
+            if bytes == 0 {
+                continue;
+            }
             let rate = match step.work {
                 WorkKind::Load => rates.with_disk(rates.load),
                 WorkKind::Replay => rates.with_disk(rates.replay),
@@ -116,8 +119,7 @@ impl Estimate<'_> {
             };
             let triggers =
                 step.logs.iter().cloned().map(Trigger::Logs).chain(step.opens.clone().map(Trigger::Opens));
-            let triggers =
-                triggers.chain((step.work == WorkKind::Fork).then_some(Trigger::Forks)).filter(|_| bytes > 0);
+            let triggers = triggers.chain((step.work == WorkKind::Fork).then_some(Trigger::Forks));
             all.extend(triggers.map(|begins| Step {
                 kind: step.work,
                 begins,
@@ -137,10 +139,10 @@ impl Estimate<'_> {
             let first = pairs.find_map(|((needs, has), node)| {
                 Some((needs?, has?, node)).filter(|(needs, has, _)| needs > has)
             });
-            let Some((needs, has, node)) = first.filter(|_| found.iter().all(|it| it.kind != rule.kind))
-            else {
+            let Some((needs, has, node)) = first else { continue };
+            if found.iter().any(|it| it.kind == rule.kind) {
                 continue;
-            };
+            }
             let mut limit = Limit::default();
             let means = rule.means.replace("{needs}", &data_size(needs)).replace("{has}", &data_size(has));
             limit.text = format!("{} {means} (calculated)", node.name);
@@ -176,9 +178,9 @@ impl Estimate<'_> {
     pub fn costs(&self, held: Option<u64>) -> Result<Costs, String> {
         let Size { data_size, write_rate, rates, .. } = self.size;
         let mut costs = Costs { disk: rates.with_disk(None), link: rates.of_link(), ..Costs::default() };
-        [costs.copy, costs.load, costs.import] =
-            [rates.copy, rates.load.filter(|_| self.folder.in_memory), rates.import]
-                .map(|rate| rate.map(|it| it.0));
+        costs.copy = rates.copy.map(|rate| rate.0);
+        costs.load = if self.folder.in_memory { rates.load.map(|rate| rate.0) } else { None };
+        costs.import = rates.import.map(|rate| rate.0);
         let marks = self.values()? * MARKS_PER_VALUE;
         if let Some(size) = data_size
             && marks > 0

@@ -84,10 +84,12 @@ impl Estimate<'_> {
                 self.bytes(&source.bytes)?.into_iter().flatten().max(),
             ));
         }
-        capacities.push((
-            "the memory limit".to_owned(),
-            self.nodes.iter().filter_map(|it| it.memory_limit).max().filter(|_| self.folder.in_memory),
-        ));
+        if self.folder.in_memory {
+            capacities.push((
+                "the memory limit".to_owned(),
+                self.nodes.iter().filter_map(|it| it.memory_limit).max(),
+            ));
+        }
         capacities.push(("a volume".to_owned(), volume));
         Ok(match capacities.into_iter().find(|(_, bytes)| *bytes >= Some(WORTH_SUGGESTING)) {
             Some((source, Some(bytes))) => format!(

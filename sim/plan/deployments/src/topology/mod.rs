@@ -162,8 +162,15 @@ impl Topology {
 
 impl Member {
     fn new(name: &str, role: NodeRole, place: Place) -> Member {
-        let (image, product, stop_grace, has_restart_policy) = Default::default();
-        Member { name: name.to_owned(), role, place, image, product, stop_grace, has_restart_policy }
+        Member {
+            name: name.to_owned(),
+            role,
+            place,
+            image: String::new(),
+            product: String::new(),
+            stop_grace: Span::default(),
+            has_restart_policy: false,
+        }
     }
 }
 

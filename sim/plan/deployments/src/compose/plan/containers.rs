@@ -85,10 +85,13 @@ impl Plan {
         }
         sandbox.watchdogs.clone_from(&service.watchdogs);
         sandbox.groups.clone_from(&service.group_add);
-        (sandbox.added_capabilities, sandbox.dropped_capabilities) = match service.privileged {
-            true => (vec!["ALL".to_owned()], Vec::new()),
-            false => (service.cap_add.clone(), service.cap_drop.clone()),
-        };
+        if service.privileged {
+            sandbox.added_capabilities = vec!["ALL".to_owned()];
+            sandbox.dropped_capabilities = Vec::new();
+        } else {
+            sandbox.added_capabilities = service.cap_add.clone();
+            sandbox.dropped_capabilities = service.cap_drop.clone();
+        }
         sandbox.no_new_privileges = service.no_new_privileges;
         sandbox.has_read_only_root = service.read_only;
         sandbox.has_init = service.init;
@@ -113,9 +116,9 @@ impl Plan {
                 compose::Condition::CompletedSuccessfully => Condition::Completed,
             };
             container.dependencies.extend(self.nodes_of(&dependency.service).map(|other| (other, condition)));
-            container
-                .optional_dependencies
-                .extend(self.nodes_of(&dependency.service).filter(|_| !dependency.required));
+            if !dependency.required {
+                container.optional_dependencies.extend(self.nodes_of(&dependency.service));
+            }
         }
         container.health_check = instance.health_check();
         container.restart = match service.restart {

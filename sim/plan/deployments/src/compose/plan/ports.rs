@@ -36,7 +36,7 @@ impl Plan {
             .extend(files.flat_map(std::fs::read).flat_map(|it| addresses_in(&String::from_utf8_lossy(&it))));
         let subnets = self.subnets();
         found.retain(|address| subnets.values().chain([&BRIDGE]).all(|subnet| !subnet.contains(*address)));
-        found.pop_first().filter(|_| found.is_empty())
+        if found.len() == 1 { found.pop_first() } else { None }
     }
 
     /// Returns a warning for each service that publishes a port of an earlier one.

@@ -83,7 +83,9 @@ impl Watch<'_> {
         let mut check = requests.into_check()?;
         let host = std::mem::take(&mut check.service);
         let is_name = host != "localhost" && host.parse::<std::net::IpAddr>().is_err();
-        check.service = host.split('.').next().filter(|_| is_name).unwrap_or_default().to_owned();
+        if is_name {
+            check.service = host.split('.').next().unwrap_or_default().to_owned();
+        }
         let target = subject.watched().find(|it| subject.instances[*it].host_names.contains(&host));
         Ok(Prepared { check, target, title })
     }
@@ -176,7 +178,9 @@ impl Watch<'_> {
                 .map(|(node, ..)| node)
                 .collect(),
         );
-        tested.doubt = tested.doubt.filter(|_| !is_visible);
+        if is_visible {
+            tested.doubt = None;
+        }
         tested.titles = Vec::new();
         tested.has_invariant = !self.subject.hints.invariant.is_empty();
         for Prepared { mut check, target, title } in self.checks()? {
@@ -194,7 +198,11 @@ impl Watch<'_> {
                     hint = self.subject.wording().hint("role: data")
                 ));
             }
-            members.extend(users.iter().chain(target.iter().filter(|_| users.is_empty())));
+            if users.is_empty() {
+                members.extend(target);
+            } else {
+                members.extend(users);
+            }
             plan.checks.push(check);
         }
         members.extend(
@@ -244,13 +252,11 @@ impl Watch<'_> {
             .map(|it| (it.node, it.port))
             .collect();
         plan.hides_database = formation.route == Route::Application;
-        plan.other_ports = formation
-            .client
-            .iter()
-            .filter(|_| !plan.hides_database)
-            .flat_map(|it| &it.servers)
-            .map(|it| it.port)
-            .collect();
+        if let Some(client) = &formation.client
+            && !plan.hides_database
+        {
+            plan.other_ports = client.servers.iter().map(|it| it.port).collect();
+        }
         plan.managed = self.hand_over_endpoint(formation);
         let database = Self::database_nodes(formation);
         let is_user = |node: &usize| {
@@ -304,6 +310,9 @@ impl Watch<'_> {
 
     /// Names the containers that have spoken with the database, or have its name in a variable. The verdict repeats this warning.
     fn untested_application(&self, formation: &Formation) -> Option<String> {
+        if formation.route == Route::Application {
+            return None;
+        }
         let database = Self::database_nodes(formation);
         let instances = &self.subject.instances;
         let names = Vec::from_iter(database.iter().flat_map(|it| &instances[*it].host_names));
@@ -319,7 +328,7 @@ impl Watch<'_> {
                     || own(*node).next().is_some() && instances[*node].environment.values().any(is_named))
         };
         let found = Vec::from_iter(self.other_containers(formation).into_iter().filter(is_application));
-        let first = *found.first().filter(|_| formation.route != Route::Application)?;
+        let first = *found.first()?;
         let service = if self.subject.is_in_pods { "SERVICE" } else { self.name(first) };
         let check = own(first).next().map(|it| format!("`--check http://{service}:{}/PATH` or ", it.port));
         Some(format!(

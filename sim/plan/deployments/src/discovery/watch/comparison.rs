@@ -82,8 +82,10 @@ impl Watch<'_> {
         let written = Vec::from_iter(texts.chain([server.process.arguments.join(" ").replace(" --", "\n")]));
         let mut options = options_in(written.iter().flat_map(|text| text.lines()));
         let database = formation.client.as_ref().map(|it| it.database.clone()).filter(|it| !it.is_empty());
-        for (name, statement) in audits.iter().flat_map(|it| &it.ask).filter(|_| server.protocol().is_some())
-        {
+        if server.protocol().is_none() {
+            return Some(options);
+        }
+        for (name, statement) in audits.iter().flat_map(|it| &it.ask) {
             let query = |address| Request::Query(address, statement.clone());
             let reply =
                 self.inspect(server, database.clone(), query).or_else(|| self.inspect(server, None, query));
@@ -132,7 +134,10 @@ impl Watch<'_> {
     }
 
     fn unused_ports(&mut self, formation: &Formation) -> Option<String> {
-        let client = formation.client.as_ref().filter(|_| formation.route == Route::Proxies)?;
+        if formation.route != Route::Proxies {
+            return None;
+        }
+        let client = formation.client.as_ref()?;
         let proxy = formation.with_role(NodeRole::Proxy).into_iter().next()?;
         let others = Vec::from_iter(
             proxy

@@ -9,9 +9,12 @@ use std::collections::BTreeMap;
 pub(super) fn library_without_servers(client: &ClientProgram) -> Option<ShippedClient> {
     match client {
         ClientProgram::Shipped(library) => Some(*library),
-        ClientProgram::Own(own) => own
-            .library
-            .filter(|_| ["SERVERS", "MODE"].iter().all(|name| !own.environment.contains_key(*name))),
+        ClientProgram::Own(own)
+            if ["SERVERS", "MODE"].iter().any(|name| own.environment.contains_key(*name)) =>
+        {
+            None
+        }
+        ClientProgram::Own(own) => own.library,
         ClientProgram::BuiltIn(_) => None,
     }
 }
@@ -50,7 +53,7 @@ impl Watch<'_> {
     /// The user's own variables take precedence.
     pub(super) fn inform_programs(&mut self, program: &ClientProgram, formation: &Formation) {
         let Some(client) = &formation.client else { return };
-        let library = library_without_servers(program).filter(|_| formation.route != Route::Hinted);
+        let library = if formation.route == Route::Hinted { None } else { library_without_servers(program) };
         let mut variables = variables(client, library);
         if let ClientProgram::Own(own) = program {
             variables.retain(|name, _| !own.environment.contains_key(name));

@@ -106,7 +106,9 @@ impl Watch<'_> {
         let mut paths = named_in(&process.arguments.join(" "));
         let mut texts = Texts::new();
         paths.extend(product.logins.files.clone());
-        while let Some(path) = paths.get(texts.len()).filter(|_| texts.len() < FILES_MAX).cloned() {
+        while texts.len() < FILES_MAX
+            && let Some(path) = paths.get(texts.len()).cloned()
+        {
             let text = self.text_of(*node, process, &path).unwrap_or_default();
             let includes =
                 text.lines().filter(|line| line.split_once(' ').is_some_and(|(word, _)| is_include(word)));

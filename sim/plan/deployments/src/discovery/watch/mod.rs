@@ -194,11 +194,12 @@ impl Watch<'_> {
     fn completed(&mut self, formation: Formation) -> Formation {
         let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_roles();
         let start_time = self.world.now();
-        let expiry = formation
-            .client
-            .as_ref()
-            .filter(|_| is_wanted)
-            .and_then(|it| self.end_of_certificates(it, &formation.with_role(NodeRole::Data)));
+        let expiry = match &formation.client {
+            Some(client) if is_wanted => {
+                self.end_of_certificates(client, &formation.with_role(NodeRole::Data))
+            }
+            _ => None,
+        };
         Formation { start_time, expiry, ..formation }
     }
 
@@ -212,7 +213,7 @@ impl Watch<'_> {
     }
 
     fn failed_start(&mut self, last: Obstacle) -> String {
-        let last = self.crash_loop().filter(|_| !last.is_final).unwrap_or(last);
+        let last = if last.is_final { last } else { self.crash_loop().unwrap_or(last) };
         let Obstacle { node, what, .. } = last.node.and_then(|it| self.earlier_failure(it)).unwrap_or(last);
         let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
         let (first, rest) = what.split_at(what.find(". ").unwrap_or(what.len()));

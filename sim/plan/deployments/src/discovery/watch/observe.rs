@@ -166,9 +166,11 @@ impl Watch<'_> {
             let is_known =
                 |server: &Server| matches!(server.product.purpose, Purpose::Store(_) | Purpose::Sentinel);
             let Some(server) = main.filter(|it| is_known(it) && !instance.hints.tell_primary()) else {
-                main.filter(|_| self.subject.is_in_pods)
-                    .map(|server| self.follow_late(server))
-                    .transpose()?;
+                if let Some(server) = main
+                    && self.subject.is_in_pods
+                {
+                    self.follow_late(server)?;
+                }
                 continue;
             };
             if role == NodeRole::Arbiter {
@@ -265,7 +267,10 @@ impl Watch<'_> {
             !matches!(server.product.purpose, Purpose::Sentinel | Purpose::Store(Protocol::Amqp));
         // The arbiters of a database that speak its own protocol have no leader to tell.
         let is_witness = server.role == NodeRole::Arbiter && !server.product.can_coordinate;
-        let protocol = server.protocol().filter(|_| tells_role && !is_witness)?;
+        if !tells_role || is_witness {
+            return None;
+        }
+        let protocol = server.protocol()?;
         let role = process_role(Some(server.role));
         let settings = self.account(server).settings(protocol);
         let every = if role == ProcessRole::Data { DATA_EVERY } else { ARBITER_EVERY };

@@ -80,7 +80,10 @@ impl Watch<'_> {
         let lines = self.world.last_start_lines(node, 10).into_iter().map(|line| (line, None));
         let is_early = now < self.memory.progress.began.unwrap_or_default() + JOB_MAX;
         let (seen, last) = self.memory.progress.activity.entry(node).or_default();
-        for (text, sleep) in commands.chain(lines).filter(|_| is_early) {
+        if !is_early {
+            return *last;
+        }
+        for (text, sleep) in commands.chain(lines) {
             if seen.insert(text.replace(|letter: char| letter.is_ascii_digit() && sleep.is_none(), "")) {
                 *last = (*last).max(now + sleep.unwrap_or_default());
             }

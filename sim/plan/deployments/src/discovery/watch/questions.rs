@@ -21,8 +21,11 @@ impl Watch<'_> {
         let asked = Vec::from_iter(
             formation.servers.iter().filter(|it| it.role < NodeRole::Service || is_manager(it)),
         );
-        let cluster =
-            self.subject.catalog.with_purpose(Purpose::Cluster).find(|_| !formation.shards.is_empty());
+        let cluster = if formation.shards.is_empty() {
+            None
+        } else {
+            self.subject.catalog.with_purpose(Purpose::Cluster).next()
+        };
         let mut questions = Vec::new();
         let mut consoles = Vec::new();
         for server in &asked {
@@ -38,10 +41,11 @@ impl Watch<'_> {
                 numbers: Some((asked.iter().filter(is_peer).count(), data.len())),
             };
             consoles.push(recovery_check::console(&member));
-            for product in
-                [&server.product].into_iter().chain(cluster.filter(|_| server.role == NodeRole::Data))
+            questions.extend(recovery_check::questions(&server.product, &member)?);
+            if let Some(cluster) = cluster
+                && server.role == NodeRole::Data
             {
-                questions.extend(recovery_check::questions(product, &member)?);
+                questions.extend(recovery_check::questions(cluster, &member)?);
             }
         }
         questions.extend(self.writes_through_each(formation));
@@ -83,10 +87,9 @@ impl Watch<'_> {
                 || matches!(formation.route, Route::Sentinels | Route::Routers);
             question
         };
-        let client = formation.client.iter().filter(|_| formation.route == Route::Proxies);
-        let proxies = formation.with_role(NodeRole::Proxy);
-        let through_proxies =
-            client.flat_map(|client| proxies.iter().map(|proxy| question(proxy, client.clone())));
+        let through_each = |role: NodeRole, client: &Settings| {
+            Vec::from_iter(formation.with_role(role).iter().map(|server| question(server, client.clone())))
+        };
         let primary =
             formation.with_role(NodeRole::Data).into_iter().find(|it| it.node == formation.first_target());
         let through_sentinel = |sentinel: Server| {
@@ -96,15 +99,22 @@ impl Watch<'_> {
             };
             Some(question(&sentinel, self.account(primary.as_ref()?).settings(protocol)))
         };
-        let through_sentinels = sentinels_in(formation).into_iter().filter_map(through_sentinel);
-        let routing = formation.client.iter().filter(|_| formation.route == Route::Routers);
-        let routers = formation.with_role(NodeRole::Arbiter);
-        let through_routers =
-            routing.flat_map(|client| routers.iter().map(|it| question(it, client.clone())));
+        let mut questions = Vec::new();
+        if let Some(client) = &formation.client
+            && formation.route == Route::Proxies
+        {
+            questions.extend(through_each(NodeRole::Proxy, client));
+        }
+        questions.extend(sentinels_in(formation).into_iter().filter_map(through_sentinel));
+        if let Some(client) = &formation.client
+            && formation.route == Route::Routers
+        {
+            questions.extend(through_each(NodeRole::Arbiter, client));
+        }
         // The copies of a queue cannot be compared, so each member must at least pass a write on.
         let brokers = formation.with_role(NodeRole::Data).into_iter().filter(Server::has_queue);
-        let through_brokers =
-            brokers.filter_map(|it| Some(question(&it, self.account(&it).settings(it.protocol()?))));
-        through_proxies.chain(through_sentinels).chain(through_routers).chain(through_brokers).collect()
+        questions
+            .extend(brokers.filter_map(|it| Some(question(&it, self.account(&it).settings(it.protocol()?)))));
+        questions
     }
 }

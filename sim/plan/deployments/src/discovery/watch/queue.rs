@@ -58,8 +58,10 @@ impl Watch<'_> {
         let since = match &self.memory.queue {
             Queue::Due(since) => *since,
             Queue::Created(members) if data.iter().any(|it| members.contains(&it.node)) => {
-                let late = data.iter().find(|it| !members.contains(&it.node));
-                let Some(late) = late.filter(|_| data.len() > members.len()) else { return Ok(()) };
+                if data.len() <= members.len() {
+                    return Ok(());
+                }
+                let Some(late) = data.iter().find(|it| !members.contains(&it.node)) else { return Ok(()) };
                 let what = format!(
                     "has started its server too late to hold a copy of the clients' queue. Give it {}, so that it is awaited",
                     self.subject.wording().hint("role: data")

@@ -245,6 +245,16 @@ impl Watch<'_> {
         Ok(Followed::of(&primary))
     }
 
+    fn without_slots(&self, server: &Server) -> Obstacle {
+        let what = format!(
+            "serves no slots of a working cluster. Add a {} that runs `{}`, or give a spare node {}",
+            self.subject.wording().choose("service", "Job"),
+            self.dialect(server).create_cluster,
+            self.subject.wording().hint("role: service")
+        );
+        self.obstacle(server.node, &what)
+    }
+
     fn examine_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
         for server in data {
             let dialect = self.dialect(server);
@@ -255,14 +265,9 @@ impl Watch<'_> {
             let shards = Vec::from_iter(shards.collect::<BTreeSet<_>>());
             let shard =
                 members.iter().find(|member| member.is_myself).and_then(|myself| myself.shard(&shards));
-            let Some(shard) = shard.filter(|_| reply.contains(&dialect.state_is_ok)) else {
-                let what = format!(
-                    "serves no slots of a working cluster. Add a {} that runs `{}`, or give a spare node {}",
-                    self.subject.wording().choose("service", "Job"),
-                    dialect.create_cluster,
-                    self.subject.wording().hint("role: service")
-                );
-                return Err(self.obstacle(server.node, &what));
+            let shard = match shard {
+                Some(shard) if reply.contains(&dialect.state_is_ok) => shard,
+                _ => return Err(self.without_slots(server)),
             };
             if reply.contains(&dialect.link_is_down) {
                 formation.problems.push((server.node, "does not get the writes of its primary".to_owned()));

@@ -224,18 +224,19 @@ impl Watch<'_> {
             settings.servers = self.addresses(&servers);
         }
         let given_tls = settings.login.tls.take();
-        let found_tls = formation.client.as_ref().filter(|_| !is_http).and_then(|it| it.login.tls.clone());
-        match formation
-            .client
-            .take()
-            .filter(|_| !is_http && client.user.is_none() && client.password.is_none())
+        // The login that works at the database means nothing to a server of HTTP.
+        let found = if is_http { None } else { formation.client.take() };
+        let found_tls = found.as_ref().and_then(|it| it.login.tls.clone());
+        if let Some(found) = found
+            && client.user.is_none()
+            && client.password.is_none()
         {
-            Some(found) if settings.database.is_empty() => {
-                settings.login = found.login;
+            settings.login = found.login;
+            if settings.database.is_empty() {
                 settings.database = found.database;
             }
-            Some(found) => settings.login = found.login,
-            None => formation.login = None,
+        } else {
+            formation.login = None;
         }
         settings.login.tls = given_tls.or(found_tls);
         let appends = matches!(&settings.protocol, Protocol::Http(api) if !api.contains_key("write"));
@@ -335,11 +336,11 @@ impl Watch<'_> {
             }
         }
         let proxies = self.addresses(&formation.with_role(NodeRole::Proxy));
-        formation
-            .client
-            .iter_mut()
-            .filter(|_| !proxies.is_empty())
-            .for_each(|client| client.servers.clone_from(&proxies));
+        if let Some(client) = &mut formation.client
+            && !proxies.is_empty()
+        {
+            client.servers = proxies;
+        }
         Ok(())
     }
 

@@ -25,12 +25,13 @@ impl Watch<'_> {
     fn folder_for_size(&self, server: &Server, size: &Size) -> Result<Folder, String> {
         // An unknown server borrows the folder of a known one with its protocol, but not its programs.
         let is_known = !server.product.programs.is_empty() && server.protocol().is_some();
-        match Folder::of(&self.subject.catalog, &server.product)?.filter(|_| is_known) {
-            None if size.is_declared() => Err(not_covered(&format!(
+        match Folder::of(&self.subject.catalog, &server.product)? {
+            Some(folder) if is_known => Ok(folder),
+            _ if size.is_declared() => Err(not_covered(&format!(
                 "Firedrill has no rates for the server in {}",
                 self.name(server.node)
             ))),
-            folder => Ok(folder.unwrap_or_default()),
+            _ => Ok(Folder::default()),
         }
     }
 
@@ -155,8 +156,10 @@ impl Watch<'_> {
     fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
         let own =
             self.account(server).settings(server.protocol().expect("a server with a size has a protocol"));
-        let workload = formation.client.as_ref().filter(|_| formation.route != Route::Application);
-        let database = workload.map_or(own.database, |it| it.database.clone());
+        let database = match &formation.client {
+            Some(workload) if formation.route != Route::Application => workload.database.clone(),
+            _ => own.database,
+        };
         Settings { servers: vec![self.address(server)], database, ..own }
     }
 
@@ -198,8 +201,11 @@ impl Watch<'_> {
                 self.insist(&client, &Request::Perform(on(number, Action::Write(sample_value(number)))))
                     .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
             }
+            if !shards.is_empty() {
+                continue;
+            }
             let follows = |it: &&Server| formation.problems.iter().all(|(node, _)| *node != it.node);
-            for copy in data.iter().filter(follows).filter(|_| shards.is_empty()) {
+            for copy in data.iter().filter(follows) {
                 self.insist(
                     &self.direct_client(copy, formation),
                     &Request::ReadAt(self.address(copy), on(values - 1, Action::Read)),

@@ -52,7 +52,8 @@ impl Watch<'_> {
     fn recognise(&self, node: usize, process: &Running, ports: &[u16]) -> Arc<Product> {
         let hints = &self.subject.instances[node].hints;
         let catalog = &self.subject.catalog;
-        let protocol = hints.protocol.filter(|_| hints.port.is_none_or(|port| ports.contains(&port)));
+        let is_meant = hints.port.is_none_or(|port| ports.contains(&port));
+        let protocol = if is_meant { hints.protocol } else { None };
         let hinted = protocol.and_then(purpose_of).and_then(|purpose| catalog.imitation_of(purpose));
         match (catalog.by_process(&process.program, &process.arguments), hinted) {
             (Some(own), Some(hinted)) if [hinted.purpose, Purpose::Manager].contains(&own.purpose) => own,
@@ -85,7 +86,7 @@ impl Watch<'_> {
         for process in self.world.running(node) {
             let ports = open_ports(&process);
             let product = self.recognise(node, &process, &ports);
-            let preferred = self.subject.nodes[node].port.filter(|_| hints.port.is_none()).or(hints.port);
+            let preferred = hints.port.or(self.subject.nodes[node].port);
             let usual = preferred.into_iter().chain([product.port]).find(|port| ports.contains(port));
             let Some(port) = usual
                 .or(ports.iter().copied().find(is_for_clients))

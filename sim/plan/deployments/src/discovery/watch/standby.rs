@@ -17,7 +17,7 @@ const STARTS_MAX: u32 = 9;
 /// A command begins its last line with this if trying again cannot help.
 const UNSUPPORTED: &str = "unsupported: ";
 
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Stage {
     #[default]
     Apart,
@@ -116,11 +116,10 @@ impl<'a> Watch<'a> {
 
     /// Makes the standby follow the primary. The round then fails, because the roles must be asked for again.
     pub(super) fn join_standby(&mut self, data: &[Server]) -> Result<(), Obstacle> {
-        let Some(([primary, standby], commands)) =
-            self.pair().filter(|_| self.memory.standby < Stage::Following)
-        else {
+        if self.memory.standby == Stage::Following {
             return Ok(());
-        };
+        }
+        let Some(([primary, standby], commands)) = self.pair() else { return Ok(()) };
         let server = data.iter().find(|it| it.node == primary);
         if self.memory.standby == Stage::Admitted && server.is_some() && data.len() == 2 {
             self.run_step(standby, &commands.follow, server)?;
@@ -142,7 +141,7 @@ impl<'a> Watch<'a> {
         (is_single && self.subject.hints.tests_application() && server.product.standby.is_some()).then(|| {
             ManagedDatabase {
                 primary,
-                standby: standby.filter(|_| self.subject.hints.standby != Some(false)),
+                standby: if self.subject.hints.standby == Some(false) { None } else { standby },
                 product: server.product.name.clone(),
                 port: server.port,
                 data_folder: server.process.working_directory.clone(),

@@ -111,7 +111,10 @@ pub(super) fn parts_of(check: &str) -> Result<Parts, String> {
         server.rsplit_once(':').map_or((server, Some(port)), |(host, port)| (host, port.parse::<u16>().ok()));
     let is_method = method.chars().all(|it| it.is_ascii_alphabetic())
         && (body.is_empty() || !method.eq_ignore_ascii_case("GET"));
-    let port = port.filter(|_| !host.is_empty() && is_method).ok_or(CHECK_FORM)?;
+    if host.is_empty() || !is_method {
+        return Err(CHECK_FORM.into());
+    }
+    let port = port.ok_or(CHECK_FORM)?;
     let path = format!("/{}", path.strip_prefix('/').unwrap_or(path));
     Ok(Parts { method: method.to_ascii_uppercase(), is_secure, server: format!("{host}:{port}"), path, body })
 }

@@ -125,7 +125,10 @@ impl Trial {
         // Replicas take turns, so it need not be the same node each time.
         let counted = self.users.iter().skip(1);
         let reaches = counted.clone().filter(|users| users.is_empty()).count() <= 1;
-        Vec::from_iter(BTreeSet::from_iter(counted.flatten().copied().filter(|_| reaches)))
+        if !reaches {
+            return Vec::new();
+        }
+        Vec::from_iter(BTreeSet::from_iter(counted.flatten().copied()))
     }
 
     fn carry_out(&self, world: &mut dyn Startup, check: &mut Check) -> Outcome {

@@ -101,7 +101,10 @@ impl Reader {
                 let (name, rest) = queries::unescape(line, ':')?;
                 let help =
                     "this is not supported here. `firedrill manual checks` lists the parts of Hurl that are";
-                self.take_pair(name.trim(), rest.filter(|_| !line.starts_with('<')).ok_or(help)?)
+                match rest {
+                    Some(rest) if !line.starts_with('<') => self.take_pair(name.trim(), rest),
+                    _ => Err(help.into()),
+                }
             }
         }
     }
