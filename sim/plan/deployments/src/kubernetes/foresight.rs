@@ -1,6 +1,7 @@
 //! Tells from the manifests which pods they will start. If that proves right, the discovery has had the layout of the runs, and the first
 //! seed continues from it. Any other pod still gets a slot during the discovery, and the cluster then starts again.
 
+use super::kind::{ObjectKind, pod_template};
 use super::manifests::Manifests;
 use super::{CONTAINERS_MAX, Config, Container};
 use crate::discovery::nodes::NodeRole;
@@ -16,15 +17,15 @@ fn pods_of(object: &Value, nodes: u8) -> Vec<(String, String)> {
     let count = |field: &str| spec[field].as_u64().unwrap_or(1).min(CONTAINERS_MAX as u64 + 1);
     let generated = |count| (1..=count).map(|at| (format!("{name}-pod{at}"), name.to_owned())).collect();
     let fixed = |pod: String| (pod.clone(), pod);
-    match object["kind"].text() {
-        "StatefulSet" => {
+    match ObjectKind::of(object) {
+        ObjectKind::StatefulSet => {
             let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
             (0..count("replicas")).map(|at| fixed(format!("{name}-{}", first.saturating_add(at)))).collect()
         }
-        "Pod" => vec![fixed(name.to_owned())],
-        "Deployment" => generated(count("replicas")),
-        "Job" => generated(count("parallelism")),
-        "DaemonSet" => generated(nodes.into()),
+        ObjectKind::Pod => vec![fixed(name.to_owned())],
+        ObjectKind::Deployment => generated(count("replicas")),
+        ObjectKind::Job => generated(count("parallelism")),
+        ObjectKind::DaemonSet => generated(nodes.into()),
         _ => Vec::new(),
     }
 }
@@ -34,7 +35,7 @@ pub(super) fn containers(manifests: &Manifests, config: &Config) -> Vec<Containe
     let mut all = Vec::new();
     let mut taken = BTreeSet::from_iter(super::programs::reserved_names());
     for object in manifests.objects() {
-        let template = if object["kind"] == "Pod" { object } else { &object["spec"]["template"] };
+        let template = pod_template(object);
         for (pod, stem) in pods_of(object, config.nodes) {
             all.extend(containers_of(template).enumerate().map(|(at, it)| Container {
                 name: if at == 0 { pod.clone() } else { format!("{pod}.{}", it["name"].text()) },

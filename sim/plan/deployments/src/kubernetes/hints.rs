@@ -1,6 +1,7 @@
 //! Reads the annotations that begin with `firedrill/`. Each holds YAML, with the hints that a Compose file has in `x-firedrill`.
 
 use super::Config;
+use super::kind::{ObjectKind, pod_template};
 use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use crate::error::InputError;
@@ -106,7 +107,7 @@ impl Config {
         let config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;
         config.check_size().map_err(InputError::Hints)?;
         for object in manifests.objects() {
-            let mut pod = if object["kind"] == "Pod" { object } else { &object["spec"]["template"] }.clone();
+            let mut pod = pod_template(object).clone();
             if pod["metadata"].is_object() {
                 pod["metadata"]["name"] = json!(object.name());
                 let checked = containers_of(&pod).try_for_each(|it| of_container(&pod, it).map(drop));
@@ -120,7 +121,7 @@ impl Config {
 impl Hints {
     pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
         let fields = annotation(object, HINTS)?;
-        if object["kind"] != "Pod" && !fields.is_empty() {
+        if ObjectKind::of(object) != ObjectKind::Pod && !fields.is_empty() {
             if let Some(key) = ["host_address", "start_time", "failed_look_up", "standby"]
                 .iter()
                 .find(|key| fields.contains_key(**key))

@@ -2,6 +2,7 @@
 
 use super::Config;
 use super::hints::{self, Hints};
+use super::kind::ObjectKind;
 use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
@@ -15,11 +16,14 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// The objects that the API server accepts, but on which nothing acts in this cluster.
-const WITHOUT_EFFECT: [(&str, &str); 2] = [
-    ("Ingress", "the clients use no ingress controller"),
-    ("HorizontalPodAutoscaler", "no load is measured"),
-];
+/// Says why nothing in this cluster acts on an object that the API server accepts.
+fn reason_for_no_effect(object: &Value) -> Option<&'static str> {
+    match ObjectKind::of(object) {
+        ObjectKind::Ingress => Some("the clients use no ingress controller"),
+        ObjectKind::HorizontalPodAutoscaler => Some("no load is measured"),
+        _ => None,
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Manifests {
@@ -46,7 +50,7 @@ struct Document {
 
 impl Document {
     fn is_secret(&self) -> bool {
-        self.object["kind"] == "Secret"
+        ObjectKind::of(&self.object) == ObjectKind::Secret
     }
 }
 
@@ -164,8 +168,7 @@ impl Manifests {
             };
             let object = &document.object;
             let skipped = reason_to_skip(&document.object)?;
-            let idle = WITHOUT_EFFECT.iter().find(|(kind, _)| object["kind"] == *kind).map(|(_, why)| *why);
-            self.left_out.extend(skipped.or(idle).map(|why| {
+            self.left_out.extend(skipped.or(reason_for_no_effect(object)).map(|why| {
                 format!("the {} {} has no effect, because {why}", object["kind"].text(), object.name())
             }));
             if skipped.is_none() {
@@ -200,7 +203,9 @@ impl Manifests {
 
     /// Returns the values of the Secrets and ConfigMaps.
     pub(super) fn texts(&self) -> Texts {
-        let with_data = self.objects().filter(|it| ["Secret", "ConfigMap"].contains(&it["kind"].text()));
+        let with_data = self
+            .objects()
+            .filter(|it| matches!(ObjectKind::of(it), ObjectKind::Secret | ObjectKind::ConfigMap));
         let texts_of = |object: &Value| {
             let named =
                 |(key, bytes)| Some((format!("{}/{key}", object.name()), String::from_utf8(bytes).ok()?));
@@ -212,7 +217,8 @@ impl Manifests {
     /// Returns the workloads that should have a pod as soon as they are applied.
     pub(super) fn workloads(&self) -> impl Iterator<Item = &Value> {
         self.objects().filter(|it| {
-            ["StatefulSet", "Deployment"].contains(&it["kind"].text()) && it["spec"]["replicas"] != 0
+            matches!(ObjectKind::of(it), ObjectKind::StatefulSet | ObjectKind::Deployment)
+                && it["spec"]["replicas"] != 0
         })
     }
 
@@ -237,9 +243,10 @@ impl Manifests {
 
     /// Returns the text for `kubectl apply`. It begins with the namespaces and classes that the manifests expect in a cluster.
     pub(super) fn applied_text(&self) -> String {
-        let is_defined =
-            |kind: &str, name: &str| self.objects().any(|it| it["kind"] == kind && it.name() == name);
-        let missing = |field: &str, kind: &str| {
+        let is_defined = |kind: ObjectKind, name: &str| {
+            self.objects().any(|it| ObjectKind::of(it) == kind && it.name() == name)
+        };
+        let missing = |field: &str, kind: ObjectKind| {
             let mut names = BTreeSet::new();
             self.objects().for_each(|object| find(&object["spec"], field, &mut names));
             Vec::from_iter(
@@ -254,15 +261,17 @@ impl Manifests {
         let priority = |name| json!({ "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": { "name": name }, "value": 0 });
         let classes = ["storageClassName", "storageClass"]
             .into_iter()
-            .flat_map(|field| missing(field, "StorageClass"))
+            .flat_map(|field| missing(field, ObjectKind::StorageClass))
             .map(|name| storage_class(name, false));
-        let priorities = missing("priorityClassName", "PriorityClass").into_iter().map(priority);
+        let priorities = missing("priorityClassName", ObjectKind::PriorityClass).into_iter().map(priority);
         let mut text =
             as_text(namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities));
         // The order must not depend on whether the Secrets have a file of their own.
         // As with Helm, the policies exist before any pod, whose first connections would otherwise escape them.
-        let rank = |it: &Document| {
-            if it.is_secret() { 0 } else { 2 - u8::from(it.object["kind"] == "NetworkPolicy") }
+        let rank = |it: &Document| match ObjectKind::of(&it.object) {
+            ObjectKind::Secret => 0,
+            ObjectKind::NetworkPolicy => 1,
+            _ => 2,
         };
         for turn in 0..3 {
             let own = self.documents.iter().enumerate().filter(|(_, it)| rank(it) == turn);
@@ -283,7 +292,7 @@ fn as_text(objects: impl Iterator<Item = Value>) -> String {
 }
 
 fn learn_secrets(ledger: &Ledger, object: &Value) {
-    if object["kind"] == "Secret" {
+    if ObjectKind::of(object) == ObjectKind::Secret {
         object["data"].fields().for_each(|(_, encoded)| ledger.secrets().learn(encoded.text()));
         for text in data_of(object).into_values().flat_map(String::from_utf8) {
             ledger.secrets().learn(&text);

@@ -9,6 +9,7 @@ mod description;
 mod discovered;
 mod foresight;
 mod hints;
+mod kind;
 mod manifests;
 mod namespace;
 mod node_labels;

@@ -1,5 +1,6 @@
 //! Checks the namespace in which the objects land that name none.
 
+use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use crate::error::InvalidNamespace;
 use firedrill_kubelet::object::Object;
@@ -24,7 +25,7 @@ pub fn validate_namespace(name: &str) -> Result<(), InvalidNamespace> {
 /// Returns a warning if a host name seeks a Service of the manifests in a namespace that does not get it.
 pub(super) fn misplaced_service(manifests: &Manifests) -> Option<String> {
     let host = Regex::new(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b").expect("it is valid");
-    let services = Vec::from_iter(manifests.objects().filter(|it| it["kind"] == "Service"));
+    let services = Vec::from_iter(manifests.objects().filter(|it| ObjectKind::of(it) == ObjectKind::Service));
     manifests.public_texts().flat_map(|text| host.captures_iter(text)).find_map(|found| {
         let name = &found[1];
         let wanted = &found[2];

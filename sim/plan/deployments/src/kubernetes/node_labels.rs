@@ -1,6 +1,7 @@
 //! Chooses labels for the nodes, so that the pods with a `nodeSelector` or a required node affinity can run on them.
 
 use super::Config;
+use super::kind::ObjectKind;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::selector::meets;
 use firedrill_kubelet::standard_labels;
@@ -134,9 +135,10 @@ pub(super) fn chosen<'a>(
     objects: impl Iterator<Item = &'a Value>,
 ) -> Result<Labels, String> {
     // These may be meant for other nodes, so they never cause an error.
-    let is_optional = |object: &Value| object["kind"] == "DaemonSet" || object["spec"]["replicas"] == 0;
+    let is_optional =
+        |object: &Value| ObjectKind::of(object) == ObjectKind::DaemonSet || object["spec"]["replicas"] == 0;
     let mut demands = Vec::new();
-    for object in objects.filter(|it| it["kind"] != "CustomResourceDefinition") {
+    for object in objects.filter(|it| ObjectKind::of(it) != ObjectKind::CustomResourceDefinition) {
         let mut found = Vec::new();
         find_demands(&object["spec"], &mut found);
         demands.extend(found.into_iter().map(|demand| (object, demand)));

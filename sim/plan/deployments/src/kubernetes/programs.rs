@@ -1,6 +1,7 @@
 //! Finds the images, and hands them to the kubelet.
 
 use super::Config;
+use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use crate::RealPrograms;
 use crate::redis_text::with_notes;
@@ -37,9 +38,12 @@ fn images_of_workloads(manifests: &Manifests) -> impl Iterator<Item = &str> {
 /// Fails with the names of all images that are missing, so that the user can fetch them at once.
 pub(super) fn check_images(config: &Config, manifests: &Manifests) -> Result<(), String> {
     let store = crate::images::store(&Vec::from_iter(config.images.iter().map(PathBuf::from)));
-    let others = manifests.objects().filter(|it| it["kind"] == "DaemonSet" || it["kind"] == "Job");
-    let others =
-        others.map(|it| &it["spec"]["template"]).chain(manifests.objects().filter(|it| it["kind"] == "Pod"));
+    let others = manifests
+        .objects()
+        .filter(|it| matches!(ObjectKind::of(it), ObjectKind::DaemonSet | ObjectKind::Job));
+    let others = others
+        .map(|it| &it["spec"]["template"])
+        .chain(manifests.objects().filter(|it| ObjectKind::of(it) == ObjectKind::Pod));
     // These may start no pod. After the first start, that is known.
     let has_run = |image: &&str| !config.has_roles() || config.containers.iter().any(|it| it.image == *image);
     let others = others.flat_map(containers_of).filter_map(|it| it["image"].as_str()).filter(has_run);
@@ -115,9 +119,9 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
     let mut settings = settings(config);
     settings.dns_pods = manifests.hints.dns_pods();
     // An operator may create objects of any kind.
-    settings.has_policies = manifests
-        .objects()
-        .any(|it| it["kind"] == "NetworkPolicy" || it["kind"] == "CustomResourceDefinition");
+    settings.has_policies = manifests.objects().any(|it| {
+        matches!(ObjectKind::of(it), ObjectKind::NetworkPolicy | ObjectKind::CustomResourceDefinition)
+    });
     let name_server = settings.process(API_SERVER);
     let outside = config.outside_clients.then(|| settings.process(KUBECTL));
     let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);

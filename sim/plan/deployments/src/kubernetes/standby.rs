@@ -1,5 +1,6 @@
 //! Gives a single database a standby, for the drills that fail it over as a managed one. The other drills test the manifests as they are.
 
+use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use super::{Config, Container, programs};
 use crate::discovery::HOW_TO_UPDATE;
@@ -115,8 +116,9 @@ fn copies_of_services(manifests: &Manifests, namespace: &str, labels: &Value) ->
         let spec = json!({ "selector": { LABEL: "true" }, "ports": ports, "clusterIP": address });
         (old.name().to_owned(), service(&format!("{}-standby", old.name()), namespace, &spec))
     };
-    let all =
-        manifests.objects().filter(|it| it["kind"] == "Service" && manifests.namespace_of(it) == namespace);
+    let all = manifests
+        .objects()
+        .filter(|it| ObjectKind::of(it) == ObjectKind::Service && manifests.namespace_of(it) == namespace);
     all.filter(|it| selects(&it["spec"]["selector"])).map(copy).collect()
 }
 
@@ -161,6 +163,6 @@ pub(super) fn add(config: &Config, manifests: &mut Manifests) -> Result<Vec<(Str
     objects.extend(copies.into_iter().map(|(_, copy)| copy));
     manifests.apply_instead(&|it| *it == original, &objects);
     // The policies of the manifests do not know the standby.
-    manifests.apply_instead(&|it| it["kind"] == "NetworkPolicy", &[]);
+    manifests.apply_instead(&|it| ObjectKind::of(it) == ObjectKind::NetworkPolicy, &[]);
     Ok(names)
 }

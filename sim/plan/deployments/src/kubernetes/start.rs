@@ -1,5 +1,6 @@
 //! Lets the discovery find the servers in the pods, once those are ready.
 
+use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use super::readiness::{await_pods, get};
 use super::{
@@ -253,7 +254,8 @@ fn instance(
 ) -> Result<Instance, String> {
     let is_init =
         at >= slot.pod["spec"]["containers"].items().len() && container["restartPolicy"] != "Always";
-    let is_job = is_init || !is_live || slot.pod["metadata"]["ownerReferences"][0]["kind"] == "Job";
+    let is_job =
+        is_init || !is_live || ObjectKind::of(&slot.pod["metadata"]["ownerReferences"][0]) == ObjectKind::Job;
     let mut hints = hints::of_container(&slot.pod, container)?;
     hints.role = is_job.then_some(NodeRole::Job).or(hints.role);
     let environment = slot.environments.get(&(slot.first_node + at)).cloned().unwrap_or_default();

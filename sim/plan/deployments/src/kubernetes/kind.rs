@@ -1,0 +1,52 @@
+//! Reads the `kind` of an object into a type.
+
+use firedrill_kubelet::object::Object;
+use serde_json::Value;
+
+/// The kinds of objects that get a treatment of their own before the API server has them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ObjectKind {
+    ConfigMap,
+    CustomResourceDefinition,
+    DaemonSet,
+    Deployment,
+    HorizontalPodAutoscaler,
+    Ingress,
+    Job,
+    NetworkPolicy,
+    Pod,
+    PriorityClass,
+    Secret,
+    Service,
+    StatefulSet,
+    StorageClass,
+    Other,
+}
+
+impl ObjectKind {
+    /// Also takes a reference to an object, such as an entry of `ownerReferences`.
+    pub(super) fn of(object: &Value) -> ObjectKind {
+        match object["kind"].text() {
+            "ConfigMap" => ObjectKind::ConfigMap,
+            "CustomResourceDefinition" => ObjectKind::CustomResourceDefinition,
+            "DaemonSet" => ObjectKind::DaemonSet,
+            "Deployment" => ObjectKind::Deployment,
+            "HorizontalPodAutoscaler" => ObjectKind::HorizontalPodAutoscaler,
+            "Ingress" => ObjectKind::Ingress,
+            "Job" => ObjectKind::Job,
+            "NetworkPolicy" => ObjectKind::NetworkPolicy,
+            "Pod" => ObjectKind::Pod,
+            "PriorityClass" => ObjectKind::PriorityClass,
+            "Secret" => ObjectKind::Secret,
+            "Service" => ObjectKind::Service,
+            "StatefulSet" => ObjectKind::StatefulSet,
+            "StorageClass" => ObjectKind::StorageClass,
+            _ => ObjectKind::Other,
+        }
+    }
+}
+
+/// Returns the template of a workload's pods, or a pod itself.
+pub(super) fn pod_template(object: &Value) -> &Value {
+    if ObjectKind::of(object) == ObjectKind::Pod { object } else { &object["spec"]["template"] }
+}
