@@ -74,12 +74,50 @@ pub(crate) fn groups_by(nodes: &[Node], settings: &dyn Fn(usize) -> String) -> V
 }
 
 pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let mut choices = roles_in_words(nodes, formation);
+    if let Some(application) = &formation.application
+        && !application.members.is_empty()
+    {
+        let libraries = if application.libraries.is_empty() {
+            String::new()
+        } else {
+            format!(" (with {})", listed(&application.libraries))
+        };
+        choices.push(format!("application: {}{libraries}", listed(&application.members)));
+    }
+    if let Some(primary) = formation.primary {
+        let name = &nodes[primary].name;
+        choices.push(format!("each run asks the data nodes for the primary, which was {name} this time"));
+    }
+    if let Some(service) = &formation.service {
+        choices.push(format!("clients connect to the Service {service}"));
+    }
+    if formation.is_primary_told {
+        choices
+            .push("each run learns the primary from the output or the status of the data nodes".to_owned());
+    }
+    choices.push(route_in_words(subject, nodes, formation));
+    if let Some(login) = &formation.login {
+        choices.push(format!("clients log in {login}"));
+    }
+    if let Some(date) = subject.date {
+        let end = subject.certificates.first_to_expire(date);
+        let end = end
+            .map(|(file, end)| format!(", and the certificate in {file} expires at {}", date_in_words(end)));
+        choices.push(format!("the clocks begin at {}{}", date_in_words(date), end.unwrap_or_default()));
+    }
+    let used = subject.catalog.own().filter(|product| is_used(product, formation));
+    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
+    choices
+}
+
+/// Returns one phrase for the containers of each role and server. Those of the application are left out.
+fn roles_in_words(nodes: &[Node], formation: &Formation) -> Vec<String> {
     let mut groups = BTreeMap::<(NodeRole, &str), Vec<String>>::new();
     let members = formation.application.as_ref().map_or(&[][..], |it| &it.members);
-    nodes
-        .iter()
-        .filter(|node| !node.name.is_empty() && !members.contains(&node.name))
-        .for_each(|node| groups.entry((node.role, &node.product)).or_default().push(node.name.clone()));
+    for node in nodes.iter().filter(|node| !node.name.is_empty() && !members.contains(&node.name)) {
+        groups.entry((node.role, &node.product)).or_default().push(node.name.clone());
+    }
     let group = |((role, product), names): ((NodeRole, &str), Vec<String>)| {
         let title = match role {
             NodeRole::Data => "data nodes",
@@ -95,37 +133,7 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
             if product.is_empty() { String::new() } else { format!(" ({product})") }
         )
     };
-    let mut choices: Vec<String> = groups.into_iter().map(group).collect();
-    choices.extend(formation.application.iter().filter(|it| !it.members.is_empty()).map(|it| {
-        let libraries = if it.libraries.is_empty() {
-            String::new()
-        } else {
-            format!(" (with {})", listed(&it.libraries))
-        };
-        format!("application: {}{libraries}", listed(&it.members))
-    }));
-    let name = |node: usize| &nodes[node].name;
-    choices.extend(formation.primary.map(|node| {
-        format!("each run asks the data nodes for the primary, which was {} this time", name(node))
-    }));
-    choices
-        .extend(formation.service.iter().map(|service| format!("clients connect to the Service {service}")));
-    choices.extend(
-        formation.is_primary_told.then(|| {
-            "each run learns the primary from the output or the status of the data nodes".to_owned()
-        }),
-    );
-    choices.push(route_in_words(subject, nodes, formation));
-    choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
-    choices.extend(subject.date.map(|date| {
-        let end = subject.certificates.first_to_expire(date);
-        let end = end
-            .map(|(file, end)| format!(", and the certificate in {file} expires at {}", date_in_words(end)));
-        format!("the clocks begin at {}{}", date_in_words(date), end.unwrap_or_default())
-    }));
-    let used = subject.catalog.own().filter(|product| is_used(product, formation));
-    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
-    choices
+    groups.into_iter().map(group).collect()
 }
 
 fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> String {

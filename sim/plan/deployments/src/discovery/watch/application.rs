@@ -163,21 +163,39 @@ impl Watch<'_> {
     /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.
     pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
-            let warning = (!self.subject.has_roles()).then(|| self.untested_application(formation));
-            formation.bypassed.extend(warning.flatten());
+            if !self.subject.has_roles() {
+                let warning = self.untested_application(formation);
+                formation.bypassed.extend(warning);
+            }
             return Ok(());
         }
-        let mut plan = Application::default();
+        let finished = self.failing().into_iter().filter(|(_, state, _)| state.is_finished);
+        self.restart(finished.map(|(node, ..)| node).collect());
         let mut tested = self.subject.application.clone().unwrap_or_default();
+        let mut plan = self.try_checks(&mut tested, formation)?;
+        // The discovery only warns of a doubt, but no drill may pass with one.
+        if let Some(doubt) = &tested.doubt
+            && self.subject.has_roles()
+        {
+            return Err(doubt.clone());
+        }
+        self.find_workers(&mut plan, &mut tested, formation);
+        self.connect(&mut plan, formation);
+        formation.application = Some(tested);
+        self.world.set_application(plan);
+        Ok(())
+    }
+
+    /// Waits until each check passes. Returns the checks with the containers that take part in them.
+    fn try_checks(
+        &mut self,
+        tested: &mut TestedApplication,
+        formation: &Formation,
+    ) -> Result<Application, String> {
+        let mut plan = Application::default();
         let mut members = BTreeSet::new();
+        // A real engine shows no traffic, so the doubt and the members that the drills have stored count there.
         let is_visible = self.world.bytes_sent(&[], &[]).is_some();
-        self.restart(
-            self.failing()
-                .into_iter()
-                .filter(|(_, state, _)| state.is_finished)
-                .map(|(node, ..)| node)
-                .collect(),
-        );
         if is_visible {
             tested.doubt = None;
         }
@@ -205,22 +223,13 @@ impl Watch<'_> {
             }
             plan.checks.push(check);
         }
-        members.extend(
-            self.subject
-                .watched()
-                .filter(|it| !is_visible && tested.members.iter().any(|name| name == self.name(*it))),
-        );
-        if let Some(doubt) = tested.doubt.clone()
-            && self.subject.has_roles()
-        {
-            return Err(doubt);
+        if !is_visible {
+            members.extend(
+                self.subject.watched().filter(|it| tested.members.iter().any(|name| name == self.name(*it))),
+            );
         }
         plan.members = members.into_iter().collect();
-        self.find_workers(&mut plan, &mut tested, formation);
-        self.connect(&mut plan, formation);
-        formation.application = Some(tested);
-        self.world.set_application(plan);
-        Ok(())
+        Ok(plan)
     }
 
     /// Adds the containers that use the database, although no check reaches them.

@@ -72,51 +72,70 @@ impl Formation {
 }
 
 impl Watch<'_> {
+    /// Returns the cluster as it is in this round, or the reason why there is none yet.
     pub(super) fn examine(&mut self) -> Result<Formation, Obstacle> {
-        let mut servers = self.servers()?;
-        // A pooler in front of a managed database is the user's, so it counts as a part of the application.
-        let proxies =
-            servers.iter_mut().filter(|it| it.role == NodeRole::Proxy && self.subject.managed.is_some());
-        proxies.for_each(|it| it.role = NodeRole::Service);
-        let (jobs, silent) = self.jobs_and_silent(&servers);
-        let mut formation =
-            Formation { timing: self.timing(&servers)?, servers, jobs, silent, ..Formation::default() };
+        let mut formation = self.list_members()?;
         let primaries = self.ask_for_roles(&mut formation)?;
         let data = formation.with_role(NodeRole::Data);
         self.join_standby(&data)?;
         self.examine_redis(&mut formation)?;
-        let is_asked = |server: &Server| {
-            server.protocol().is_some_and(|it| !matches!(it, Protocol::Amqp))
-                && server.product.status.is_none()
-                && !self.subject.instances[server.node].hints.tell_primary()
-        };
-        // Sentinels that disagree explain any later obstacle, and its own advice would mislead.
-        let discord = formation.discord.clone();
-        let explained = |obstacle| discord.clone().map_or(obstacle, Obstacle::new);
         if data[0].has_queue() {
             self.create_queue(&data, &formation)?;
         }
-        if formation.shards.is_empty() && data.iter().all(is_asked) {
+
+        // Sentinels that disagree explain any later obstacle, and its own advice would mislead.
+        let discord = formation.discord.clone();
+        let explained = |obstacle| discord.clone().map_or(obstacle, Obstacle::new);
+        let are_roles_known = data.iter().all(|server| self.tells_role_to_clients(server));
+        if are_roles_known && formation.shards.is_empty() {
             formation.primary = Some(self.only_primary(&primaries, &data).map_err(explained)?);
         }
         self.find_route(&mut formation).map_err(explained)?;
-        if !data.iter().all(is_asked) {
+        if !are_roles_known {
             formation.is_primary_told = self.await_told_primary(&data)?;
         }
-        if let Some(primary) = formation.primary {
-            for server in data.iter().filter(|server| server.node != primary) {
-                if !self.has_trial_write(server, &formation) {
-                    formation
-                        .problems
-                        .push((server.node, format!("does not get the writes of {}", self.name(primary))));
-                }
+
+        // The search for a route has made a trial write, which every copy should have by now.
+        self.note_copies_without_write(&data, &mut formation);
+        if let Some((node, problem)) = formation.problems.first()
+            && self.subject.has_roles()
+            && !self.subject.starts_degraded
+        {
+            return Err(explained(
+                self.obstacle(*node, &format!("{problem}, unlike when the drills were written")),
+            ));
+        }
+        Ok(formation)
+    }
+
+    /// Returns a formation that has only the servers with their timeouts, and the containers without a server.
+    fn list_members(&mut self) -> Result<Formation, Obstacle> {
+        let mut servers = self.servers()?;
+        // A pooler in front of a managed database is the user's, so it counts as a part of the application.
+        if self.subject.managed.is_some() {
+            for proxy in servers.iter_mut().filter(|it| it.role == NodeRole::Proxy) {
+                proxy.role = NodeRole::Service;
             }
         }
-        match formation.problems.first() {
-            Some((node, problem)) if self.subject.has_roles() && !self.subject.starts_degraded => Err(
-                explained(self.obstacle(*node, &format!("{problem}, unlike when the drills were written"))),
-            ),
-            _ => Ok(formation),
+        let (jobs, silent) = self.jobs_and_silent(&servers);
+        Ok(Formation { timing: self.timing(&servers)?, servers, jobs, silent, ..Formation::default() })
+    }
+
+    /// Whether the built-in client learns a server's role. Otherwise its log or its status must show it.
+    fn tells_role_to_clients(&self, server: &Server) -> bool {
+        server.protocol().is_some_and(|it| !matches!(it, Protocol::Amqp))
+            && server.product.status.is_none()
+            && !self.subject.instances[server.node].hints.tell_primary()
+    }
+
+    fn note_copies_without_write(&mut self, data: &[Server], formation: &mut Formation) {
+        let Some(primary) = formation.primary else { return };
+        for copy in data.iter().filter(|server| server.node != primary) {
+            if !self.has_trial_write(copy, formation) {
+                formation
+                    .problems
+                    .push((copy.node, format!("does not get the writes of {}", self.name(primary))));
+            }
         }
     }
 

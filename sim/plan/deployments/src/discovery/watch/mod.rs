@@ -65,6 +65,35 @@ impl Obstacle {
     }
 }
 
+/// What the earlier rounds of one wait for a cluster have shown.
+#[derive(Default)]
+struct Waiting {
+    deadline: Duration,
+    /// The texts of all obstacles so far.
+    obstacles: BTreeSet<String>,
+    progress_at: Duration,
+    /// The cluster of the last round, if there was one, and the time since which it has been like that.
+    unchanged: Option<(ClusterState, Duration)>,
+}
+
+/// The facts about a cluster whose change makes the wait for it begin again.
+#[derive(PartialEq)]
+struct ClusterState {
+    /// The sum over the containers of all servers.
+    starts: u32,
+    primary: Option<usize>,
+    problems: Vec<(usize, String)>,
+    silent: Vec<usize>,
+}
+
+/// Names these containers in the progress line, or the cluster if there are none.
+fn show_awaited(mut names: Vec<String>) {
+    if names.is_empty() {
+        names.push("the cluster".to_owned());
+    }
+    activity::enter(Phase::Starting(names));
+}
+
 pub(crate) struct Watch<'a> {
     pub(crate) world: &'a mut dyn Startup,
     subject: &'a Subject,
@@ -129,7 +158,11 @@ impl Watch<'_> {
 
     /// Takes the last steps before a run, once the cluster has formed.
     pub(crate) fn prepare_run(&mut self, formation: &Formation) -> Result<(), String> {
-        formation.application.as_ref().and_then(|it| it.doubt.clone()).map_or(Ok(()), Err)?;
+        if let Some(application) = &formation.application
+            && let Some(doubt) = &application.doubt
+        {
+            return Err(doubt.clone());
+        }
         self.apply_size(formation)?;
         // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
         if self.subject.managed.is_none() {
@@ -139,56 +172,66 @@ impl Watch<'_> {
         Ok(())
     }
 
+    /// Examines the containers in rounds, until their cluster has stayed the same for a while.
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
         self.check_form_of_checks()?;
-        let limit = self.world.now() + START_WITHIN;
-        let mut seen = BTreeSet::new();
-        let mut progress_at = Duration::ZERO;
-        let mut stable = None;
-        activity::enter(Phase::Starting(vec!["the containers".to_owned()]));
-        while self.world.wait(ROUND) && self.world.now() < limit + PATIENCE {
-            let examined = self.examine_round();
-            let now = self.world.now();
-            match examined {
+        let mut waiting = Waiting { deadline: self.world.now() + START_WITHIN, ..Waiting::default() };
+        show_awaited(vec!["the containers".to_owned()]);
+        // A cluster that forms just before the deadline still gets the time to settle.
+        while self.world.wait(ROUND) && self.world.now() < waiting.deadline + PATIENCE {
+            match self.examine_round() {
                 Ok(formation) => {
-                    let starts: u32 =
-                        formation.servers.iter().map(|server| self.world.state(server.node).starts).sum();
-                    let state =
-                        (starts, formation.primary, formation.problems.clone(), formation.silent.clone());
-                    let since =
-                        stable.take().filter(|(before, _)| *before == state).map_or(now, |(_, since)| since);
-                    let activity = formation.silent.iter().map(|node| self.last_activity(*node)).max();
-                    let is_complete = formation.problems.is_empty() && formation.silent.is_empty();
-                    let wait = if is_complete { formation.timing.stable } else { INCOMPLETE_FOR };
-                    if now >= since.max(activity.unwrap_or_default()) + wait {
+                    if self.has_settled(&formation, &mut waiting) {
                         return Ok(self.completed(formation));
                     }
-                    stable = Some((state, since));
-                    let awaited = Vec::from_iter(formation.silent.iter().map(|it| self.name(*it).to_owned()));
-                    activity::enter(Phase::Starting(if awaited.is_empty() {
-                        vec!["the cluster".to_owned()]
-                    } else {
-                        awaited
-                    }));
+                    show_awaited(formation.silent.iter().map(|node| self.name(*node).to_owned()).collect());
                 }
-                Err(Obstacle { node, what, is_final }) => {
-                    stable = None;
-                    activity::enter(Phase::Starting(vec![
-                        node.map_or("the cluster", |node| self.name(node)).to_owned(),
-                    ]));
-                    if seen.insert(what.clone()) {
-                        progress_at = now;
-                    }
-                    let job = node.filter(|node| self.given_role(*node) == Some(NodeRole::Job));
-                    progress_at =
-                        progress_at.max(job.map(|node| self.last_activity(node)).unwrap_or_default());
-                    if is_final || now > limit.min(progress_at + PATIENCE) {
-                        return Err(self.failed_start(Obstacle { node, what, is_final }));
+                Err(obstacle) => {
+                    waiting.unchanged = None;
+                    show_awaited(obstacle.node.iter().map(|node| self.name(*node).to_owned()).collect());
+                    if self.is_hopeless(&obstacle, &mut waiting) {
+                        return Err(self.failed_start(obstacle));
                     }
                 }
             }
         }
         Err(format!("the cluster kept restarting or changing its primary for {} s", START_WITHIN.as_secs()))
+    }
+
+    /// Whether a cluster that takes writes has been unchanged for so long that no restart, election or new member is expected.
+    fn has_settled(&mut self, formation: &Formation, waiting: &mut Waiting) -> bool {
+        let now = self.world.now();
+        let state = ClusterState {
+            starts: formation.servers.iter().map(|server| self.world.state(server.node).starts).sum(),
+            primary: formation.primary,
+            problems: formation.problems.clone(),
+            silent: formation.silent.clone(),
+        };
+        let unchanged_since = match &waiting.unchanged {
+            Some((before, since)) if *before == state => *since,
+            _ => now,
+        };
+        waiting.unchanged = Some((state, unchanged_since));
+        // A container without a server may be a job that is still changing the cluster.
+        let active_until =
+            formation.silent.iter().map(|node| self.last_activity(*node)).max().unwrap_or_default();
+        let is_complete = formation.problems.is_empty() && formation.silent.is_empty();
+        let needed = if is_complete { formation.timing.stable } else { INCOMPLETE_FOR };
+        now >= unchanged_since.max(active_until) + needed
+    }
+
+    /// Whether the start must be given up. A new obstacle counts as progress, and so does the activity of an awaited job.
+    fn is_hopeless(&mut self, obstacle: &Obstacle, waiting: &mut Waiting) -> bool {
+        let now = self.world.now();
+        if waiting.obstacles.insert(obstacle.what.clone()) {
+            waiting.progress_at = now;
+        }
+        if let Some(node) = obstacle.node
+            && self.given_role(node) == Some(NodeRole::Job)
+        {
+            waiting.progress_at = waiting.progress_at.max(self.last_activity(node));
+        }
+        obstacle.is_final || now > waiting.deadline.min(waiting.progress_at + PATIENCE)
     }
 
     fn completed(&mut self, formation: Formation) -> Formation {
@@ -209,7 +252,9 @@ impl Watch<'_> {
         if checked.as_ref().err().is_none_or(|obstacle| !obstacle.is_final) {
             self.set_up()?;
         }
-        checked.and_then(|()| self.admit_standby()).and_then(|()| self.examine())
+        checked?;
+        self.admit_standby()?;
+        self.examine()
     }
 
     fn failed_start(&mut self, last: Obstacle) -> String {

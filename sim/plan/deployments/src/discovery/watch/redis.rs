@@ -151,20 +151,32 @@ impl Watch<'_> {
         if data[0].product.purpose != Purpose::Store(Protocol::Redis) {
             return Ok(());
         }
-        formation.never_syncs = !self.subject.has_roles() && data.iter().any(|it| self.never_syncs(it));
+        // These settings only shape the drills, so a run need not ask for them again.
         if !self.subject.has_roles() {
-            let asked = data.iter().filter(|it| !it.product.settings.is_empty());
-            let told = Vec::from_iter(asked.map(|server| (&*server.product, self.told_settings(server))));
-            formation.hides_settings =
-                told.iter().any(|(product, told)| product.settings.keys().all(|name| told[name].is_null()));
-            formation.timing.add_promises(&told).map_err(Obstacle::in_folder)?;
+            self.examine_durability(&data, formation)?;
         }
         if data.iter().any(|server| self.is_in_cluster(server)) {
-            return self.examine_cluster(&data, formation);
+            self.examine_cluster(&data, formation)
+        } else {
+            self.examine_sentinels(&data, formation)
         }
+    }
+
+    /// Asks the data nodes for the settings that limit what a failure can lose.
+    fn examine_durability(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
+        formation.never_syncs = data.iter().any(|it| self.never_syncs(it));
+        let asked = data.iter().filter(|it| !it.product.settings.is_empty());
+        let told = Vec::from_iter(asked.map(|server| (&*server.product, self.told_settings(server))));
+        formation.hides_settings =
+            told.iter().any(|(product, told)| product.settings.keys().all(|name| told[name].is_null()));
+        formation.timing.add_promises(&told).map_err(Obstacle::in_folder)
+    }
+
+    fn examine_sentinels(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
         let sentinels = sentinels_in(formation);
-        formation.logs_votes = !sentinels.is_empty()
-            && sentinels.iter().all(|it| data.iter().all(|other| other.node != it.node));
+        // The log of a container that also runs a data node is read as that node's.
+        let is_apart = |sentinel: &Server| data.iter().all(|other| other.node != sentinel.node);
+        formation.logs_votes = !sentinels.is_empty() && sentinels.iter().all(is_apart);
         let mut views = Vec::new();
         for sentinel in &sentinels {
             self.log_in(sentinel, &formation.servers)?;
@@ -172,20 +184,25 @@ impl Watch<'_> {
                 self.examine_sentinel(sentinel, (data.len() - 1, sentinels.len() - 1), formation)?;
             views.extend(followed.map(|followed| (sentinel.node, followed)));
         }
+        formation.discord = self.discord_among(&views);
+        Ok(())
+    }
+
+    /// Describes how sentinels contradict each other. Each view is a sentinel's node with the primary that it follows.
+    fn discord_among(&self, views: &[(usize, Followed)]) -> Option<String> {
         // One view that agrees with all others shows that they mean the same server.
         let has_opponent =
             |(_, one): &(usize, Followed)| views.iter().any(|(_, other)| other.differs_from(one));
-        if !views.is_empty() && views.iter().all(has_opponent) {
-            let each = views
-                .iter()
-                .map(|(node, followed)| format!("{} names {}", self.name(*node), followed.address));
-            formation.discord = Some(format!(
-                "the sentinels follow different primaries: {}{}",
-                firedrill_checkers::text::listed(&Vec::from_iter(each)),
-                self.subject.cause_of_several_primaries()
-            ));
+        if views.is_empty() || !views.iter().all(has_opponent) {
+            return None;
         }
-        Ok(())
+        let each =
+            views.iter().map(|(node, followed)| format!("{} names {}", self.name(*node), followed.address));
+        Some(format!(
+            "the sentinels follow different primaries: {}{}",
+            firedrill_checkers::text::listed(&Vec::from_iter(each)),
+            self.subject.cause_of_several_primaries()
+        ))
     }
 
     fn group_of(&mut self, sentinel: &Server) -> Result<String, Obstacle> {
@@ -216,27 +233,8 @@ impl Watch<'_> {
         let dialect = self.dialect(sentinel);
         let primary = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_primary, quoted(&group)));
         let known = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_replicas, quoted(&group)));
-        let states = values(&known, "flags").into_iter().zip(values(&known, "master-link-status"));
-        let working = states.filter(|state| *state == ("slave", "ok")).count();
-        let peers = number(&primary, "num-other-sentinels").unwrap_or(0) as usize;
-        let names_replica = values(&primary, "role-reported") == ["slave"];
-        let problems = [
-            (names_replica, "takes a replica for the primary".to_owned()),
-            (
-                values(&primary, "flags") != ["master"] && !names_replica,
-                "cannot reach the primary, or cannot log in to it".to_owned(),
-            ),
-            (
-                working < replicas && !names_replica,
-                format!(
-                    "sees only {working} of {replicas} replicas working (check their passwords and announced addresses)"
-                ),
-            ),
-            (peers < others, format!("knows only {peers} of the {others} other sentinels")),
-        ];
-        formation.problems.extend(
-            problems.into_iter().filter(|(applies, _)| *applies).map(|(_, problem)| (sentinel.node, problem)),
-        );
+        let problems = problems_of_sentinel(&primary, &known, replicas, others);
+        formation.problems.extend(problems.into_iter().map(|problem| (sentinel.node, problem)));
         formation.logs_votes &= self.subject.has_roles()
             || self.world.explanation(sentinel.node).contains(&dialect.log_of_sentinel);
         add_timeout(formation, &sentinel.product, &primary)?;
@@ -288,6 +286,30 @@ impl Watch<'_> {
         let reply = product.timeout.as_ref().map(|name| self.ask_redis(&data[0], &format!("{ask} {name}")));
         add_timeout(formation, product, &reply.unwrap_or_default())
     }
+}
+
+/// Compares a sentinel's replies about the primary and about its replicas with the numbers of replicas and of other sentinels.
+fn problems_of_sentinel(primary: &str, known: &str, replicas: usize, others: usize) -> Vec<String> {
+    let mut problems = Vec::new();
+    if values(primary, "role-reported") == ["slave"] {
+        problems.push("takes a replica for the primary".to_owned());
+    } else {
+        if values(primary, "flags") != ["master"] {
+            problems.push("cannot reach the primary, or cannot log in to it".to_owned());
+        }
+        let states = values(known, "flags").into_iter().zip(values(known, "master-link-status"));
+        let working = states.filter(|state| *state == ("slave", "ok")).count();
+        if working < replicas {
+            problems.push(format!(
+                "sees only {working} of {replicas} replicas working (check their passwords and announced addresses)"
+            ));
+        }
+    }
+    let peers = number(primary, "num-other-sentinels").unwrap_or(0) as usize;
+    if peers < others {
+        problems.push(format!("knows only {peers} of the {others} other sentinels"));
+    }
+    problems
 }
 
 pub(super) fn sentinels_in(formation: &Formation) -> Vec<Server> {
