@@ -2,22 +2,25 @@
 //!
 //! Every run reads the user's files again, and `plan` turns them into containers. At their `start`, the module
 //! `discovery` finds the servers and their logins. A scenario therefore holds no password. Its `description`
-//! only lists the containers with their roles, which a first start, the `survey`, has found.
+//! only lists the containers with their roles, which the first start has `discovered`.
 
 mod description;
+mod discover;
+mod discovered;
 mod plan;
 mod real_time;
 mod start;
-mod survey;
 
 pub use super::discovery::application::ManagedDatabase;
 #[doc(hidden)]
-pub use super::discovery::hints::check_hints;
+pub use super::discovery::hints::{check_hints, validate_hints};
 pub use super::discovery::nodes::{Node, NodeRole};
 pub use crate::programs::application::TestedApplication;
 pub use description::Config;
-pub use survey::Survey;
+pub use discovered::{DiscoveredProject, DiscoveredProject as Survey};
 
+use crate::error::InputError;
+use crate::runtime::{ContainerRuntime, Simulation};
 use crate::{RealPrograms, RealSystem};
 use firedrill_binary::Container;
 use firedrill_checkers::measure::Voters;
@@ -41,9 +44,14 @@ pub const MODE: &str = "the mode of ";
 const CONTAINERS_MAX: usize = 100;
 
 impl Config {
-    /// Returns the project with the containers that its files have now, none of which has a role yet.
-    pub(crate) fn before_survey(&self) -> Result<Config, String> {
-        Ok(Config { containers: Plan::read(self)?.nodes(), shards: Vec::new(), ..self.clone() })
+    fn programs_on(
+        &self,
+        runtime: &dyn ContainerRuntime,
+        layout: &Layout<NoModel>,
+    ) -> Result<RealPrograms, String> {
+        let plan = Plan::read_on(runtime, self)?;
+        plan.check_against(self)?;
+        self.programs_of(plan, layout)
     }
 
     fn programs_of(&self, plan: Plan, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
@@ -54,16 +62,7 @@ impl Config {
         Ok(real)
     }
 
-    /// Starts only the databases, to learn whether one of them gets a standby. The application, which may take long, then starts once.
-    pub(crate) fn survey_of_databases(&self) -> Option<Config> {
-        let plan = || Plan::read(self).ok()?.only_databases();
-        let config = Config { containers: plan()?.nodes(), shards: Vec::new(), ..self.clone() };
-        let programs =
-            |layout: &Layout<NoModel>| config.programs_of(plan().ok_or("a file has changed")?, layout);
-        Some(crate::survey::start(&config, &programs).ok()?.1.survey?.config)
-    }
-
-    fn is_surveyed(&self) -> bool {
+    fn has_roles(&self) -> bool {
         self.containers.iter().any(|node| node.role == NodeRole::Data)
     }
 
@@ -72,6 +71,10 @@ impl Config {
     /// # Errors
     /// A file or an image is missing or invalid.
     pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
+        Ok(self.digests_of_files()?)
+    }
+
+    pub(crate) fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
         Ok(Plan::read(self)?.digests())
     }
 
@@ -152,15 +155,13 @@ impl RealSystem for Config {
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        let plan = Plan::read(self)?;
-        plan.check_against(self)?;
-        self.programs_of(plan, layout)
+        self.programs_on(&Simulation, layout)
     }
 
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |node: &Node| usize::from(node.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
-            || !self.is_surveyed()
+            || !self.has_roles()
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `compose` needs its `files` and `containers` as `firedrill new --from compose.yaml --real` writes them";

@@ -29,7 +29,10 @@ pub(crate) fn asks_sentinels(subject: &Subject, formation: &Formation) -> bool {
 
 /// The addresses of the user's application, if the clients use that in the place of the database.
 pub(crate) fn application(formation: &Formation) -> Option<String> {
-    let client = formation.client.as_ref().filter(|_| formation.route == Route::Application)?;
+    if formation.route != Route::Application {
+        return None;
+    }
+    let client = formation.client.as_ref()?;
     Some(listed(&Vec::from_iter(client.servers.iter().map(ToString::to_string))))
 }
 
@@ -71,12 +74,50 @@ pub(crate) fn groups_by(nodes: &[Node], settings: &dyn Fn(usize) -> String) -> V
 }
 
 pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let mut choices = roles_in_words(nodes, formation);
+    if let Some(application) = &formation.application
+        && !application.members.is_empty()
+    {
+        let libraries = if application.libraries.is_empty() {
+            String::new()
+        } else {
+            format!(" (with {})", listed(&application.libraries))
+        };
+        choices.push(format!("application: {}{libraries}", listed(&application.members)));
+    }
+    if let Some(primary) = formation.primary {
+        let name = &nodes[primary].name;
+        choices.push(format!("each run asks the data nodes for the primary, which was {name} this time"));
+    }
+    if let Some(service) = &formation.service {
+        choices.push(format!("clients connect to the Service {service}"));
+    }
+    if formation.is_primary_told {
+        choices
+            .push("each run learns the primary from the output or the status of the data nodes".to_owned());
+    }
+    choices.push(route_in_words(subject, nodes, formation));
+    if let Some(login) = &formation.login {
+        choices.push(format!("clients log in {login}"));
+    }
+    if let Some(date) = subject.date {
+        let end = subject.certificates.first_to_expire(date);
+        let end = end
+            .map(|(file, end)| format!(", and the certificate in {file} expires at {}", date_in_words(end)));
+        choices.push(format!("the clocks begin at {}{}", date_in_words(date), end.unwrap_or_default()));
+    }
+    let used = subject.catalog.own().filter(|product| is_used(product, formation));
+    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
+    choices
+}
+
+/// Returns one phrase for the containers of each role and server. Those of the application are left out.
+fn roles_in_words(nodes: &[Node], formation: &Formation) -> Vec<String> {
     let mut groups = BTreeMap::<(NodeRole, &str), Vec<String>>::new();
     let members = formation.application.as_ref().map_or(&[][..], |it| &it.members);
-    nodes
-        .iter()
-        .filter(|node| !node.name.is_empty() && !members.contains(&node.name))
-        .for_each(|node| groups.entry((node.role, &node.product)).or_default().push(node.name.clone()));
+    for node in nodes.iter().filter(|node| !node.name.is_empty() && !members.contains(&node.name)) {
+        groups.entry((node.role, &node.product)).or_default().push(node.name.clone());
+    }
     let group = |((role, product), names): ((NodeRole, &str), Vec<String>)| {
         let title = match role {
             NodeRole::Data => "data nodes",
@@ -92,37 +133,7 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
             if product.is_empty() { String::new() } else { format!(" ({product})") }
         )
     };
-    let mut choices: Vec<String> = groups.into_iter().map(group).collect();
-    choices.extend(formation.application.iter().filter(|it| !it.members.is_empty()).map(|it| {
-        let libraries = if it.libraries.is_empty() {
-            String::new()
-        } else {
-            format!(" (with {})", listed(&it.libraries))
-        };
-        format!("application: {}{libraries}", listed(&it.members))
-    }));
-    let name = |node: usize| &nodes[node].name;
-    choices.extend(formation.primary.map(|node| {
-        format!("each run asks the data nodes for the primary, which was {} this time", name(node))
-    }));
-    choices
-        .extend(formation.service.iter().map(|service| format!("clients connect to the Service {service}")));
-    choices.extend(
-        formation.is_primary_told.then(|| {
-            "each run learns the primary from the output or the status of the data nodes".to_owned()
-        }),
-    );
-    choices.push(route_in_words(subject, nodes, formation));
-    choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
-    choices.extend(subject.date.map(|date| {
-        let end = subject.certificates.first_to_expire(date);
-        let end = end
-            .map(|(file, end)| format!(", and the certificate in {file} expires at {}", date_in_words(end)));
-        format!("the clocks begin at {}{}", date_in_words(date), end.unwrap_or_default())
-    }));
-    let used = subject.catalog.own().filter(|product| is_used(product, formation));
-    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
-    choices
+    groups.into_iter().map(group).collect()
 }
 
 fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> String {
@@ -166,18 +177,19 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
         let is_named = |it: &&std::sync::Arc<Product>| {
             it.files.iter().flat_map(|it| it.words.split_whitespace()).any(|word| Some(word) == image)
         };
-        let unknown =
-            subject.catalog.with_purpose(Purpose::Unknown).find(is_named).filter(|_| !own.is_empty());
-        let store = own.into_iter().find(|it| matches!(it.purpose, Purpose::Store(_))).or(unknown);
-        // A member without data belongs to the tested database, unless a hint has set it apart.
-        let is_other = |it: &&std::sync::Arc<Product>| {
-            it.name != tested.name || subject.instances[at].hints.role.is_some()
+        let is_application = formation.application.iter().any(|it| it.members.contains(&node.name));
+        if own.is_empty() || is_application {
+            continue;
+        }
+        let known = own.into_iter().find(|it| matches!(it.purpose, Purpose::Store(_)));
+        let Some(store) = known.or_else(|| subject.catalog.with_purpose(Purpose::Unknown).find(is_named))
+        else {
+            continue;
         };
-        store
-            .filter(is_other)
-            .filter(|_| formation.application.iter().all(|it| !it.members.contains(&node.name)))
-            .into_iter()
-            .for_each(|it| others.entry(&it.name).or_default().push(node.name.clone()));
+        // A member without data belongs to the tested database, unless a hint has set it apart.
+        if store.name != tested.name || subject.instances[at].hints.role.is_some() {
+            others.entry(&store.name).or_default().push(node.name.clone());
+        }
     }
     let warning = |(product, names): (&String, Vec<String>)| {
         format!(
@@ -224,21 +236,21 @@ fn is_used(product: &Product, formation: &Formation) -> bool {
 }
 
 pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
-    let mut flaws = BTreeMap::<&String, Vec<String>>::new();
+    let mut problems = BTreeMap::<&String, Vec<String>>::new();
     formation
-        .flaws
+        .problems
         .iter()
-        .for_each(|(node, flaw)| flaws.entry(flaw).or_default().push(nodes[*node].name.clone()));
-    let flaws = flaws.into_iter().map(|(flaw, names)| {
+        .for_each(|(node, problem)| problems.entry(problem).or_default().push(nodes[*node].name.clone()));
+    let problems = problems.into_iter().map(|(problem, names)| {
         format!(
-            "before any fault, {}{} {flaw}",
+            "before any fault, {}{} {problem}",
             if names.len() > 1 { "each of " } else { "" },
             listed(&names)
         )
     });
     let silent = formation.silent.iter().map(|node| {
         let name = &nodes[*node].name;
-let hint = subject.wording().hint("role: service");
+        let hint = subject.wording().hint("role: service");
         format!("{name} listens on no port that others can reach ({hint} says that it need not, and `role: job` that the drills must wait for its end)")
     });
     let unused = subject.catalog.own().filter(|product| !is_used(product, formation));
@@ -250,7 +262,7 @@ let hint = subject.wording().hint("role: service");
         )
     });
     let alone = formation.with_role(NodeRole::Data).len() == 1 && subject.managed.is_none();
-    flaws
+    problems
         .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
         .chain(other_databases(subject, nodes, formation))

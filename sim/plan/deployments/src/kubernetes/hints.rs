@@ -1,8 +1,10 @@
 //! Reads the annotations that begin with `firedrill/`. Each holds YAML, with the hints that a Compose file has in `x-firedrill`.
 
 use super::Config;
+use super::kind::{ObjectKind, pod_template};
 use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
+use crate::error::InputError;
 use firedrill_input::nearest::is_misspelling;
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
@@ -95,14 +97,21 @@ impl Config {
     /// A file is missing or invalid, or a hint is.
     #[doc(hidden)]
     pub fn checked_hints(&self) -> Result<(String, Value), String> {
+        Ok(self.validated_hints()?)
+    }
+
+    /// Does the same as [`checked_hints`](Self::checked_hints), with a typed error.
+    #[doc(hidden)]
+    pub fn validated_hints(&self) -> Result<(String, Value), InputError> {
         let manifests = super::Manifests::read(self)?;
-        manifests.hints.applied_to(self)?.check_size()?;
+        let config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;
+        config.check_size().map_err(InputError::Hints)?;
         for object in manifests.objects() {
-            let mut pod = if object["kind"] == "Pod" { object } else { &object["spec"]["template"] }.clone();
+            let mut pod = pod_template(object).clone();
             if pod["metadata"].is_object() {
                 pod["metadata"]["name"] = json!(object.name());
                 let checked = containers_of(&pod).try_for_each(|it| of_container(&pod, it).map(drop));
-                checked.map_err(|why| manifests.passwords.hide(&why))?;
+                checked.map_err(|why| InputError::Hints(manifests.passwords.hide(&why)))?;
             }
         }
         Ok((format!("{}: {HINTS}", manifests.hints.place), manifests.hints.fields.into()))
@@ -112,7 +121,7 @@ impl Config {
 impl Hints {
     pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
         let fields = annotation(object, HINTS)?;
-        if object["kind"] != "Pod" && !fields.is_empty() {
+        if ObjectKind::of(object) != ObjectKind::Pod && !fields.is_empty() {
             if let Some(key) = ["host_address", "start_time", "failed_look_up", "standby"]
                 .iter()
                 .find(|key| fields.contains_key(**key))

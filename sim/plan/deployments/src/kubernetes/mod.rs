@@ -2,12 +2,14 @@
 //!
 //! Every run reads the `manifests` again. `programs` joins the `control_plane` and the images, and `firedrill-kubelet` runs the pods.
 //! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
-//! containers that a first start, the `survey`, has shown. A single database can get a `standby`.
+//! containers that the first start has `discovered`. A single database can get a `standby`.
 
 mod control_plane;
 mod description;
+mod discovered;
 mod foresight;
 mod hints;
+mod kind;
 mod manifests;
 mod namespace;
 mod node_labels;
@@ -16,16 +18,18 @@ mod readiness;
 mod services;
 mod standby;
 mod start;
-mod survey;
 
 pub use description::{Config, Container};
+pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
 #[doc(hidden)]
-pub use manifests::{reason_to_skip, separate_secrets};
+pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets};
 #[doc(hidden)]
-pub use namespace::check_namespace;
-pub use survey::{PodFacts, SeenPod, Survey};
+pub use namespace::{check_namespace, validate_namespace};
 
 use super::discovery::nodes::NodeRole;
+use crate::error::{DiscoveryError, InputError};
+use crate::first_start;
+use crate::runtime::Simulation;
 use crate::slots::shard_of_key;
 use crate::{RealPrograms, RealSystem};
 use firedrill_checkers::measure::Voters;
@@ -48,12 +52,28 @@ fn identity_of(slot: &Slot) -> Ipv4Addr {
 }
 
 impl Config {
+    /// Applies the manifests once, and finds their pods, their servers and the way to them.
+    ///
+    /// # Errors
+    /// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
+    pub fn surveyed(&self) -> Result<DiscoveredCluster, String> {
+        Ok(self.discover()?)
+    }
+
+    /// Does the same as [`surveyed`](Self::surveyed), with a typed error.
+    #[doc(hidden)]
+    pub fn discover(&self) -> Result<DiscoveredCluster, DiscoveryError> {
+        let config = self.before_discovery()?;
+        let (report, findings) = first_start::start(&Simulation, &config, &|layout| config.programs(layout))?;
+        first_start::unless_failed(report, findings.discovered_pods)
+    }
+
     /// Returns the system with the containers that can be foreseen, and with the size of the cluster that the hints ask for.
-    pub(crate) fn before_survey(&self) -> Result<Config, String> {
+    fn before_discovery(&self) -> Result<Config, InputError> {
         let manifests = Manifests::read(self)?;
-        let mut config = manifests.hints.applied_to(self)?;
-        config.check_size()?;
-        config.node_labels = node_labels::chosen(&config, manifests.objects())?;
+        let mut config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;
+        config.check_size().map_err(InputError::Hints)?;
+        config.node_labels = node_labels::chosen(&config, manifests.objects()).map_err(InputError::Files)?;
         let containers = foresight::containers(&manifests, &config);
         Ok(Config { containers, managed: None, continues_survey: true, ..config }.without_roles())
     }
@@ -62,7 +82,7 @@ impl Config {
         self.namespace.as_deref().unwrap_or("default")
     }
 
-    fn is_surveyed(&self) -> bool {
+    fn has_roles(&self) -> bool {
         self.containers.iter().any(|container| container.role == NodeRole::Data)
     }
 
@@ -78,7 +98,11 @@ impl Config {
     /// # Errors
     /// A file or an image is missing or invalid.
     pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
-        programs::digests(self, &Manifests::read(self)?)
+        Ok(self.digests_of_files()?)
+    }
+
+    pub(crate) fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
+        programs::digests(self, &Manifests::read(self)?).map_err(|why| InputError::Images(vec![why]))
     }
 
     /// The time after which a fault leaves a killed container to the kubelet, which needs longer than that to restart it.
@@ -101,7 +125,7 @@ impl Config {
         let mut slots: Vec<Slot> = self.containers.chunk_by(|a, b| a.pod == b.pod).map(slot).collect();
         // The spares follow the control plane and the kubelets. A pod with a generated name has none.
         next_node += PROCESSES.len() + usize::from(self.nodes);
-        // A survey does not know the data nodes yet, so it sets a spare aside for each pod that could be one.
+        // The discovery does not know the data nodes yet, so it sets a spare aside for each pod that could be one.
         let may_need = |it: &&mut Slot| it.is_checked || self.continues_survey;
         for slot in
             slots.iter_mut().filter(may_need).filter(|it| it.group.ends_with(&format!("/{}", it.names[0])))
@@ -187,16 +211,16 @@ impl RealSystem for Config {
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |it: &Container| usize::from(it.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
-            || !self.is_surveyed()
+            || !self.has_roles()
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";
-        let of_namespace = self.namespace.as_deref().and_then(|name| check_namespace(name).err());
+        let of_namespace = self.namespace.as_deref().and_then(|name| validate_namespace(name).err());
         is_wrong
             .then(|| what.to_owned())
             .into_iter()
             .chain(self.check_size().err())
-            .chain(of_namespace)
+            .chain(of_namespace.map(String::from))
             .collect()
     }
 

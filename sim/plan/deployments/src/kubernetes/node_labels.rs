@@ -1,6 +1,7 @@
 //! Chooses labels for the nodes, so that the pods with a `nodeSelector` or a required node affinity can run on them.
 
 use super::Config;
+use super::kind::ObjectKind;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::selector::meets;
 use firedrill_kubelet::standard_labels;
@@ -46,7 +47,7 @@ fn common_value(wishes: &[&Value]) -> Option<Option<String>> {
     [None].into_iter().chain(others.map(Some)).find(|it| wishes.iter().all(|wish| meets(wish, it.as_deref())))
 }
 
-/// Gives the zones the names that pods select. They stay apart, so that the loss of a zone strikes the pods which it would strike.
+/// Gives the zones the names that pods select. They stay apart, so that the loss of a zone hits the same pods as in production.
 fn zone_names(wishes: &[&Value], zones: u8) -> Vec<String> {
     let lists =
         Vec::from_iter(wishes.iter().filter(|it| it["operator"] == "In").map(|it| it["values"].texts()));
@@ -72,8 +73,10 @@ fn values_for(config: &Config, key: &str, wishes: &[&Value]) -> Option<Vec<Strin
     } else if key.ends_with("/zone") {
         Some(zone_names(wishes, config.zones))
             .filter(|names| suit(&Vec::from_iter(names.iter().cloned().map(Some))))
+    } else if FIXED.contains(&key) {
+        None
     } else {
-        common_value(wishes).flatten().filter(|_| !FIXED.contains(&key)).map(|value| vec![value])
+        common_value(wishes).flatten().map(|value| vec![value])
     }
 }
 
@@ -132,9 +135,10 @@ pub(super) fn chosen<'a>(
     objects: impl Iterator<Item = &'a Value>,
 ) -> Result<Labels, String> {
     // These may be meant for other nodes, so they never cause an error.
-    let is_optional = |object: &Value| object["kind"] == "DaemonSet" || object["spec"]["replicas"] == 0;
+    let is_optional =
+        |object: &Value| ObjectKind::of(object) == ObjectKind::DaemonSet || object["spec"]["replicas"] == 0;
     let mut demands = Vec::new();
-    for object in objects.filter(|it| it["kind"] != "CustomResourceDefinition") {
+    for object in objects.filter(|it| ObjectKind::of(it) != ObjectKind::CustomResourceDefinition) {
         let mut found = Vec::new();
         find_demands(&object["spec"], &mut found);
         demands.extend(found.into_iter().map(|demand| (object, demand)));

@@ -83,7 +83,9 @@ impl Watch<'_> {
         let mut check = requests.into_check()?;
         let host = std::mem::take(&mut check.service);
         let is_name = host != "localhost" && host.parse::<std::net::IpAddr>().is_err();
-        check.service = host.split('.').next().filter(|_| is_name).unwrap_or_default().to_owned();
+        if is_name {
+            check.service = host.split('.').next().unwrap_or_default().to_owned();
+        }
         let target = subject.watched().find(|it| subject.instances[*it].host_names.contains(&host));
         Ok(Prepared { check, target, title })
     }
@@ -161,22 +163,42 @@ impl Watch<'_> {
     /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.
     pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
-            let warning = (!self.subject.is_surveyed()).then(|| self.untested_application(formation));
-            formation.bypassed.extend(warning.flatten());
+            if !self.subject.has_roles() {
+                let warning = self.untested_application(formation);
+                formation.bypassed.extend(warning);
+            }
             return Ok(());
         }
-        let mut plan = Application::default();
+        let finished = self.failing().into_iter().filter(|(_, state, _)| state.is_finished);
+        self.restart(finished.map(|(node, ..)| node).collect());
         let mut tested = self.subject.application.clone().unwrap_or_default();
+        let mut plan = self.try_checks(&mut tested, formation)?;
+        // The discovery only warns of a doubt, but no drill may pass with one.
+        if let Some(doubt) = &tested.doubt
+            && self.subject.has_roles()
+        {
+            return Err(doubt.clone());
+        }
+        self.find_workers(&mut plan, &mut tested, formation);
+        self.connect(&mut plan, formation);
+        formation.application = Some(tested);
+        self.world.set_application(plan);
+        Ok(())
+    }
+
+    /// Waits until each check passes. Returns the checks with the containers that take part in them.
+    fn try_checks(
+        &mut self,
+        tested: &mut TestedApplication,
+        formation: &Formation,
+    ) -> Result<Application, String> {
+        let mut plan = Application::default();
         let mut members = BTreeSet::new();
+        // A real engine shows no traffic, so the doubt and the members that the drills have stored count there.
         let is_visible = self.world.bytes_sent(&[], &[]).is_some();
-        self.restart(
-            self.failing()
-                .into_iter()
-                .filter(|(_, state, _)| state.is_finished)
-                .map(|(node, ..)| node)
-                .collect(),
-        );
-        tested.doubt = tested.doubt.filter(|_| !is_visible);
+        if is_visible {
+            tested.doubt = None;
+        }
         tested.titles = Vec::new();
         tested.has_invariant = !self.subject.hints.invariant.is_empty();
         for Prepared { mut check, target, title } in self.checks()? {
@@ -194,25 +216,20 @@ impl Watch<'_> {
                     hint = self.subject.wording().hint("role: data")
                 ));
             }
-            members.extend(users.iter().chain(target.iter().filter(|_| users.is_empty())));
+            if users.is_empty() {
+                members.extend(target);
+            } else {
+                members.extend(users);
+            }
             plan.checks.push(check);
         }
-        members.extend(
-            self.subject
-                .watched()
-                .filter(|it| !is_visible && tested.members.iter().any(|name| name == self.name(*it))),
-        );
-        if let Some(doubt) = tested.doubt.clone()
-            && self.subject.is_surveyed()
-        {
-            return Err(doubt);
+        if !is_visible {
+            members.extend(
+                self.subject.watched().filter(|it| tested.members.iter().any(|name| name == self.name(*it))),
+            );
         }
         plan.members = members.into_iter().collect();
-        self.find_workers(&mut plan, &mut tested, formation);
-        self.connect(&mut plan, formation);
-        formation.application = Some(tested);
-        self.world.set_application(plan);
-        Ok(())
+        Ok(plan)
     }
 
     /// Adds the containers that use the database, although no check reaches them.
@@ -227,7 +244,7 @@ impl Watch<'_> {
         let workers = others.iter().filter(|it| self.world.bytes_sent(&[**it], &database) > Some(0));
         let all = Vec::from_iter(BTreeSet::from_iter(workers.chain(&plan.members).copied()));
         tested.members = all.iter().map(|it| self.name(*it).to_owned()).collect();
-        if !self.subject.is_surveyed() {
+        if !self.subject.has_roles() {
             let stores =
                 Vec::from_iter(formation.with_role(NodeRole::Data).iter().map(|it| it.product.purpose));
             tested.libraries = self.libraries_in(&all, &stores);
@@ -244,13 +261,11 @@ impl Watch<'_> {
             .map(|it| (it.node, it.port))
             .collect();
         plan.hides_database = formation.route == Route::Application;
-        plan.other_ports = formation
-            .client
-            .iter()
-            .filter(|_| !plan.hides_database)
-            .flat_map(|it| &it.servers)
-            .map(|it| it.port)
-            .collect();
+        if let Some(client) = &formation.client
+            && !plan.hides_database
+        {
+            plan.other_ports = client.servers.iter().map(|it| it.port).collect();
+        }
         plan.managed = self.hand_over_endpoint(formation);
         let database = Self::database_nodes(formation);
         let is_user = |node: &usize| {
@@ -304,6 +319,9 @@ impl Watch<'_> {
 
     /// Names the containers that have spoken with the database, or have its name in a variable. The verdict repeats this warning.
     fn untested_application(&self, formation: &Formation) -> Option<String> {
+        if formation.route == Route::Application {
+            return None;
+        }
         let database = Self::database_nodes(formation);
         let instances = &self.subject.instances;
         let names = Vec::from_iter(database.iter().flat_map(|it| &instances[*it].host_names));
@@ -319,7 +337,7 @@ impl Watch<'_> {
                     || own(*node).next().is_some() && instances[*node].environment.values().any(is_named))
         };
         let found = Vec::from_iter(self.other_containers(formation).into_iter().filter(is_application));
-        let first = *found.first().filter(|_| formation.route != Route::Application)?;
+        let first = *found.first()?;
         let service = if self.subject.is_in_pods { "SERVICE" } else { self.name(first) };
         let check = own(first).next().map(|it| format!("`--check http://{service}:{}/PATH` or ", it.port));
         Some(format!(

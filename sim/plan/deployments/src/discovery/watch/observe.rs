@@ -134,7 +134,7 @@ impl Watch<'_> {
         // Stored drills may rely on a primary that appears only with the load.
         let is_hinted = data.iter().any(|it| self.subject.instances[it.node].hints.tell_primary());
         let what = "has not announced that it is the primary, and neither has any other node. Compare `log` and `status` with its output";
-        let must_wait = is_hinted && (!self.subject.is_surveyed() || self.world.now() < PRIMARY_WITHIN);
+        let must_wait = is_hinted && (!self.subject.has_roles() || self.world.now() < PRIMARY_WITHIN);
         if must_wait { Err(self.obstacle(data[0].node, what)) } else { Ok(false) }
     }
 
@@ -166,9 +166,11 @@ impl Watch<'_> {
             let is_known =
                 |server: &Server| matches!(server.product.purpose, Purpose::Store(_) | Purpose::Sentinel);
             let Some(server) = main.filter(|it| is_known(it) && !instance.hints.tell_primary()) else {
-                main.filter(|_| self.subject.is_in_pods)
-                    .map(|server| self.follow_late(server))
-                    .transpose()?;
+                if let Some(server) = main
+                    && self.subject.is_in_pods
+                {
+                    self.follow_late(server)?;
+                }
                 continue;
             };
             if role == NodeRole::Arbiter {
@@ -184,7 +186,7 @@ impl Watch<'_> {
             self.world.observe(node, log, monitors);
             self.repeat_announcement(server)?;
         }
-        self.prepare_roll_calls(formation)?;
+        self.prepare_recovery_checks(formation)?;
         // The first answers must come before the first fault looks for the primary.
         self.world.wait(ARBITER_EVERY + DATA_EVERY);
         Ok(())
@@ -265,7 +267,10 @@ impl Watch<'_> {
             !matches!(server.product.purpose, Purpose::Sentinel | Purpose::Store(Protocol::Amqp));
         // The arbiters of a database that speak its own protocol have no leader to tell.
         let is_witness = server.role == NodeRole::Arbiter && !server.product.can_coordinate;
-        let protocol = server.protocol().filter(|_| tells_role && !is_witness)?;
+        if !tells_role || is_witness {
+            return None;
+        }
+        let protocol = server.protocol()?;
         let role = process_role(Some(server.role));
         let settings = self.account(server).settings(protocol);
         let every = if role == ProcessRole::Data { DATA_EVERY } else { ARBITER_EVERY };

@@ -38,7 +38,7 @@ fn described_client(subject: &Subject, product: Option<&Product>) -> Result<Opti
     }
 }
 
-/// Whether the clients are programs. A survey does not know the server yet, whose folder may bring one.
+/// Whether the clients are programs. The discovery does not know the server yet, whose folder may bring one.
 pub(crate) fn has_client_program(subject: &Subject) -> bool {
     let client = described_client(subject, tested_product(subject));
     !matches!(client, Ok(None | Some(ClientProgram::BuiltIn(_))))
@@ -224,18 +224,19 @@ impl Watch<'_> {
             settings.servers = self.addresses(&servers);
         }
         let given_tls = settings.login.tls.take();
-        let found_tls = formation.client.as_ref().filter(|_| !is_http).and_then(|it| it.login.tls.clone());
-        match formation
-            .client
-            .take()
-            .filter(|_| !is_http && client.user.is_none() && client.password.is_none())
+        // The login that works at the database means nothing to a server of HTTP.
+        let found = if is_http { None } else { formation.client.take() };
+        let found_tls = found.as_ref().and_then(|it| it.login.tls.clone());
+        if let Some(found) = found
+            && client.user.is_none()
+            && client.password.is_none()
         {
-            Some(found) if settings.database.is_empty() => {
-                settings.login = found.login;
+            settings.login = found.login;
+            if settings.database.is_empty() {
                 settings.database = found.database;
             }
-            Some(found) => settings.login = found.login,
-            None => formation.login = None,
+        } else {
+            formation.login = None;
         }
         settings.login.tls = given_tls.or(found_tls);
         let appends = matches!(&settings.protocol, Protocol::Http(api) if !api.contains_key("write"));
@@ -335,11 +336,11 @@ impl Watch<'_> {
             }
         }
         let proxies = self.addresses(&formation.with_role(NodeRole::Proxy));
-        formation
-            .client
-            .iter_mut()
-            .filter(|_| !proxies.is_empty())
-            .for_each(|client| client.servers.clone_from(&proxies));
+        if let Some(client) = &mut formation.client
+            && !proxies.is_empty()
+        {
+            client.servers = proxies;
+        }
         Ok(())
     }
 
@@ -414,7 +415,7 @@ impl Watch<'_> {
         ends.into_iter().min()
     }
 
-    /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` strikes.
+    /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` kills.
     pub(crate) fn direct_clients(&mut self, formation: &Formation) {
         let product = &formation.with_role(NodeRole::Data)[0].product;
         let described = described_client(self.subject, Some(product)).unwrap_or_default();

@@ -25,12 +25,13 @@ impl Watch<'_> {
     fn folder_for_size(&self, server: &Server, size: &Size) -> Result<Folder, String> {
         // An unknown server borrows the folder of a known one with its protocol, but not its programs.
         let is_known = !server.product.programs.is_empty() && server.protocol().is_some();
-        match Folder::of(&self.subject.catalog, &server.product)?.filter(|_| is_known) {
-            None if size.is_declared() => Err(not_covered(&format!(
+        match Folder::of(&self.subject.catalog, &server.product)? {
+            Some(folder) if is_known => Ok(folder),
+            _ if size.is_declared() => Err(not_covered(&format!(
                 "Firedrill has no rates for the server in {}",
                 self.name(server.node)
             ))),
-            folder => Ok(folder.unwrap_or_default()),
+            _ => Ok(Folder::default()),
         }
     }
 
@@ -70,8 +71,8 @@ impl Watch<'_> {
         data.iter().map(of_server).collect()
     }
 
-    /// Completes the declared figures with the hints and the server's folder, in the survey.
-    pub(crate) fn survey_size(&mut self, formation: &mut Formation) -> Result<(), String> {
+    /// Completes the declared figures with the hints and the server's folder, in the discovery.
+    pub(crate) fn discover_size(&mut self, formation: &mut Formation) -> Result<(), String> {
         let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
         let data = formation.with_role(NodeRole::Data);
         let hints = &self.subject.hints;
@@ -151,12 +152,14 @@ impl Watch<'_> {
         rows.iter().find_map(|row| row.strip_prefix(&held.after)?.trim().parse().ok())
     }
 
-    /// Returns the login of the survey at one server, with the database of the workload.
+    /// Returns the login of the discovery at one server, with the database of the workload.
     fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
         let own =
             self.account(server).settings(server.protocol().expect("a server with a size has a protocol"));
-        let workload = formation.client.as_ref().filter(|_| formation.route != Route::Application);
-        let database = workload.map_or(own.database, |it| it.database.clone());
+        let database = match &formation.client {
+            Some(workload) if formation.route != Route::Application => workload.database.clone(),
+            _ => own.database,
+        };
         Settings { servers: vec![self.address(server)], database, ..own }
     }
 
@@ -198,8 +201,11 @@ impl Watch<'_> {
                 self.insist(&client, &Request::Perform(on(number, Action::Write(sample_value(number)))))
                     .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
             }
-            let follows = |it: &&Server| formation.flaws.iter().all(|(node, _)| *node != it.node);
-            for copy in data.iter().filter(follows).filter(|_| shards.is_empty()) {
+            if !shards.is_empty() {
+                continue;
+            }
+            let follows = |it: &&Server| formation.problems.iter().all(|(node, _)| *node != it.node);
+            for copy in data.iter().filter(follows) {
                 self.insist(
                     &self.direct_client(copy, formation),
                     &Request::ReadAt(self.address(copy), on(values - 1, Action::Read)),

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// The result of a project's first start. It holds no password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Survey {
+pub struct DiscoveredProject {
     /// The system, with its containers and digests.
     pub config: Config,
     /// The servers with their releases.
@@ -49,14 +49,14 @@ pub struct Survey {
     pub asks_sentinels: bool,
 }
 
-impl Survey {
+impl DiscoveredProject {
     pub(super) fn new(
         plan: &Plan,
         subject: &Subject,
         before: &Config,
         formation: &Formation,
         software: &str,
-    ) -> Survey {
+    ) -> DiscoveredProject {
         let primary = &plan.instances[formation.first_target()];
         let config = Config {
             containers: summary::nodes(subject, formation),
@@ -69,7 +69,7 @@ impl Survey {
             date: subject.date.map(crate::discovery::certificates::date_in_words),
             follows_application: formation.follows_application,
             size: formation.size.as_ref().map(|it| it.size.clone()),
-            starts_degraded: !formation.flaws.is_empty(),
+            starts_degraded: !formation.problems.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),
             continues_survey: true,
@@ -77,7 +77,7 @@ impl Survey {
             starts: before.starts.or(before.managed.as_ref().map(|_| 1)),
             ..before.clone()
         };
-        let mut survey = Survey {
+        let mut discovered = DiscoveredProject {
             software: software.to_owned(),
             choices: summary::choices(subject, &config.containers, formation),
             warnings: [
@@ -111,8 +111,8 @@ impl Survey {
             asks_sentinels: summary::asks_sentinels(subject, formation),
             config,
         };
-        survey.add_omissions(plan);
-        survey
+        discovered.add_omissions(plan);
+        discovered
     }
 
     fn add_omissions(&mut self, plan: &Plan) {
@@ -153,10 +153,13 @@ fn assumed(plan: &Plan) -> Vec<String> {
             "the look-up of a stopped container's name fails at once (`x-firedrill: {failed_look_up: TIME}` describes a host with a slow name server)",
         ),
     ];
-    let guessed = plan.host_address.filter(|_| plan.hints.host_address.is_none()).map(|address| {
-        format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)")
-    });
-    of_docker.into_iter().flatten().map(str::to_owned).chain(guessed).collect()
+    let mut assumed = Vec::from_iter(of_docker.into_iter().flatten().map(str::to_owned));
+    if let Some(address) = plan.host_address
+        && plan.hints.host_address.is_none()
+    {
+        assumed.push(format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)"));
+    }
+    assumed
 }
 
 /// The ways in which a service runs differently than in Docker, each with the key that causes it.

@@ -1,0 +1,109 @@
+//! Starts the containers of a deployment once, without load or faults, to see what runs in them.
+
+use crate::discovery::watch::{Formation, Memory};
+use crate::error::DiscoveryError;
+use crate::runtime::ContainerRuntime;
+use crate::{Findings, RealPrograms, RealSystem};
+use firedrill_binary::activity::{self, Activity};
+use firedrill_binary::{Report, TwoWatchers};
+use firedrill_checkers::record::NodeClass;
+use firedrill_secrets::Passwords;
+use firedrill_secrets::run::{self, mask};
+use firedrill_simulator::layout::{Client, NoModel, SIMULATED};
+use firedrill_simulator::world::Layout;
+use std::path::PathBuf;
+
+/// The state that a run needs to continue from the discovery.
+pub(crate) struct Seen {
+    formation: Formation,
+    memory: Memory,
+    findings: Findings,
+    /// The passwords that the programs have shown while they started.
+    masked: Vec<String>,
+}
+
+impl Seen {
+    pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> Seen {
+        let mut masked = Vec::new();
+        run::with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
+        Seen { formation, memory, findings: findings.clone(), masked }
+    }
+
+    /// Hands the discovery's findings and passwords to the run of this thread.
+    pub(crate) fn resume(self, findings: &mut Findings) -> (Formation, Memory) {
+        run::with_passwords(|all| self.masked.iter().for_each(|password| all.insert(password)));
+        *findings = self.findings;
+        (self.formation, self.memory)
+    }
+}
+
+impl From<firedrill_binary::Seen> for Seen {
+    fn from(seen: firedrill_binary::Seen) -> Seen {
+        *seen.downcast().expect("the first of the two watchers has made it")
+    }
+}
+
+/// Returns what a start has shown, with its passwords masked.
+pub(crate) fn start(
+    runtime: &dyn ContainerRuntime,
+    system: &dyn RealSystem,
+    programs: &dyn Fn(&Layout<NoModel>) -> Result<RealPrograms, String>,
+) -> Result<(Report, Findings), DiscoveryError> {
+    runtime.check_host()?;
+    let name = format!("survey seed {}", TwoWatchers::SEED);
+    let _listed = activity::begin_run(Activity { name, ..Activity::default() });
+    let _masking = run::begin(Passwords::default());
+    let not_set_up = |why: String| DiscoveryError::SetUp(mask(&why));
+    let mut loops = Vec::new();
+    loop {
+        // The discovery asks its questions from the machine of the first client.
+        let layout = system.layout(SIMULATED, &[Client::new("client-1", NodeClass::Client)]);
+        let RealPrograms { mut deployment, findings, .. } = programs(&layout).map_err(not_set_up)?;
+        findings.borrow().mask_passwords();
+        deployment.known_loops.clone_from(&loops);
+        let mut report = runtime.start(layout, deployment).map_err(|error| not_set_up(error.to_string()))?;
+        // As a run does, the discovery begins again for each busy loop that counts its turns.
+        if let Some(found) = report.known_loop.take()
+            && found.is_new_among(&loops)
+        {
+            loops.push(found);
+            continue;
+        }
+        let mut findings = findings.take();
+        mask_texts(&mut report, &mut findings);
+        return Ok((report, findings));
+    }
+}
+
+/// Masks the passwords in all texts that may quote a container.
+fn mask_texts(report: &mut Report, findings: &mut Findings) {
+    findings.mask_passwords();
+    let of_project = findings.discovered_project.iter_mut().flat_map(|found| &mut found.warnings);
+    let of_pods = findings.discovered_pods.iter_mut().flat_map(|found| &mut found.warnings);
+    let logs = report.start_logs.iter_mut().map(|(_, log)| log);
+    for text in of_project.chain(of_pods).chain(&mut report.problems).chain(logs) {
+        *text = mask(text);
+    }
+}
+
+/// Returns the result of a start, unless the start has had a problem.
+pub(crate) fn unless_failed<T>(report: Report, result: Option<T>) -> Result<T, DiscoveryError> {
+    match result {
+        Some(result) if report.problems.is_empty() => Ok(result),
+        _ => {
+            Err(DiscoveryError::NoCluster { logs: keep_logs(&report.start_logs), problems: report.problems })
+        }
+    }
+}
+
+/// Writes the logs of a failed start into a new folder, because the folder of the drills must stay unchanged.
+fn keep_logs(logs: &[(String, String)]) -> Option<PathBuf> {
+    if logs.is_empty() {
+        return None;
+    }
+    let folder = tempfile::TempDir::with_prefix("firedrill-logs-").ok()?;
+    for (name, log) in logs {
+        std::fs::write(folder.path().join(format!("{}.log", name.replace('/', "-"))), log).ok()?;
+    }
+    Some(folder.keep())
+}
