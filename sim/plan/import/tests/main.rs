@@ -6,6 +6,7 @@ mod charts;
 mod compose;
 mod copies;
 mod fuzz;
+mod golden;
 mod left_out;
 mod limits;
 mod manifests;
