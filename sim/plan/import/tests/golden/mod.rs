@@ -21,6 +21,11 @@ use Input::{Chart, Edited, Sample as Plain, Text};
 
 const SENTINELS: &str = "architecture: replication\nsentinel: {enabled: true}\n";
 
+const WITHOUT_SENTINELS: &str = "services:
+  primary: {image: 'redis:7.2', restart: always, command: redis-server --save 60 100}
+  replica: {image: 'redis:7.2', restart: always, command: redis-server --save 60 100 --replicaof primary 6379}
+";
+
 const CASES: &[(&str, Input)] = &[
     ("sentinel", Plain("config-files")),
     ("sentinel-experiments", Plain("chaos-mesh")),
@@ -36,9 +41,9 @@ const CASES: &[(&str, Input)] = &[
     ("sentinel-no-volumes", Edited("values-bitnami", "enabled: true, size: 8Gi", "enabled: false")),
     ("sentinel-hurried-hook", Edited("values-bitnami", "quorum: 2", "redisShutdownWaitFailover: false")),
     ("sentinel-ignores-sigterm", Chart("redis-0.10.0", SENTINELS)),
-    ("sentinel-own-services", Plain("values-redis-ha")),
-    ("sentinel-follows-itself", Edited("values-redis-ha", "6000", "1000")),
-    ("unwatched", Text("replicaof 10.0.0.1 6379\nsave 60 100\n")),
+    ("sentinel-own-services", Edited("values-redis-ha", "6000", "20000")),
+    ("sentinel-follows-itself", Plain("values-redis-ha")),
+    ("unwatched", Text(WITHOUT_SENTINELS)),
     ("unwatched-pods", Chart("redis-22.0.6", "architecture: replication\n")),
     ("unwatched-single-pod", Chart("redis-22.0.6", "architecture: standalone\n")),
     ("cluster", Plain("client-output")),
