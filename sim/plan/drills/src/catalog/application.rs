@@ -4,14 +4,15 @@ use super::Planner::One;
 use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
-use crate::fault::{Action, Fault, Restart, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::faults::{DnsHarm, OldPrimary};
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::{DnsHarm, Failover, Idle, OldPrimary, Reset, Terminate};
 use serde_json::json;
 
 /// This client meets each fault of the application's network too. The fault then has an effect even on an application that is immune.
@@ -68,18 +69,17 @@ fn database(fit: &Fit<'_>) -> Result<Target, Reason> {
 }
 
 /// Returns the stop of the database, with its grace period.
-fn stop(fit: &Fit<'_>, down: u64) -> Result<(Action, u64), Reason> {
+fn stop(fit: &Fit<'_>, down: u64) -> Result<(Terminate, u64), Reason> {
     let target = database(fit)?;
     let grace = fit.platform.grace(&target);
-    Ok((Action::Terminate { target, grace, down }, grace))
+    Ok((fault::terminate(&target, grace, down), grace))
 }
 
 /// Returns the failover of the database, with its length.
-fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Action, u64), Reason> {
+fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Failover, u64), Reason> {
     let takes = millis(fit.profile.failover_takes);
     let (primary, standby) = fit.standby()?;
-    let target = Target::named(primary);
-    Ok((Action::Failover { target, to: standby.to_owned(), old_primary, takes }, takes))
+    Ok((Failover::new(primary.to_owned(), standby.to_owned(), old_primary, Span::millis(takes)), takes))
 }
 
 /// Gives a drill of manifests the standby, which their other drills lack.
@@ -113,8 +113,9 @@ const IDLE_DROPPED: Drill = Drill {
             in_words(lasts),
             in_words(after)
         );
-        let gateway = Action::Idle { target: users(fit)?, from, after, lasts };
-        Ok(plan(fit, &story, vec![gateway.at(fit.start())], lasts, Loss::None))
+        let gateway =
+            Idle::new(users(fit)?.to_string(), from.to_string(), Span::millis(after), fault::length(lasts));
+        Ok(plan(fit, &story, vec![gateway.starting(fit.start())], lasts, Loss::None))
     }),
 };
 
@@ -130,8 +131,8 @@ const NAME_SERVER_DOWN: Drill = Drill {
         let target = users_and_witness(fit)?;
         let lasts = millis(fit.profile.away_for);
         let faults = vec![
-            Action::Dns { target: target.clone(), harm: DnsHarm::Failing, lasts }.at(fit.after(0)),
-            Action::Reset(target).at(fit.after(1_000)),
+            fault::dns(&target, DnsHarm::Failing, lasts).starting(fit.after(0)),
+            Reset::new(target.to_string()).starting(fit.after(1_000)),
         ];
         let story = format!(
             "The application's name server fails for {}, and its connections are reset meanwhile.",
@@ -151,7 +152,13 @@ const CONNECTIONS_RESET: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let story = "All connections to the database are reset, as when a proxy fails over.";
-        Ok(plan(fit, story, vec![Action::Reset(database(fit)?).at(fit.start())], 1_000, Loss::None))
+        Ok(plan(
+            fit,
+            story,
+            vec![Reset::new(database(fit)?.to_string()).starting(fit.start())],
+            1_000,
+            Loss::None,
+        ))
     }),
 };
 
@@ -166,7 +173,7 @@ const DATABASE_RESTART: Drill = Drill {
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
         let story = "The database restarts, as for a minor upgrade.";
-        Ok(plan(fit, story, vec![stop.at(fit.start())], grace + RESTART_MS, Loss::None))
+        Ok(plan(fit, story, vec![stop.starting(fit.start())], grace + RESTART_MS, Loss::None))
     }),
 };
 
@@ -182,7 +189,7 @@ const DATABASE_AWAY: Drill = Drill {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
         let story = format!("The database is stopped for {}.", in_words(away));
-        Ok(plan(fit, &story, vec![stop.at(fit.start())], grace.max(away), Loss::None))
+        Ok(plan(fit, &story, vec![stop.starting(fit.start())], grace.max(away), Loss::None))
     }),
 };
 
@@ -197,12 +204,12 @@ const START_WHILE_AWAY: Drill = Drill {
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
-        let restart = Action::Crash(users(fit)?, Restart::After(1_000)).at(fit.after(away / 4));
+        let restart = fault::crash(&users(fit)?, 1_000).starting(fit.after(away / 4));
         let story = format!(
             "The database is stopped for {}, and the application is restarted meanwhile.",
             in_words(away)
         );
-        Ok(plan(fit, &story, vec![stop.at(fit.after(0)), restart], grace.max(away), Loss::None))
+        Ok(plan(fit, &story, vec![stop.starting(fit.after(0)), restart], grace.max(away), Loss::None))
     }),
 };
 
@@ -221,7 +228,10 @@ const PRIMARY_SILENT: Drill = Drill {
             in_words(takes)
         );
         // The standby may lack the last writes, for which the application is not to blame.
-        Ok(with_standby(fit, plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::Failures(1))))
+        Ok(with_standby(
+            fit,
+            plan(fit, &story, vec![failover.starting(fit.start())], takes, Loss::Failures(1)),
+        ))
     }),
 };
 
@@ -239,7 +249,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
             "The primary stays up but turns read-only, and its name moves to the standby {} later.",
             in_words(takes)
         );
-        Ok(with_standby(fit, plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::None)))
+        Ok(with_standby(fit, plan(fit, &story, vec![failover.starting(fit.start())], takes, Loss::None)))
     }),
 };
 
@@ -256,9 +266,9 @@ const OLD_ANSWER: Drill = Drill {
         let stale = millis(fit.profile.old_answer_for);
         let lasts = takes + stale;
         let faults = vec![
-            failover.at(fit.after(0)),
-            Action::Dns { target: users_and_witness(fit)?, harm: DnsHarm::Stale, lasts }.at(fit.after(0)),
-            Action::Reset(database(fit)?).at(fit.after(takes + stale / 10)),
+            failover.starting(fit.after(0)),
+            fault::dns(&users_and_witness(fit)?, DnsHarm::Stale, lasts).starting(fit.after(0)),
+            Reset::new(database(fit)?.to_string()).starting(fit.after(takes + stale / 10)),
         ];
         let story = format!(
             "After a failover, the old primary returns read-only, and the name server keeps its address for {}.",

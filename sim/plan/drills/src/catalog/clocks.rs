@@ -4,7 +4,7 @@ use super::Planner::{One, Variants};
 use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::Recovery;
 use crate::expect::Loss;
-use crate::fault::{Action, At, Skew, Target};
+use crate::fault::{self, Target, Timed, at};
 use crate::fit::Fit;
 use crate::platform::{BEYOND_RECOVERY_MS, Strike, Victim};
 use crate::profile::millis;
@@ -37,16 +37,16 @@ const CLOCK_JUMP: Drill = Drill {
         let jump = jump(fit);
         let lasts = fit.long();
         let plan = |variant: Option<&str>, Victim { target, words }: Victim| {
-            let step = |skew| {
-                let action = Action::Clock { target: target.clone(), skew, lasts };
-                fit.step(Strike::lasting(lasts, action, String::new()), None)
-            };
+            let step = |clock| fit.step(Strike::lasting(lasts, clock, String::new()), None);
             let story = format!(
                 "The clock of {words} is {} ahead for {}, and later as far behind.",
                 in_words(jump),
                 in_words(lasts)
             );
-            let steps = vec![step(Skew::Ahead(jump)), step(Skew::Behind(jump))];
+            let steps = vec![
+                step(fault::clock_ahead(&target, jump, lasts)),
+                step(fault::clock_behind(&target, jump, lasts)),
+            ];
             fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]).named(variant)
         };
         let replica = Need::Failover
@@ -71,10 +71,10 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
         let target = Target::Several(
             [Target::Data].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
         );
-        let clock = Action::Clock { target, skew: Skew::Ahead(jump(fit)), lasts: fit.long() };
+        let clock = fault::clock_ahead(&target, jump(fit), fit.long());
         let story =
             format!("{} During the failover, other clocks jump {} ahead.", strike.story, in_words(jump(fit)));
-        let faults = vec![strike.action.at(fit.start()), clock.at(At::AfterStart(delay))];
+        let faults = vec![strike.fault.starting(fit.start()), clock.starting(at::after_start(delay))];
         Ok(fit.plan(&story, faults, strike.lasts + delay, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
@@ -93,10 +93,9 @@ const CLOCK_DRIFT: Drill = Drill {
         let lasts = lead + strike.lasts;
         // Drifts add up, and the primary is among the servers.
         let faults = vec![
-            Action::Clock { target: fit.servers(), skew: Skew::Drift(DRIFT_PPM), lasts }.at(fit.start()),
-            Action::Clock { target: Target::Primary, skew: Skew::Drift(-2 * DRIFT_PPM), lasts }
-                .at(At::AfterStart(0)),
-            strike.action.at(At::AfterStart(lead)),
+            fault::clock_drift(&fit.servers(), DRIFT_PPM, lasts).starting(fit.start()),
+            fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts).starting(at::after_start(0)),
+            strike.fault.starting(at::after_start(lead)),
         ];
         let story = format!("The primary's clock runs 8 % slower than the others. {}", strike.story);
         Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))

@@ -5,7 +5,7 @@ use super::needs::require;
 use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, Fault, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::Fit;
 use crate::platform::kubernetes::{DELETE, NOTICED_MS, TOLERATED_MS};
 use crate::platform::{BEYOND_RECOVERY_MS, Reason, Strike};
@@ -29,7 +29,7 @@ pub(super) const GROUP: Group = Group {
 
 /// Returns the first fault of a drill, in which `$POD` and `$NODE` refer to the primary.
 fn command(fit: &Fit<'_>, words: &str) -> Fault {
-    Action::Command { target: fit.primary().target, words: words.to_owned() }.at(fit.start())
+    fault::command(&fit.primary().target, words).starting(fit.start())
 }
 
 /// Deletes the primary's pod, and leaves time for a failover as well.
@@ -67,9 +67,8 @@ const POD_FORCE_DELETED: Drill = Drill {
             "The {} is deleted by force, so its successor starts without waiting for its end.",
             fit.primary().own("pod")
         );
-        let action =
-            Action::Command { target: fit.primary().target, words: format!("{DELETE} pod $POD --force") };
-        let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), action, story);
+        let delete = fault::command(&fit.primary().target, &format!("{DELETE} pod $POD --force"));
+        let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), delete, story);
         Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
@@ -88,7 +87,7 @@ const NODE_DRAINED: Drill = Drill {
                      kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force > drain.log 2>&1 &";
         let back = "kubectl uncordon --selector kubernetes.io/os; tail -n 1 drain.log; grep -q ' drained$' drain.log";
         // The node takes pods again only after the time for a failover, because a local volume keeps the pod from moving.
-        let back = Action::FollowUp(back.to_owned()).at(fit.after(fit.recovery + fit.cluster()?.stopping()));
+        let back = fault::follow_up(back).starting(fit.after(fit.recovery + fit.cluster()?.stopping()));
         let story = format!(
             "The {} is drained within the disruption budgets, and later accepts pods again.",
             fit.primary().own("node")
@@ -118,7 +117,7 @@ const ZONE_LOST: Drill = Drill {
             victim.own("zone"),
             in_words(down)
         );
-        let fault = Action::HostCrash { target: Target::ZoneOf(victim.target.into()), down }.at(fit.start());
+        let fault = fault::host_crash(&Target::ZoneOf(victim.target.into()), down).starting(fit.start());
         Ok(fit.plan(
             &story,
             vec![fault],
@@ -142,7 +141,7 @@ const ROLLING_UPDATE: Drill = Drill {
         let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
         let faults = vec![
             command(fit, &rollout("restart")),
-            Action::FollowUp(rollout("status --timeout 10s")).at(fit.after(lasts)),
+            fault::follow_up(&rollout("status --timeout 10s")).starting(fit.after(lasts)),
         ];
         Ok(fit.plan(
             "A rolling update replaces each pod of the data nodes.",
@@ -167,7 +166,7 @@ const API_SERVER_DOWN: Drill = Drill {
             "The API server answers no request for {}. Clients should not notice it.",
             in_words(lasts)
         );
-        let fault = Action::Pause { target: Target::named("kube-apiserver"), lasts }.at(fit.start());
+        let fault = fault::pause(&Target::named("kube-apiserver"), lasts).starting(fit.start());
         Ok(fit.plan(
             &story,
             vec![fault],
@@ -187,9 +186,9 @@ const DNS_DOWN: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let cluster = fit.cluster()?;
-        let Strike { action, lasts, .. } = deletion(fit)?;
+        let Strike { fault: delete, lasts, .. } = deletion(fit)?;
         require(cluster.pods.uses_dns, "no pod has looked a name up")?;
-        let outage = Action::Dns { target: Target::all(&cluster.pods.nodes), harm: DnsHarm::Failing, lasts };
+        let outage = fault::dns(&Target::all(&cluster.pods.nodes), DnsHarm::Failing, lasts);
         let story = format!(
             "The {} is deleted while the look-ups of all pods fail for {}.",
             fit.primary().own("pod"),
@@ -199,7 +198,7 @@ const DNS_DOWN: Drill = Drill {
         let lasts = lasts + fit.recovery + cluster.start();
         Ok(fit.plan(
             &story,
-            vec![outage.at(fit.start()), action.at(fit.start())],
+            vec![outage.starting(fit.start()), delete.starting(fit.start())],
             lasts,
             &[Recovery, fit.lost(Loss::None)],
         ))

@@ -4,14 +4,15 @@ use super::Planner::{One, Variants};
 use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect::{self, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, Link, Target};
+use crate::fault::{Target, Timed};
 use crate::fit::{Fit, Plan};
 use crate::platform::Victim;
 use crate::profile::millis;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::faults::Direction;
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::{Cut, Direction};
 
 /// A link that flaps fails at least this often.
 const FLAPS_MIN: u64 = 4;
@@ -30,9 +31,8 @@ fn one_replica(fit: &Fit<'_>) -> Victim {
     }
 }
 
-fn plan(fit: &Fit<'_>, story: &str, link: Link, outage: Expect) -> Plan {
-    let lasts = link.repeats.map_or(link.lasts, |(times, every)| times * every);
-    fit.plan(story, vec![Action::CutLink(link).at(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
+fn plan(fit: &Fit<'_>, story: &str, link: Cut, lasts: u64, outage: Expect) -> Plan {
+    fit.plan(story, vec![link.starting(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
 }
 
 const PARTIAL_CUT: Drill = Drill {
@@ -56,12 +56,8 @@ const PARTIAL_CUT: Drill = Drill {
                 in_words(lasts),
                 primary.words
             );
-            plan(
-                fit,
-                &story,
-                Link { with_client, ..fit.link(target, primary.target.clone(), lasts) },
-                Recovery,
-            )
+            let link = fit.link(target, primary.target.clone(), lasts);
+            plan(fit, &story, Cut { with_clients: with_client.into(), ..link }, lasts, Recovery)
         };
         let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1)
             .then(|| cut(Victim::new(Target::Replicas, "all replicas")).named(Some("replicas")));
@@ -96,7 +92,8 @@ const ONE_WAY_CUT: Drill = Drill {
             let lasts = fit.long() + renewal;
             let outage = RecoveryWithin(fit.objectives.recovery_ms() + renewal);
             let story = format!("For {}, {words} {what}.", in_words(lasts));
-            plan(fit, &story, Link { direction, ..fit.link(target.clone(), fit.servers(), lasts) }, outage)
+            let link = Cut { direction, ..fit.link(target.clone(), fit.servers(), lasts) };
+            plan(fit, &story, link, lasts, outage)
         };
         Ok(vec![
             cut(Direction::Inbound, "can send to the other members, but receives nothing from them"),
@@ -128,11 +125,8 @@ const FLAPPING_LINK: Drill = Drill {
             in_words(down),
             in_words(up)
         );
-        Ok(plan(
-            fit,
-            &story,
-            Link { repeats: Some((times, down + up)), ..fit.link(other.target, primary.target, down) },
-            Recovery,
-        ))
+        let link = fit.link(other.target, primary.target, down);
+        let flaps = Cut { times: times as u32, every: Some(Span::millis(down + up)), ..link };
+        Ok(plan(fit, &story, flaps, times * (down + up), Recovery))
     }),
 };

@@ -5,11 +5,12 @@ use super::needs::require;
 use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, At, Restart, Target};
+use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::platform::{Reason, Strike, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Reset;
 
 pub(super) const GROUP: Group = Group {
     title: "The other members",
@@ -163,7 +164,7 @@ const COORDINATOR_DOWN: Drill = Drill {
             "All processes that decide on failovers are down for {}. Clients should not notice it.",
             in_words(fit.long())
         );
-        let strike = Strike::lasting(fit.long(), Action::Crash(target, Restart::After(fit.long())), story);
+        let strike = Strike::lasting(fit.long(), fault::crash(&target, fit.long()), story);
         Ok(fit.once(
             strike,
             fit.repair("coordinator-down"),
@@ -208,13 +209,8 @@ const PROXY_KILLED: Drill = Drill {
             "The process of a proxy is killed and stays down for {}, while its machine runs on.",
             in_words(fit.long())
         );
-        let strike = |name| {
-            Strike::lasting(
-                fit.long(),
-                Action::Crash(Target::named(name), Restart::After(fit.long())),
-                story.clone(),
-            )
-        };
+        let strike =
+            |name| Strike::lasting(fit.long(), fault::crash(&Target::named(name), fit.long()), story.clone());
         let strikes = fit.proxies().into_iter().map(strike).collect();
         Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(Loss::None)]))
     }),
@@ -250,8 +246,8 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
         let (words, expired) = fit.renewal()?;
         // Open connections outlive their certificate, so they are reset after it has expired.
         let faults = vec![
-            Action::Reset(Target::all(&fit.members())).at(At::Time(expired)),
-            Action::FollowUpOnEach(Target::Same, words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
+            Reset::new(Target::all(&fit.members()).to_string()).starting(at::time(expired)),
+            fault::follow_up_on_each(&Target::Same, words).starting(at::time(expired + RENEWED_AFTER_MS)),
         ];
         let story = format!(
             "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",

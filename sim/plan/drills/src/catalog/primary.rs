@@ -4,14 +4,14 @@ use super::Planner::{One, Variants};
 use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, At, Link, Target};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::{Strike, Victim};
 use crate::profile::{Switchover, millis};
 use crate::standard::{SHORT_MS, in_words};
 use firedrill_deployments::topology::Route;
 use firedrill_scenario::Span;
-use firedrill_scenario::faults::DiskHarm;
+use firedrill_scenario::faults::{Cut, DiskHarm, Hang};
 
 pub(super) const GROUP: Group = Group {
     title: "The primary",
@@ -88,7 +88,7 @@ const LONG_OUTAGE: Drill = Drill {
     plan: One(|fit| {
         let down = millis(fit.profile.long_outage);
         let story = format!("The primary's machine loses power for {}.", in_words(down));
-        let strike = Strike::lasting(down, Action::HostCrash { target: Target::Primary, down }, story);
+        let strike = Strike::lasting(down, fault::host_crash(&Target::Primary, down), story);
         let repair = fit.repair("long-outage").or(fit.rejoin("machine-lost"));
         Ok(Plan {
             load: Load::Sparse(1_000),
@@ -112,7 +112,7 @@ const FROZEN: Drill = Drill {
                 "The process of {words} freezes for {}, which is longer than a failover takes.",
                 in_words(lasts)
             );
-            Strike::lasting(lasts, Action::Pause { target: target.clone(), lasts }, story)
+            Strike::lasting(lasts, fault::pause(target, lasts), story)
         };
         Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
@@ -156,7 +156,7 @@ const SHORT_CUT: Drill = Drill {
             "The network around {words} and one client fails for {}. No failover should follow.",
             in_words(lasts)
         );
-        let strike = Strike::lasting(lasts, Action::Cut { target, lasts, with_client: true }, story);
+        let strike = Strike::lasting(lasts, fault::cut_with_client(&target, lasts), story);
         Ok(fit.once(
             strike,
             fit.repair("short-cut"),
@@ -182,7 +182,7 @@ const SWITCHOVER: Drill = Drill {
             _ => (fit.primary().target, fit.switchover()?, Loss::None),
         };
         let strike = Strike {
-            action: Action::Command { target, words: words.to_owned() },
+            fault: fault::command(&target, words).into(),
             story: "An operator hands the primary's role to a replica.".to_owned(),
             down: Some(0),
             lasts: millis(fit.profile.round),
@@ -230,7 +230,7 @@ const VOLUME_LOST: Drill = Drill {
         let repair = fit.rejoin("volume-lost");
         let mut strikes =
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
-        let is_command = matches!(strikes[0].action, Action::Command { .. });
+        let is_command = matches!(strikes[0].fault, Fault::Command(_));
         // Only the first fault has a known time, which the repair of a deleted pod needs.
         if is_command && repair.is_some() {
             strikes.truncate(1);
@@ -254,9 +254,9 @@ const SLOW_DISK: Drill = Drill {
             "Each sync of the disk of {words} takes 200 ms longer for {}. No failover should follow.",
             in_words(lasts)
         );
-        let action = Action::Disk { target, harm: DiskHarm::Slow(Span::millis(200)), lasts };
+        let slow = fault::disk(&target, DiskHarm::Slow(Span::millis(200)), lasts);
         let expect = [RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)];
-        Ok(fit.once(Strike::lasting(lasts, action, story), fit.repair("slow-disk"), &expect))
+        Ok(fit.once(Strike::lasting(lasts, slow, story), fit.repair("slow-disk"), &expect))
     }),
 };
 
@@ -272,11 +272,11 @@ const DISK_FULL: Drill = Drill {
         let Victim { target, words } = fit.primary();
         let lasts = fit.long();
         let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
-        let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Full, lasts }, story);
+        let strike = Strike::lasting(lasts, fault::disk(&target, DiskHarm::Full, lasts), story);
         // A server may refuse only the writes that need a new block, so the first refusal can come late.
         let mut plan = fit.once(strike, fit.repair("disk-full"), &[Recovery, fit.lost(Loss::Failures(1))]);
         if let Some(words) = &fit.profile.burst {
-            plan.faults.insert(1, Action::FollowUp(words.clone()).at(fit.after(500)));
+            plan.faults.insert(1, fault::follow_up(words).starting(fit.after(500)));
         }
         Ok(Plan { load: Load::LargeValues, ..plan })
     }),
@@ -294,7 +294,7 @@ const DISK_HANGS: Drill = Drill {
         let Victim { target, words } = fit.primary();
         let lasts = fit.long();
         let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
-        let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Stuck, lasts }, story);
+        let strike = Strike::lasting(lasts, fault::disk(&target, DiskHarm::Stuck, lasts), story);
         Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
@@ -313,10 +313,11 @@ const MANAGER_HANGS: Drill = Drill {
         let lasts = fit.long();
         let mut story =
             format!("On the primary, {program} hangs for {}, while the database runs on.", in_words(lasts));
-        let mut faults = vec![Action::Hang { target: Target::Primary, program, lasts }.at(fit.start())];
+        let hang = Hang::new(Target::Primary.to_string(), program, fault::length(lasts));
+        let mut faults = vec![hang.starting(fit.start())];
         if fit.topology.route == Route::Direct {
-            let link = Link { with_client: true, ..fit.link(Target::Client, Target::Primary, lasts) };
-            faults.push(Action::CutLink(link).at(At::AfterStart(0)));
+            let link = Cut { with_clients: 1, ..fit.link(Target::Client, Target::Primary, lasts) };
+            faults.push(link.starting(at::after_start(0)));
             story += " One client looks for another primary.";
         }
         // A replica gets all writes until its promotion, so only the time with two primaries can lose more than a failure does.

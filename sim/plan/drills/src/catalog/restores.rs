@@ -4,12 +4,13 @@ use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect;
-use crate::fault::{Action, At, Fault, Restart, Target};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
-use firedrill_scenario::faults::DiskHarm;
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::{DiskHarm, Restore, Runbook};
 
 /// A drill leaves the commands of a restore this many ms.
 const COMMANDS_WITHIN_MS: u64 = 1_000_000;
@@ -36,30 +37,28 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
     let rounds = 3
         + (2 * restore.backup_ms.unwrap_or(0)) / cycle
         + earlier.as_ref().map_or(0, |(_, lasts)| lasts.div_ceil(cycle));
-    let [from, until] = [cycle / 10, cycle * 9 / 10].map(|phase| fit.latest_start() + rounds * cycle + phase);
-    let (at, back, loss) = match point {
+    let last_cycle = fit.latest_start() + rounds * cycle;
+    let from = last_cycle + cycle / 10;
+    let until = last_cycle + cycle * 9 / 10;
+    let (start, back, loss) = match point {
         // The mistake is archived by then, so a restore of the latest state would bring it back.
-        Some(point) => (At::Time(point + cycle + 10_000), Some(cycle + 10_000), 5_000 + restore.pause_ms()),
-        None => (At::Between(from, until), None, restore.usual_loss_ms()),
+        Some(point) => (at::time(point + cycle + 10_000), Some(cycle + 10_000), 5_000 + restore.pause_ms()),
+        None => (at::between(from, until), None, restore.usual_loss_ms()),
     };
     let mut faults = Vec::new();
     if !restore.backup.is_empty() {
-        let commands = restore.backup.clone();
-        faults.push(
-            Action::RepeatedRunbook { commands, times: rounds + 1, every: restore.every }.at(fit.after(0)),
-        );
+        let mut backups = Runbook::new(restore.backup.clone());
+        backups.times = rounds as u32 + 1;
+        backups.every = Some(restore.every);
+        faults.push(backups.starting(fit.after(0)));
     }
     faults.extend(earlier.map(|(fault, _)| fault));
-    let disaster = Action::Restore {
-        cycle: restore.every,
-        before_start: restore.before_start.clone(),
-        commands: restore.commands.clone(),
-        calculated: restore.calculated_ms().or(restore.backup_ms.map(|_| 0)),
-        destroy: fit.platform.destroy_command(),
-        back,
-        delay: None,
-    };
-    faults.push(disaster.at(at));
+    let mut disaster = Restore::new(restore.commands.clone(), restore.every);
+    disaster.before_start.clone_from(&restore.before_start);
+    disaster.calculated = restore.calculated_ms().or(restore.backup_ms.map(|_| 0)).map(Span::millis);
+    disaster.destroy = fit.platform.destroy_command();
+    disaster.back = back.map(Span::millis);
+    faults.push(disaster.starting(start));
     let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
     if fit.objectives.rto_ms.is_some() {
         let has_size = restore.calculated_ms().or(restore.backup_ms).is_some();
@@ -78,11 +77,11 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
 }
 
 /// Plans a restore after a failure of this length, which begins in the middle of the first cycle.
-fn after(fit: &Fit<'_>, what: &str, failure: Option<(Action, u64)>) -> Result<Plan, Reason> {
+fn after(fit: &Fit<'_>, what: &str, failure: Option<(Fault, u64)>) -> Result<Plan, Reason> {
     let story =
         format!("After {what}, all data nodes lose their volumes, and an operator restores the backup.");
-    let at = fit.after(cycle(fit)? / 2);
-    plan(fit, &story, failure.map(|(action, lasts)| (action.at(at), lasts)), None)
+    let start = fit.after(cycle(fit)? / 2);
+    plan(fit, &story, failure.map(|(fault, lasts)| (fault.starting(start), lasts)), None)
 }
 
 const RESTORE: Drill = Drill {
@@ -113,10 +112,9 @@ const LATE: Drill = Drill {
             in_words(wait)
         );
         let mut plan = plan(fit, &story, None, None)?;
-        if let Some(Fault { action: Action::Restore { delay, calculated, .. }, .. }) = plan.faults.last_mut()
-        {
-            *delay = Some(wait);
-            *calculated = None;
+        if let Some(Fault::Restore(disaster)) = plan.faults.last_mut() {
+            disaster.delay = Some(Span::millis(wait));
+            disaster.calculated = None;
         }
         plan.expect.retain(|it| !matches!(it, Expect::RestoreTime | Expect::LeastRestoreTime));
         Ok(Plan { lasts: plan.lasts + wait, ..plan })
@@ -133,7 +131,7 @@ const AFTER_FAILOVER: Drill = Drill {
     evidence: &[Evidence::Failover, Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let down = fit.long();
-        after(fit, "a failover", Some((Action::HostCrash { target: Target::Primary, down }, down)))
+        after(fit, "a failover", Some((fault::host_crash(&Target::Primary, down).into(), down)))
     }),
 };
 
@@ -148,11 +146,7 @@ const AFTER_OUTAGE: Drill = Drill {
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
         let lasts = 2 * cycle(fit)?;
-        after(
-            fit,
-            "the archive was unreachable",
-            Some((Action::Cut { target, lasts, with_client: false }, lasts)),
-        )
+        after(fit, "the archive was unreachable", Some((fault::cut(&target, lasts).into(), lasts)))
     }),
 };
 
@@ -167,11 +161,7 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
         let lasts = 2 * cycle(fit)?;
-        after(
-            fit,
-            "the archive was full",
-            Some((Action::Disk { target, harm: DiskHarm::Full, lasts }, lasts)),
-        )
+        after(fit, "the archive was full", Some((fault::disk(&target, DiskHarm::Full, lasts).into(), lasts)))
     }),
 };
 
@@ -188,9 +178,14 @@ const AFTER_CRASH: Drill = Drill {
         // Two cycles hold a transfer even if the job's own work lengthens its period.
         let from = fit.latest_start();
         let lasts = 2 * cycle(fit)?;
-        let crash = Action::Crash(Target::named(fit.archive()?), Restart::After(RESTART_MS));
+        let crash = fault::crash(&Target::named(fit.archive()?), RESTART_MS);
         let story = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
-        plan(fit, story, Some((crash.at(At::FirstSend(from, from + lasts)), lasts)), None)
+        plan(
+            fit,
+            story,
+            Some((crash.starting(at::first_send(fit.archive()?, from, from + lasts)), lasts)),
+            None,
+        )
     }),
 };
 
@@ -204,7 +199,7 @@ const TO_POINT: Drill = Drill {
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let point = fit.latest_start() + 2 * cycle(fit)?;
-        let mistake = Action::Runbook(fit.restore()?.mistake.clone()).at(At::Time(point + 1_000));
+        let mistake = Runbook::new(fit.restore()?.mistake.clone()).starting(at::time(point + 1_000));
         let story = "Data is deleted by mistake, and an operator later restores the moment before that.";
         plan(fit, story, Some((mistake, 10_000)), Some(point))
     }),

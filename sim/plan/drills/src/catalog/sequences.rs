@@ -5,7 +5,7 @@ use super::needs::require;
 use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
-use crate::fault::{Action, At, Restart, Target};
+use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
 use crate::platform::Victim;
 use crate::profile::millis;
@@ -82,7 +82,10 @@ const ROLLING_KILL: Drill = Drill {
             && !matches!(fit.topology.platform, PlatformKind::Compose);
         require(!is_left_out, "`process-killed` is left out")?;
         let repair = fit.repair("rolling-kill").or(fit.rejoin("process-killed"));
-        let kill = |name| fit.step(fit.platform.kill_unattended(&Victim::member(name)), repair);
+        let kill = |name| {
+            let victim = Victim::member(name);
+            fit.step_of(&victim.target, fit.platform.kill_unattended(&victim), repair)
+        };
         let steps = fit.members().into_iter().map(kill).collect();
         let story = format!(
             "The process of each member is killed in turn. Only {} starts it again.",
@@ -108,11 +111,11 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
         let lasts = gap + long + REPAIR_AFTER_MS;
         // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are struck.
         let mut faults = vec![
-            Action::Crash(Target::named(arbiter), Restart::After(long + gap)).at(fit.start()),
-            Action::Crash(Target::Primary, Restart::After(long)).at(fit.after(gap)),
+            fault::crash(&Target::named(arbiter), long + gap).starting(fit.start()),
+            fault::crash(&Target::Primary, long).starting(fit.after(gap)),
         ];
         faults.extend(
-            fit.rejoin("machine-lost").map(|words| Action::FollowUp(words.to_owned()).at(fit.after(lasts))),
+            fit.rejoin("machine-lost").map(|words| fault::follow_up(words).starting(fit.after(lasts))),
         );
         let story = format!(
             "While {arbiter} is down, the process of the primary is killed, and stays down for {}.",
@@ -158,8 +161,8 @@ const ARBITERS_RESTART: Drill = Drill {
     plan: One(|fit| {
         let step = if fit.topology.is_in_data_pod(fit.names(NodeRole::Arbiter)[0]) {
             // The deletion of their pods would restart the data nodes too.
-            let kill = Action::Crash(Target::Arbiters, Restart::After(RESTART_MS));
-            Step { faults: vec![kill.at(fit.start())], lasts: RESTART_MS }
+            let kill = fault::crash(&Target::Arbiters, RESTART_MS);
+            Step { faults: vec![kill.starting(fit.start())], lasts: RESTART_MS }
         } else {
             fit.restart(&Target::Arbiters.into())
         };
@@ -179,9 +182,8 @@ const PROXIES_RESTART: Drill = Drill {
     plan: One(|fit| {
         let down = fit.long() + 2 * RESTART_MS;
         let faults = vec![
-            Action::Crash(Target::Replica, Restart::After(down)).at(fit.start()),
-            Action::Crash(Target::all(&fit.proxies()), Restart::After(RESTART_MS))
-                .at(At::AfterStart(RESTART_MS)),
+            fault::crash(&Target::Replica, down).starting(fit.start()),
+            fault::crash(&Target::all(&fit.proxies()), RESTART_MS).starting(at::after_start(RESTART_MS)),
         ];
         let story = format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
         Ok(fit.plan(&story, faults, down, &[Recovery, fit.lost(Loss::None)]))
@@ -198,7 +200,7 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let strike = fit.platform.power_cycle_all();
-        let step = fit.step(fit.platform.setting().brief(strike.action, strike.story), None);
+        let step = fit.step(fit.platform.setting().brief(strike.fault, strike.story), None);
         Ok(after_failover(fit, "all machines lose power for a moment", step, Loss::Failures(2)))
     }),
 };
@@ -216,13 +218,13 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
         // A manager must have had the time to notice the lag.
         let lag = millis(fit.profile.round) + 2_000;
         let strike = fit.platform.power_off(&Target::Same.into());
-        let stall = Action::CutLink(fit.link(Target::Primary, Target::Replicas, lag + 500));
+        let stall = fit.link(Target::Primary, Target::Replicas, lag + 500);
         let story = format!(
             "The replicas get nothing for {}, and the primary then loses power for {}.",
             in_words(lag),
             in_words(fit.platform.outage())
         );
-        let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
+        let faults = vec![stall.starting(fit.start()), strike.fault.starting(at::after_start(lag))];
         Ok(fit.plan(&story, faults, lag + strike.lasts, &[RecoveryAfterLag(lag), fit.lost(Loss::Lag(lag))]))
     }),
 };
@@ -241,13 +243,13 @@ const STALE_REPLICA: Drill = Drill {
         let lag = fit.objectives.rpo_ms.unwrap_or(0).min(LAG_MAX_MS) + 10_000;
         let plan = |(variant, Victim { target, words })| {
             let strike = fit.platform.power_off(&Target::Same.into());
-            let stall = Action::CutLink(fit.link(Target::Primary, target, lag + 500));
+            let stall = fit.link(Target::Primary, target, lag + 500);
             let story = format!(
                 "For {}, {words} gets nothing. The primary then loses power for {}.",
                 in_words(lag),
                 in_words(fit.platform.outage())
             );
-            let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
+            let faults = vec![stall.starting(fit.start()), strike.fault.starting(at::after_start(lag))];
             fit.plan(
                 &story,
                 faults,
@@ -276,8 +278,8 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
         let first = fit.platform.outage();
         let away = 2 * fit.platform.outage();
         let faults = vec![
-            Action::HostCrash { target: Target::Primary, down: first + RESTART_MS }.at(fit.start()),
-            Action::HostCrash { target: Target::Primary, down: away }.at(At::AfterStart(first)),
+            fault::host_crash(&Target::Primary, first + RESTART_MS).starting(fit.start()),
+            fault::host_crash(&Target::Primary, away).starting(at::after_start(first)),
         ];
         let story = format!(
             "The primary loses power for {}. Just before it returns, its successor loses power for {}.",

@@ -4,13 +4,14 @@ use super::Planner::Variants;
 use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
-use crate::fault::{Action, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
 use crate::profile::disasters::Sites;
 use crate::profile::millis;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Runbook;
 
 pub(super) const GROUP: Group = Group {
     title: "Sites",
@@ -33,7 +34,7 @@ fn of_each_site(
     fit: &Fit<'_>,
     what: &str,
     loss: Loss,
-    failure: fn(Target, u64) -> Action,
+    failure: fn(&Target, u64) -> Fault,
 ) -> Result<Vec<Plan>, Reason> {
     let sites = fit.sites()?;
     let plan = |site: &String| {
@@ -43,12 +44,12 @@ fn of_each_site(
         let down = fit.platform.outage() + reaction;
         let lasts = fit.platform.power_off(&target.clone().into()).lasts + reaction;
         let mut story = format!("The site {site} {what} for {}, and then returns.", in_words(down));
-        let mut faults = vec![failure(target, down).at(fit.after(0))];
+        let mut faults = vec![failure(&target, down).starting(fit.after(0))];
         let mut expect =
             vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(loss)];
         if let Some(commands) = commands {
             story += &format!(" An operator fails over after {}.", in_words(reaction));
-            faults.push(Action::Runbook(commands.clone()).at(fit.after(reaction.max(1))));
+            faults.push(Runbook::new(commands.clone()).starting(fit.after(reaction.max(1))));
             expect.extend([Expect::RunbookSucceeds, Expect::OnePrimary]);
         }
         let variant = (site_of_primary(fit, sites) != Some(site)).then(|| site.clone());
@@ -66,7 +67,9 @@ const SITE_LOST: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: Variants(|fit| {
-        of_each_site(fit, "loses power", Loss::Failures(1), |target, down| Action::HostCrash { target, down })
+        of_each_site(fit, "loses power", Loss::Failures(1), |target, down| {
+            fault::host_crash(target, down).into()
+        })
     }),
 };
 
@@ -79,7 +82,7 @@ const SITE_CUT: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: Variants(|fit| {
-        let cut = |target, lasts| Action::Cut { target, lasts, with_client: true };
+        let cut = |target: &Target, lasts| fault::cut_with_client(target, lasts).into();
         of_each_site(fit, "is cut off with one client", Loss::Isolation, cut)
     }),
 };

@@ -4,10 +4,11 @@ use super::Planner::One;
 use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{Recovery, RunbookSucceeds};
 use crate::expect::Loss;
-use crate::fault::{Action, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Plan, Step};
 use crate::platform::{Reason, Rollout, Victim};
 use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Runbook;
 
 pub(super) const GROUP: Group = Group {
     title: "Upgrades",
@@ -17,8 +18,8 @@ pub(super) const GROUP: Group = Group {
 };
 
 /// Returns a step in which an operator gives commands.
-fn operator(fit: &Fit<'_>, action: Action) -> Step {
-    Step { faults: vec![action.at(fit.start())], lasts: fit.recovery }
+fn operator(fit: &Fit<'_>, commands: impl Into<Fault>) -> Step {
+    Step { faults: vec![commands.starting(fit.start())], lasts: fit.recovery }
 }
 
 /// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
@@ -27,13 +28,13 @@ fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
     let data = fit.names(NodeRole::Data);
     let strikes = fit.platform.upgrade(upgrade, rollout)?.into_iter();
     let mut steps: Vec<Step> =
-        strikes.map(|strike| fit.step(strike, fit.rejoin("planned-restart"))).collect();
+        strikes.map(|(target, strike)| fit.step_of(&target, strike, fit.rejoin("planned-restart"))).collect();
     if let Ok(words) = Need::Failover.check(fit).and(fit.switchover())
         && rollout != Rollout::AllButPrimary
         && fit.topology.shards < 2
         && upgrade.members.iter().filter(|name| data.contains(&name.as_str())).count() > 1
     {
-        let switchover = Action::Command { target: Target::Primary, words: words.to_owned() };
+        let switchover = fault::command(&Target::Primary, words);
         steps.insert(steps.len() - 1, operator(fit, switchover));
     }
     Ok(steps)
@@ -43,7 +44,7 @@ fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
 fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, loss: Loss) -> Result<Plan, Reason> {
     let release = fit.upgrade()?.to.rsplit('/').next().unwrap_or_default();
     let mut expect = vec![Recovery, fit.lost(loss)];
-    if steps.iter().any(|step| matches!(step.faults[0].action, Action::Runbook(_))) {
+    if steps.iter().any(|step| matches!(step.faults[0], Fault::Runbook(_))) {
         expect.push(RunbookSucceeds);
     }
     let story = format!("An operator upgrades the members to the new {release} one by one{then}.");
@@ -89,7 +90,7 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     plan: One(|fit| {
         let mut all = steps(fit, Rollout::All)?;
         if let Some(words) = &fit.profile.checkpoint {
-            all.push(operator(fit, Action::Runbook(vec![format!("{} {words}", Target::Data)])));
+            all.push(operator(fit, Runbook::new(vec![format!("{} {words}", Target::Data)])));
         }
         all.extend(steps(fit, Rollout::Back)?);
         plan(fit, ", and then rolls them back", all, Loss::None)

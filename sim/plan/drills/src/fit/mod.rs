@@ -8,11 +8,12 @@ mod scenario;
 pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, Step};
 
 use crate::expect::{Expect, Loss, Objectives};
-use crate::fault::{At, Target};
+use crate::fault::{Target, at};
 use crate::platform::{Platform, Setting, Victim};
 use crate::profile::{Profile, millis};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Topology;
+use firedrill_scenario::At;
 
 /// The load runs for at most this long before the first fault, however much loss the objective allows.
 const HISTORY_MAX_MS: u64 = 300_000;
@@ -58,12 +59,12 @@ impl<'a> Fit<'a> {
 
     /// The start of the first fault. Each seed meets another moment in the period of the server's checks.
     pub fn start(&self) -> At {
-        At::Between(self.latest_start() - millis(self.profile.round), self.latest_start())
+        at::between(self.latest_start() - millis(self.profile.round), self.latest_start())
     }
 
     /// The start of a fault that begins at least this long after the first.
     pub fn after(&self, delay: u64) -> At {
-        At::Time(self.latest_start() + delay)
+        at::time(self.latest_start() + delay)
     }
 
     /// The time for which a drill waits until the deployment is whole again.

@@ -1,12 +1,12 @@
 //! Chooses the two sides of a cut.
 
 use super::Fit;
-use crate::fault::{Action, Link, Target};
+use crate::fault::{self, Target};
 use crate::platform::{Strike, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{Member, Route};
-use firedrill_scenario::faults::Direction;
+use firedrill_scenario::faults::Cut;
 
 impl<'a> Fit<'a> {
     /// Returns the data nodes and the arbiters.
@@ -29,10 +29,8 @@ impl<'a> Fit<'a> {
     }
 
     /// Returns a cut between two groups. In Kubernetes it separates their pods, and spares the other pods of those nodes.
-    pub fn link(&self, target: Target, from: Target, lasts: u64) -> Link {
-        let target = self.alone(target);
-        let from = self.alone(from);
-        Link { target, from, direction: Direction::Both, lasts, with_client: false, repeats: None }
+    pub fn link(&self, target: Target, from: Target, lasts: u64) -> Cut {
+        Cut { from: Some(self.alone(from).to_string()), ..fault::cut(&self.alone(target), lasts) }
     }
 
     fn alone(&self, target: Target) -> Target {
@@ -80,8 +78,8 @@ impl<'a> Fit<'a> {
         let mut link = self.link(victim.target.clone(), others, lasts);
         if topology.pods().is_some() {
             // A pod may keep its lock in the control plane.
-            link.from = Target::Several(vec![link.from, Target::named("kube-apiserver")]);
+            link.from = link.from.map(|members| format!("{members}+kube-apiserver"));
         }
-        Strike::lasting(lasts, Action::CutLink(link), story)
+        Strike::lasting(lasts, link, story)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::Fit;
 use crate::expect::{Expect, Loss};
-use crate::fault::{Action, At, Fault, Restart, Target};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::platform::{Strike, Victim};
 use crate::profile::Workload;
 use firedrill_deployments::compose::NodeRole;
@@ -97,12 +97,13 @@ impl Fit<'_> {
 
     /// Plans one strike, and the operator's command after it.
     pub fn once(&self, strike: Strike, repair: Option<&str>, expect: &[Expect]) -> Plan {
-        let follows_return = self.platform.times_return(&strike.action);
-        let mut plan = self.plan(&strike.story, vec![strike.action.at(self.start())], strike.lasts, expect);
+        let follows_return = self.platform.times_return(&strike.fault);
+        let mut plan =
+            self.plan(&strike.story, vec![strike.fault.starting(self.start())], strike.lasts, expect);
         if let Some(words) = repair {
             let delay = strike.down.unwrap_or(strike.lasts) + REPAIR_AFTER_MS;
-            let at = if follows_return { At::AfterHeal(REPAIR_AFTER_MS) } else { self.after(delay) };
-            plan.faults.push(Action::FollowUp(words.to_owned()).at(at));
+            let at = if follows_return { at::after_heal(REPAIR_AFTER_MS) } else { self.after(delay) };
+            plan.faults.push(fault::follow_up(words).starting(at));
             plan.story += REPAIRED;
             plan.lasts = plan.lasts.max(delay);
         }
@@ -112,14 +113,13 @@ impl Fit<'_> {
     /// Adds an operator's command when all faults of a plan are over. The drill's own repair runs on the last target, and `rejoin` on
     /// every data node, because any of them may have left.
     pub fn repair_last(&self, plan: &mut Plan, drill: &str) {
-        let own = self.repair(drill).map(|words| Action::FollowUp(words.to_owned()));
-        let Some(action) =
-            own.or_else(|| Some(Action::FollowUpOnEach(Target::Data, self.profile.rejoin.clone()?)))
-        else {
-            return;
+        let command = match (self.repair(drill), &self.profile.rejoin) {
+            (Some(words), _) => fault::follow_up(words),
+            (None, Some(words)) => fault::follow_up_on_each(&Target::Data, words),
+            (None, None) => return,
         };
         plan.lasts += REPAIR_AFTER_MS;
-        plan.faults.push(action.at(self.after(plan.lasts)));
+        plan.faults.push(command.starting(self.after(plan.lasts)));
         plan.story += REPAIRED;
     }
 
@@ -135,51 +135,48 @@ impl Fit<'_> {
             return self.once(strikes.swap_remove(0), repair, expect);
         }
         let story = format!("{} This happens to each {each} in turn.", strikes[0].story);
-        self.sequence(
-            &story,
-            strikes.into_iter().map(|strike| self.repaired(strike, repair)).collect(),
-            expect,
-        )
+        self.sequence(&story, strikes.into_iter().map(|strike| self.step(strike, repair)).collect(), expect)
     }
 
     /// Plans steps of which each waits until the deployment is whole again.
     pub fn sequence(&self, story: &str, mut steps: Vec<Step>, expect: &[Expect]) -> Plan {
         for step in steps.iter_mut().skip(1) {
-            step.faults[0].at = At::Whole;
+            step.faults[0].set_start(at::recovery());
         }
         let lasts = steps.iter().map(|step| step.lasts).sum();
         let mut plan =
             self.plan(story, steps.into_iter().flat_map(|step| step.faults).collect(), lasts, expect);
-        if plan.faults.iter().any(|fault| matches!(fault.action, Action::FollowUp(_))) {
+        if plan.faults.iter().any(|fault| matches!(fault, Fault::Command(command) if command.unplanned)) {
             plan.story += REPAIRED;
         }
         plan
     }
 
-    /// Makes a strike a part of a sequence. The repair is one for data nodes, so other members do not get it.
-    pub fn step(&self, strike: Strike, repair: Option<&str>) -> Step {
-        let holds_data = strike.action.target().is_some_and(|target| self.holds_data(target));
-        self.repaired(strike, repair.filter(|_| holds_data))
+    /// Makes a strike a part of a sequence. Only a victim that returns at the end of its fault can get the repair.
+    pub fn step(&self, Strike { fault, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
+        let returns = down.is_some() && !fault.stays();
+        let mut faults = vec![fault.starting(self.start())];
+        if let Some(words) = repair
+            && returns
+        {
+            faults.push(fault::follow_up(words).starting(at::after_heal(REPAIR_AFTER_MS)));
+        }
+        Step { faults, lasts: lasts + down.map_or(0, |_| REPAIR_AFTER_MS) }
     }
 
-    /// Only a victim that returns at the end of its fault can get the repair.
-    fn repaired(&self, Strike { action, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
-        let repair = repair.filter(|_| down.is_some() && !matches!(action, Action::Crash(_, Restart::Never)));
-        let mut faults = vec![action.at(self.start())];
-        faults.extend(
-            repair.map(|words| Action::FollowUp(words.to_owned()).at(At::AfterHeal(REPAIR_AFTER_MS))),
-        );
-        Step { faults, lasts: lasts + down.map_or(0, |_| REPAIR_AFTER_MS) }
+    /// Makes a strike of any member a part of a sequence. The repair is one for data nodes, so other members do not get it.
+    pub fn step_of(&self, target: &Target, strike: Strike, repair: Option<&str>) -> Step {
+        self.step(strike, if self.holds_data(target) { repair } else { None })
     }
 
     /// Returns the fault of `machine-lost` as a step.
     pub fn power_loss(&self, victim: &Victim) -> Step {
-        self.step(self.platform.power_off(victim), self.rejoin("machine-lost"))
+        self.step_of(&victim.target, self.platform.power_off(victim), self.rejoin("machine-lost"))
     }
 
     /// Returns the fault of `planned-restart` as a step.
     pub fn restart(&self, victim: &Victim) -> Step {
-        self.step(self.platform.stop(victim), self.rejoin("planned-restart"))
+        self.step_of(&victim.target, self.platform.stop(victim), self.rejoin("planned-restart"))
     }
 
     fn holds_data(&self, target: &Target) -> bool {

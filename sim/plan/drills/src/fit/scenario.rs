@@ -3,7 +3,7 @@
 use super::{Fit, Load, Plan};
 use crate::expect::{Expect, Loss, PROBE_INTERVAL_MAX_MS};
 use crate::experiment::Experiment;
-use crate::fault::{At, Fault};
+use crate::fault::{self, at};
 use crate::profile::millis;
 use crate::promises::Promises;
 use crate::standard::ms;
@@ -67,7 +67,7 @@ impl Fit<'_> {
         let mut heal = self.latest_start() + plan.lasts + 1_000;
         let mut tail = millis(self.profile.rejoins) + self.rebuild();
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
-            let waits = plan.faults.iter().filter(|fault| fault.at == At::Whole).count() as u64;
+            let waits = plan.faults.iter().filter(|fault| *fault.at() == at::recovery()).count() as u64;
             heal += START_WITHIN_MS + waits * (self.whole_within() + 2_000);
             (load["until_whole"], tail) = self.until_whole(waits);
         }
@@ -83,7 +83,7 @@ impl Fit<'_> {
             "probe": probe,
             "duration": ms(heal + tail),
             "heal_at": ms(heal),
-            "faults": plan.faults.iter().map(Fault::to_json).collect::<Vec<_>>(),
+            "faults": plan.faults.iter().map(fault::to_json).collect::<Vec<_>>(),
             "expect": expectations,
             "seeds": if self.rebuild() > LONG_REBUILD_MS { "1" } else { "1..3" },
         });

@@ -1,12 +1,13 @@
 //! Strikes the containers of a Compose project, with their restart policies and grace periods.
 
 use super::{Platform, Setting, Strike, Victim, refused_upgrade, with_release};
-use crate::fault::{Action, Restart, Target};
+use crate::fault::{self, Fault, Target};
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::{Config, NodeRole};
 use firedrill_deployments::topology::Member;
 use firedrill_input::Error;
+use firedrill_scenario::faults::Crash;
 use serde_json::Value;
 
 pub(super) struct Compose<'a>(pub Setting<'a>);
@@ -37,20 +38,20 @@ impl Platform for Compose<'_> {
 
     fn kill(&self, Victim { target, words }: &Victim) -> Strike {
         let lasts = self.0.long();
-        let (restart, then) = match self.restarts(target) {
-            true => (Restart::ByPolicy, ", and Docker restarts its container".to_owned()),
+        let (crash, then) = match self.restarts(target) {
+            true => (fault::kill(target), ", and Docker restarts its container".to_owned()),
             false => (
-                Restart::After(lasts),
+                fault::crash(target, lasts),
                 format!(". Its container has no restart policy, and stays down for {}", in_words(lasts)),
             ),
         };
         let story = format!("The process of {words} is killed{then}.");
-        Strike { lasts, ..self.0.brief(Action::Crash(target.clone(), restart), story) }
+        Strike { lasts, ..self.0.brief(crash, story) }
     }
 
     fn kill_unattended(&self, victim: &Victim) -> Strike {
-        let restart = if self.restarts(&victim.target) { Restart::ByPolicy } else { Restart::Never };
-        Strike { action: Action::Crash(victim.target.clone(), restart), ..self.kill(victim) }
+        let crash = Crash { forever: !self.restarts(&victim.target), ..fault::kill(&victim.target) };
+        Strike { fault: crash.into(), ..self.kill(victim) }
     }
 
     fn restarter(&self) -> &'static str {
@@ -62,10 +63,9 @@ impl Platform for Compose<'_> {
             "An operator restarts {words} with `docker stop`, which waits up to {}, and `docker start`.",
             in_words(self.stop_grace(target))
         );
-        let action =
-            Action::Terminate { target: target.clone(), grace: self.grace(target), down: RESTART_MS };
+        let restart = fault::terminate(target, self.grace(target), RESTART_MS);
         let lasts = self.0.recovery.max(self.stop_grace(&Target::Primary) + RESTART_MS);
-        Strike { lasts, ..self.0.brief(action, story) }
+        Strike { lasts, ..self.0.brief(restart, story) }
     }
 
     fn grace(&self, target: &Target) -> u64 {
@@ -73,8 +73,8 @@ impl Platform for Compose<'_> {
         self.stop_grace(target).max(1)
     }
 
-    fn times_return(&self, action: &Action) -> bool {
-        matches!(action, Action::Crash(..) | Action::Terminate { .. })
+    fn times_return(&self, fault: &Fault) -> bool {
+        matches!(fault, Fault::Crash(_) | Fault::Terminate(_))
     }
 
     fn add_release(&self, system: &mut Value, image: &str) -> Result<Vec<String>, Error> {

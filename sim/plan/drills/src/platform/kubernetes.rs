@@ -1,12 +1,13 @@
 //! Strikes pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
 
 use super::{BEYOND_RECOVERY_MS, Platform, Reason, Rollout, Setting, Strike, Victim, refused_upgrade};
-use crate::fault::{Action, Restart, Target};
+use crate::fault::{self, Target};
 use crate::profile::{Upgrade, millis};
 use crate::standard::{RESTART_MS, in_words, ms};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
 use firedrill_input::Error;
+use firedrill_scenario::faults::Runbook;
 use serde_json::Value;
 
 /// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.
@@ -101,7 +102,7 @@ impl Platform for Kubernetes<'_> {
 
     fn kill(&self, victim: &Victim) -> Strike {
         let story = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
-        Strike::lasting(self.setting.long(), Action::Crash(victim.target.clone(), Restart::ByPolicy), story)
+        Strike::lasting(self.setting.long(), fault::kill(&victim.target), story)
     }
 
     fn restarter(&self) -> &'static str {
@@ -110,7 +111,7 @@ impl Platform for Kubernetes<'_> {
 
     fn stop(&self, victim: &Victim) -> Strike {
         Strike {
-            action: Action::Command { target: victim.target.clone(), words: format!("{DELETE} pod $POD") },
+            fault: fault::command(&victim.target, &format!("{DELETE} pod $POD")).into(),
             story: format!("The {} is deleted, with its hooks and its grace period.", victim.own("pod")),
             down: None,
             lasts: self.replacement(),
@@ -123,7 +124,7 @@ impl Platform for Kubernetes<'_> {
         }
         Ok(Strike::lasting(
             self.setting.recovery.max(RESTART_MS) + self.start(),
-            Action::Command { target: victim.target.clone(), words: self.destruction() },
+            fault::command(&victim.target, &self.destruction()),
             format!("The {} and its volumes are deleted at once.", victim.own("pod")),
         ))
     }
@@ -131,13 +132,13 @@ impl Platform for Kubernetes<'_> {
     fn power_off(&self, victim: &Victim) -> Strike {
         let down = self.outage();
         let story = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
-        Strike::lasting(down + self.start(), Action::HostCrash { target: victim.target.clone(), down }, story)
+        Strike::lasting(down + self.start(), fault::host_crash(&victim.target, down), story)
     }
 
     fn power_cycle_all(&self) -> Strike {
         Strike::lasting(
             self.setting.recovery.max(RESTART_MS) + millis(self.pods.ready_time),
-            Action::HostCrash { target: Target::all(&self.pods.nodes), down: RESTART_MS },
+            fault::host_crash(&Target::all(&self.pods.nodes), RESTART_MS),
             "All nodes lose power for a moment, so all pods start together.".to_owned(),
         )
     }
@@ -159,7 +160,7 @@ impl Platform for Kubernetes<'_> {
         Ok(Vec::new())
     }
 
-    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Strike)>, Reason> {
         let workloads = self.workloads()?;
         let timeout = ms(self.rollout());
         let container = self.pods.seen.iter().find_map(|pod| Some(&*pod.containers[pod.data_container?].0));
@@ -182,7 +183,8 @@ impl Platform for Kubernetes<'_> {
         };
         // A runbook repeats a failed command for a minute.
         let lasts = self.rollout() + 60_000;
-        Ok(vec![Strike { action: Action::Runbook(commands), story: String::new(), down: None, lasts }])
+        let strike = Strike { fault: Runbook::new(commands).into(), story: String::new(), down: None, lasts };
+        Ok(vec![(Target::Data, strike)])
     }
 
     fn grace(&self, _: &Target) -> u64 {

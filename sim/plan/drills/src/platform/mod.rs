@@ -4,12 +4,14 @@ mod compose;
 pub(crate) mod kubernetes;
 mod programs;
 
-use crate::fault::{Action, Restart, Target};
+use crate::fault::{self, Fault, Target};
 use crate::profile::Upgrade;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{PlatformKind, Topology};
 use firedrill_input::Error;
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::{self as faults, Crash, Keeps};
 use serde_json::Value;
 
 /// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
@@ -27,7 +29,8 @@ pub(crate) struct Victim {
 
 /// One failure or one action of an operator, as a platform carries it out.
 pub(crate) struct Strike {
-    pub action: Action,
+    /// The drill sets its start.
+    pub fault: Fault,
     pub story: String,
     /// The time until the victim is back. It is `None` if the platform replaces the victim at its own pace.
     pub down: Option<u64>,
@@ -76,15 +79,15 @@ pub(crate) trait Platform {
             victim.words,
             in_words(RESTART_MS)
         );
-        let action = Action::Crash(victim.target.clone(), Restart::WithoutVolumeAfter(RESTART_MS));
-        Ok(self.setting().brief(action, story))
+        let crash = Crash { data: Keeps::VolumeLost, ..fault::crash(&victim.target, RESTART_MS) };
+        Ok(self.setting().brief(crash, story))
     }
 
     /// Cuts the power of the victim's machine for longer than a failover takes.
     fn power_off(&self, victim: &Victim) -> Strike {
         let down = self.outage();
         let story = format!("The machine of {} loses power for {}.", victim.words, in_words(down));
-        Strike::lasting(down, Action::HostCrash { target: victim.target.clone(), down }, story)
+        Strike::lasting(down, fault::host_crash(&victim.target, down), story)
     }
 
     /// Cuts the power of all machines for a moment.
@@ -99,7 +102,7 @@ pub(crate) trait Platform {
             "All machines lose power at the same time, and start again {} later.",
             in_words(RESTART_MS)
         );
-        self.setting().brief(Action::HostCrash { target: Target::Several(all), down: RESTART_MS }, story)
+        self.setting().brief(fault::host_crash(&Target::Several(all), RESTART_MS), story)
     }
 
     /// Cuts the victim and one client off for longer than a failover takes.
@@ -110,8 +113,8 @@ pub(crate) trait Platform {
     /// Records a new release in the `system` of the scenarios, and returns the members that get it one by one.
     fn add_release(&self, system: &mut Value, release: &str) -> Result<Vec<String>, Error>;
 
-    /// Replaces the other members first, then the replicas, and last the primary.
-    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
+    /// Replaces the other members first, then the replicas, and last the primary. Each strike comes with its target.
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Strike)>, Reason> {
         let all_data = self.setting().topology.names(NodeRole::Data);
         let (data, others): (Vec<&str>, Vec<&str>) =
             upgrade.members.iter().map(String::as_str).partition(|name| all_data.contains(name));
@@ -127,12 +130,10 @@ pub(crate) trait Platform {
             return Err("the upgrade replaces only one member");
         }
         let replace = |target: Target| {
-            let grace = self.grace(&target);
-            let back = rollout == Rollout::Back;
-            Strike {
-                action: Action::Upgrade { target: target.clone(), grace, back },
-                ..self.stop(&target.into())
-            }
+            let grace = Span::millis(self.grace(&target));
+            let upgrade = faults::Upgrade::new(target.to_string(), grace, rollout == Rollout::Back);
+            let strike = Strike { fault: upgrade.into(), ..self.stop(&target.clone().into()) };
+            (target, strike)
         };
         Ok(targets.into_iter().map(replace).collect())
     }
@@ -150,8 +151,8 @@ pub(crate) trait Platform {
         0
     }
 
-    /// Whether the platform chooses the time at which the target of an action is back.
-    fn times_return(&self, _: &Action) -> bool {
+    /// Whether the platform chooses the time at which the target of a fault is back.
+    fn times_return(&self, _: &Fault) -> bool {
         false
     }
 
@@ -181,8 +182,8 @@ impl<'a> Setting<'a> {
     }
 
     /// Returns a strike whose victim is back at once, although a failover may follow.
-    pub fn brief(self, action: Action, story: String) -> Strike {
-        Strike { action, story, down: Some(RESTART_MS), lasts: self.recovery.max(RESTART_MS) }
+    pub fn brief(self, fault: impl Into<Fault>, story: String) -> Strike {
+        Strike { fault: fault.into(), story, down: Some(RESTART_MS), lasts: self.recovery.max(RESTART_MS) }
     }
 }
 
@@ -208,14 +209,14 @@ impl From<Target> for Victim {
 
 impl Strike {
     /// Returns a strike at whose end the deployment should work.
-    pub fn lasting(lasts: u64, action: Action, story: String) -> Strike {
-        Strike { action, story, down: Some(lasts), lasts }
+    pub fn lasting(lasts: u64, fault: impl Into<Fault>, story: String) -> Strike {
+        Strike { fault: fault.into(), story, down: Some(lasts), lasts }
     }
 
     fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Strike {
         let story =
             format!("A cut separates {words} and one client from everything else for {}.", in_words(lasts));
-        Strike::lasting(lasts, Action::Cut { target: target.clone(), lasts, with_client: true }, story)
+        Strike::lasting(lasts, fault::cut_with_client(target, lasts), story)
     }
 }
 

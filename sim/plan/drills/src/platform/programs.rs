@@ -1,7 +1,7 @@
 //! Strikes the processes of a description, which a supervisor such as systemd runs.
 
 use super::{Platform, Setting, Strike, Victim, refused_upgrade, with_release};
-use crate::fault::{Action, Restart, Target};
+use crate::fault::{self, Target};
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::programs::Config;
 use firedrill_input::Error;
@@ -21,7 +21,7 @@ impl Platform for Programs<'_> {
             "The process of {words} is killed, and its supervisor starts it again {} later.",
             in_words(RESTART_MS)
         );
-        self.0.brief(Action::Crash(target.clone(), Restart::After(RESTART_MS)), story)
+        self.0.brief(fault::crash(target, RESTART_MS), story)
     }
 
     fn restarter(&self) -> &'static str {
@@ -29,8 +29,8 @@ impl Platform for Programs<'_> {
     }
 
     fn stop(&self, Victim { target, words }: &Victim) -> Strike {
-        let action = Action::Terminate { target: target.clone(), grace: GRACE_MS, down: RESTART_MS };
-        self.0.brief(action, format!("An operator restarts {words}, as `systemctl restart` does it."))
+        let restart = fault::terminate(target, GRACE_MS, RESTART_MS);
+        self.0.brief(restart, format!("An operator restarts {words}, as `systemctl restart` does it."))
     }
 
     fn grace(&self, _: &Target) -> u64 {

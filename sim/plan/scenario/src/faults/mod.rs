@@ -19,6 +19,7 @@ mod away;
 mod certificates;
 mod clock;
 mod command;
+mod constructors;
 mod crash;
 mod cut;
 mod damage;
@@ -88,6 +89,14 @@ macro_rules! kinds {
                 match self {
                     $($(Fault::$kind(fault) => fault,)*)*
                     Fault::DiskSpace(fault) => fault,
+                }
+            }
+
+            #[doc(hidden)]
+            pub fn set_start(&mut self, at: At) {
+                match self {
+                    $($(Fault::$kind(fault) => fault.at = at,)*)*
+                    Fault::DiskSpace(fault) => fault.at = at,
                 }
             }
 

@@ -41,6 +41,10 @@ pub const WHOLE: &str = "whole";
 /// The event that the fault before has begun.
 pub const BEGAN: &str = "began";
 
+/// The event that the fault before has ended.
+#[doc(hidden)]
+pub const HEALED: &str = "healed";
+
 /// The events that faults can wait for: the marks of a failover, the healing of the fault before, and [`READY`].
 pub const EVENTS: [&str; 12] = [
     "suspected",
@@ -53,7 +57,7 @@ pub const EVENTS: [&str; 12] = [
     "routed",
     "settled",
     "aborted",
-    "healed",
+    HEALED,
     READY,
 ];
 

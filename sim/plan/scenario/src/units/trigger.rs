@@ -58,6 +58,11 @@ pub struct Trigger {
 
 impl Trigger {
     #[doc(hidden)]
+    pub fn after_send(by: String, during: Length) -> Trigger {
+        Trigger { on: "after_send".to_owned(), by: Some(by), during: Some(during), ..Trigger::default() }
+    }
+
+    #[doc(hidden)]
     pub fn point(&self) -> Option<Point> {
         POINTS.iter().find(|(name, _)| *name == self.on).map(|(_, point)| *point)
     }
