@@ -3,15 +3,16 @@
 use crate::catalog::{self, Omission};
 use crate::expect::Objectives;
 use crate::experiment::Experiment;
-use crate::fit::Fit;
+use crate::fit::{Fit, LOAD_OF_MODELS};
 use crate::profile::{Profile, millis};
-use crate::{Files, Model};
+use crate::{Files, Model, ModelFacts};
 use firedrill_deployments::compose::{NodeRole, TestedApplication};
 use firedrill_deployments::kubernetes::SeenPod;
 use firedrill_deployments::topology::{Route, Topology};
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::Error;
 use firedrill_scenario::NOT_SIMULATED;
+use firedrill_scenario::Span;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -28,7 +29,7 @@ pub struct Draft {
     pub detection_ms: u64,
     /// Fits the standard drills to real programs.
     pub profile: Profile,
-    /// If it is set, its drills replace the standard ones.
+    /// It is set if the drills run on a model, and not on real programs.
     pub model: Option<Model>,
     /// It is empty for a model.
     pub(crate) topology: Topology,
@@ -40,7 +41,7 @@ pub struct Draft {
     pub(crate) omitted: Vec<Omission>,
     /// The titles of those whose failures can still strike it.
     pub(crate) untested: Vec<String>,
-    /// The user's experiments of Chaos Mesh on real pods.
+    /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,
     /// The options that the simulation uses, with their values.
     pub used: Vec<String>,
@@ -72,6 +73,18 @@ impl Draft {
     #[doc(hidden)]
     pub fn has_primary(&self) -> bool {
         self.topology.has_primary
+    }
+
+    /// Lets the drills run on a model, and returns that for the rest of its description.
+    #[doc(hidden)]
+    pub fn use_model(&mut self, facts: ModelFacts) -> &mut Model {
+        self.notes.extend(catalog::notes_on_model(&facts));
+        self.model.insert(Model {
+            is_unwatched: facts.is_unwatched,
+            load: LOAD_OF_MODELS.to_owned(),
+            facts: Some(facts),
+            ..Model::default()
+        })
     }
 
     /// Reads the topology of a system that is a description. A reader may have changed the system until now.
@@ -193,6 +206,9 @@ impl Draft {
             shared[NOT_SIMULATED] = json!(self.not_simulated);
         }
         let drills = match &self.model {
+            Some(model @ Model { facts: Some(facts), .. }) => {
+                self.drills_of_model(model, facts, objectives, prefix)
+            }
             Some(model) => (model.drills)(objectives, prefix),
             None => self.standard_drills(objectives, prefix),
         };
@@ -206,6 +222,30 @@ impl Draft {
         self.untested = catalog::untested(&fit);
         let experiments = self.experiments.iter().filter_map(|it| fit.file_of_experiment(it, prefix));
         selection.plans.iter().map(|(name, plan)| fit.file(name, plan, prefix)).chain(experiments).collect()
+    }
+
+    fn drills_of_model(
+        &self,
+        model: &Model,
+        facts: &ModelFacts,
+        objectives: Objectives,
+        prefix: &str,
+    ) -> Files {
+        // The topology has no members, because the facts take their place.
+        let mut topology = Topology::default();
+        topology.has_primary = true;
+        let profile = Profile {
+            recovery: Span::millis(model.usual_recovery_ms),
+            asynchronous: true,
+            unsynced: Span::millis(model.promises.unsynced),
+            fencing: Span::millis(model.promises.fencing.unwrap_or(0)),
+            ..Profile::default()
+        };
+        let fit = Fit::of_model(facts, &topology, &profile, objectives);
+        let plans = catalog::select_for_model(&fit);
+        let drills = plans.iter().map(|(name, plan)| fit.file_of_model(facts, name, plan, prefix));
+        let experiments = self.experiments.iter().map(|it| fit.experiment_of_model(facts, it, prefix));
+        drills.chain(experiments).collect()
     }
 
     pub(crate) fn fit(&self, objectives: Objectives) -> Fit<'_> {

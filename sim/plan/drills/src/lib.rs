@@ -42,6 +42,8 @@ pub use experiment::Experiment;
 #[doc(hidden)]
 pub use firedrill_deployments::size::ByteRate;
 pub use folder::{COPIES, Files};
+#[doc(hidden)]
+pub use model::{HookFailover, ModelFacts, ModelKind, NEW_POD_MS, NO_HOOK, Pods};
 pub use model::{Model, NodeConfig};
 #[doc(hidden)]
 pub use platform::kubernetes::DELETE;

@@ -1,6 +1,6 @@
 //! Derives the default limits on lost writes from the promises of a server's settings. All times are in ms.
 
-use crate::expect::{Expect, Loss, Objectives, PROBE_INTERVAL_MAX_MS};
+use crate::expect::{Expect, Loss, Objectives};
 use crate::platform::BEYOND_RECOVERY_MS;
 use crate::profile::{Profile, millis};
 
@@ -22,13 +22,8 @@ impl Promises {
         }
     }
 
-    /// Returns the expectations of a drill with the usual probes, as its scenario writes them.
-    pub fn texts(self, expect: &[Expect], objectives: Objectives) -> Vec<String> {
-        self.texts_with(expect, objectives, PROBE_INTERVAL_MAX_MS)
-    }
-
     /// Returns the expectations of a drill in which a shard gets a write at least once in `interval`.
-    pub(crate) fn texts_with(self, expect: &[Expect], objectives: Objectives, interval: u64) -> Vec<String> {
+    pub(crate) fn texts(self, expect: &[Expect], objectives: Objectives, interval: u64) -> Vec<String> {
         let all =
             expect.iter().flat_map(|expect| self.resolve(*expect, objectives.assumed_recovery_ms, interval));
         all.map(|expect| objectives.text(expect)).collect()

@@ -1,4 +1,6 @@
-//! Defines the standard drills of the models, and the times and words that they share with the catalogue for real programs.
+//! Defines the times and words that all drills share.
+//!
+//! [`Standard`] and [`when_whole`] serve a caller that writes the drills of its own [`Model`](crate::Model). The catalogue does not use them.
 
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! Applies `--upgrade-to` to a deployment.
 
 use crate::draft::Draft;
-use crate::platform::{Setting, refused_upgrade};
+use crate::platform::{Setting, refused_upgrade_of_model};
 use crate::profile::Upgrade;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_input::Error;
@@ -10,8 +10,7 @@ impl Draft {
     /// Adds the release of `--upgrade-to` to the deployment.
     pub(crate) fn upgrade_to(&mut self, to: &str) -> Result<(), Error> {
         if self.model.is_some() {
-            let help = "give a Compose file or manifests with --real, or use --system";
-            return Err(refused_upgrade("needs containers or a server's folder", help));
+            return Err(refused_upgrade_of_model());
         }
         let setting = Setting { topology: &self.topology, recovery: self.usual_recovery_ms() };
         let members = setting.platform().add_release(&mut self.system, to)?;

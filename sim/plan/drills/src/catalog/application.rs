@@ -1,7 +1,7 @@
 //! Lists the drills that test an application: the failures between any database and its users, and those of a managed database.
 
 use super::Planner::One;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -102,6 +102,7 @@ const IDLE_DROPPED: Drill = Drill {
     failure_rank: None,
     about: "No request comes for a while, and the gateway tells neither side. Keepalives prevent that.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let after = millis(fit.profile.idle_timeout);
@@ -126,6 +127,7 @@ const NAME_SERVER_DOWN: Drill = Drill {
     failure_rank: None,
     about: "Look-ups fail for a minute, and the application's connections are reset.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let target = users_and_witness(fit)?;
@@ -149,6 +151,7 @@ const CONNECTIONS_RESET: Drill = Drill {
     failure_rank: None,
     about: "The address stays, as when a proxy fails over.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let story = "All connections to the database are reset, as when a proxy fails over.";
@@ -169,6 +172,7 @@ const DATABASE_RESTART: Drill = Drill {
     failure_rank: None,
     about: "It is stopped for 2 s.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
@@ -184,6 +188,7 @@ const DATABASE_AWAY: Drill = Drill {
     failure_rank: None,
     about: "It is stopped for a minute.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
@@ -200,6 +205,7 @@ const START_WHILE_AWAY: Drill = Drill {
     failure_rank: None,
     about: "The database is stopped for a minute, and the application is restarted meanwhile.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
@@ -220,6 +226,7 @@ const PRIMARY_SILENT: Drill = Drill {
     failure_rank: Some(9),
     about: "Its address never answers again, and the name moves to the standby.",
     needs: &[Need::Standby],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::Silent)?;
@@ -242,6 +249,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
     failure_rank: Some(8),
     about: "It keeps its connections but refuses writes, and the name moves to the standby.",
     needs: &[Need::Standby],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
@@ -260,6 +268,7 @@ const OLD_ANSWER: Drill = Drill {
     failure_rank: None,
     about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
     needs: &[Need::ManagedDatabase, Need::Standby],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;

@@ -1,11 +1,12 @@
 //! Lists the drills in which the clocks of machines disagree.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::Recovery;
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
-use crate::fit::Fit;
+use crate::fit::{Fit, Plan};
+use crate::model::ModelFacts;
 use crate::platform::{BEYOND_RECOVERY_MS, Strike, Victim};
 use crate::profile::millis;
 use crate::standard::in_words;
@@ -25,6 +26,28 @@ fn jump(fit: &Fit<'_>) -> u64 {
     (millis(fit.profile.recovery) + BEYOND_RECOVERY_MS).max(30_000)
 }
 
+fn ahead_and_behind(fit: &Fit<'_>, Victim { target, words }: Victim) -> Plan {
+    let jump = jump(fit);
+    let lasts = fit.long();
+    let story = format!(
+        "The clock of {words} is {} ahead for {}, and later as far behind.",
+        in_words(jump),
+        in_words(lasts)
+    );
+    let step = |clock| fit.step(Strike::lasting(lasts, clock, String::new()), None);
+    let steps =
+        vec![step(fault::clock_ahead(&target, jump, lasts)), step(fault::clock_behind(&target, jump, lasts))];
+    fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)])
+}
+
+fn ahead_and_back(fit: &Fit<'_>, Victim { target, words }: Victim) -> Plan {
+    let jump = fit.long();
+    let story = format!("The clock of {words} is {0} ahead for {0}, and then jumps back.", in_words(jump));
+    let ahead = fault::clock_ahead(&target, jump, jump).starting(fit.start());
+    // Timers may wait until the clock has reached its former time again.
+    fit.plan(&story, vec![ahead], 2 * jump, &[Recovery, fit.lost(Loss::None)])
+}
+
 const CLOCK_JUMP: Drill = Drill {
     name: "clock-jump",
     title: "A clock jumps",
@@ -32,28 +55,24 @@ const CLOCK_JUMP: Drill = Drill {
     failure_rank: None,
     about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` strike the other roles.",
     needs: &[],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
     plan: Variants(|fit| {
-        let jump = jump(fit);
-        let lasts = fit.long();
-        let plan = |variant: Option<&str>, Victim { target, words }: Victim| {
-            let step = |clock| fit.step(Strike::lasting(lasts, clock, String::new()), None);
-            let story = format!(
-                "The clock of {words} is {} ahead for {}, and later as far behind.",
-                in_words(jump),
-                in_words(lasts)
-            );
-            let steps = vec![
-                step(fault::clock_ahead(&target, jump, lasts)),
-                step(fault::clock_behind(&target, jump, lasts)),
-            ];
-            fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]).named(variant)
+        let (has_replica, arbiter) = match fit.model {
+            // The model of Memgraph's replica never reads its clock.
+            Some(model) => (
+                !model.is_memgraph(),
+                model.has_arbiters().then(|| Victim::new(Target::Arbiter, "an arbiter")),
+            ),
+            None => (Need::Failover.check(fit).is_ok(), fit.separate_arbiter().map(Victim::member)),
         };
-        let replica = Need::Failover
-            .check(fit)
-            .map(|()| plan(Some("replica"), Victim::new(Target::Replica, "a replica")));
-        let arbiter = fit.separate_arbiter().map(|name| plan(Some("arbiter"), Victim::member(name)));
-        Ok([plan(None, fit.primary())].into_iter().chain(replica).chain(arbiter).collect())
+        let plan = if fit.model.is_some() { ahead_and_back } else { ahead_and_behind };
+        let mut plans = vec![plan(fit, fit.primary())];
+        if has_replica {
+            plans.push(plan(fit, Victim::new(Target::Replica, "a replica")).named(Some("replica")));
+        }
+        plans.extend(arbiter.map(|arbiter| plan(fit, arbiter).named(Some("arbiter"))));
+        Ok(plans)
     }),
 };
 
@@ -64,6 +83,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let strike = fit.platform.power_off(&Victim::primary());
@@ -86,18 +106,27 @@ const CLOCK_DRIFT: Drill = Drill {
     failure_rank: None,
     about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then cut off, as in `long-cut`.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Writer],
     plan: One(|fit| {
-        let strike = fit.isolation(&Victim::primary());
+        let victim = if fit.model.is_some() { Target::Same.into() } else { Victim::primary() };
+        let isolation = fit.isolation(&victim);
         let lead = millis(fit.profile.round) + 2_000;
-        let lasts = lead + strike.lasts;
-        // Drifts add up, and the primary is among the servers.
-        let faults = vec![
-            fault::clock_drift(&fit.servers(), DRIFT_PPM, lasts).starting(fit.start()),
-            fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts).starting(at::after_start(0)),
-            strike.fault.starting(at::after_start(lead)),
-        ];
-        let story = format!("The primary's clock runs 8 % slower than the others. {}", strike.story);
+        let lasts = lead + isolation.lasts;
+        let slow = fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts);
+        let (mut faults, story) = if fit.model.is_some() {
+            let story = format!(
+                "The primary's clock runs 8 % slow, and it is cut off with one client for {}.",
+                in_words(isolation.lasts)
+            );
+            (vec![slow.starting(fit.start())], story)
+        } else {
+            // Drifts add up, and the primary is among the servers.
+            let fast = fault::clock_drift(&fit.servers(), DRIFT_PPM, lasts);
+            let story = format!("The primary's clock runs 8 % slower than the others. {}", isolation.story);
+            (vec![fast.starting(fit.start()), slow.starting(at::after_start(0))], story)
+        };
+        faults.push(isolation.fault.starting(at::after_start(lead)));
         Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
     }),
 };

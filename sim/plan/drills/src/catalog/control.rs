@@ -1,7 +1,7 @@
 //! Defines the drill which shows that the others could find a loss.
 
 use super::Planner::One;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::fit::{Fit, Plan};
 use serde_json::json;
 
@@ -21,6 +21,7 @@ const UNSAFE_SETTINGS: Drill = Drill {
     failure_rank: None,
     about: "Another drill runs with unsafe settings, and must lose writes.",
     needs: &[Need::UnsafeSettings],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let risk = fit.unsafe_settings()?;

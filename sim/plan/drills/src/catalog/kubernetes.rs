@@ -1,14 +1,14 @@
-//! Lists the drills that only Kubernetes has.
+//! Lists the drills that, among real programs, only Kubernetes has.
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::Fit;
-use crate::platform::kubernetes::{DELETE, NOTICED_MS, TOLERATED_MS};
-use crate::platform::{BEYOND_RECOVERY_MS, Reason, Strike};
+use crate::platform::kubernetes::DELETE;
+use crate::platform::{Reason, Strike};
 use crate::standard::in_words;
 use firedrill_scenario::faults::DnsHarm;
 
@@ -48,6 +48,7 @@ const POD_DELETED: Drill = Drill {
     failure_rank: None,
     about: "The pod ends with its hooks and its grace period.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[Recovery, fit.lost(Loss::None)]))
@@ -61,6 +62,7 @@ const POD_FORCE_DELETED: Drill = Drill {
     failure_rank: None,
     about: "The successor starts at once, while the old pod has about 2 s to end.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let story = format!(
@@ -80,6 +82,7 @@ const NODE_DRAINED: Drill = Drill {
     failure_rank: None,
     about: "`kubectl drain` evicts its pods. If a disruption budget blocks that, the drill is inconclusive.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // A drain can take longer than the operator waits for a command.
@@ -108,22 +111,10 @@ const ZONE_LOST: Drill = Drill {
     failure_rank: None,
     about: "The zone loses power for six minutes, so that its pods are evicted.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
-        let victim = fit.primary();
-        let down = fit.platform.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
-        let story = format!(
-            "The {} loses power for {}, so that Kubernetes evicts its pods.",
-            victim.own("zone"),
-            in_words(down)
-        );
-        let fault = fault::host_crash(&Target::ZoneOf(victim.target.into()), down).starting(fit.start());
-        Ok(fit.plan(
-            &story,
-            vec![fault],
-            down + fit.cluster()?.start(),
-            &[Recovery, fit.lost(Loss::Failures(1))],
-        ))
+        Ok(fit.once(fit.platform.lose_zone(&fit.primary())?, None, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -134,6 +125,7 @@ const ROLLING_UPDATE: Drill = Drill {
     failure_rank: None,
     about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let workloads = fit.cluster()?.workloads()?;
@@ -159,6 +151,7 @@ const API_SERVER_DOWN: Drill = Drill {
     failure_rank: None,
     about: "It answers no request for a long time. No failover may follow.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let lasts = fit.platform.outage();
@@ -183,6 +176,7 @@ const DNS_DOWN: Drill = Drill {
     failure_rank: None,
     about: "The primary's pod is deleted while all look-ups of pods fail.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let cluster = fit.cluster()?;

@@ -1,11 +1,12 @@
 //! Lists the drills that cut only some links of the primary, so that the members disagree about its state.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{self, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{Target, Timed};
 use crate::fit::{Fit, Plan};
+use crate::model::ModelFacts;
 use crate::platform::Victim;
 use crate::profile::millis;
 use crate::standard::in_words;
@@ -31,6 +32,21 @@ fn one_replica(fit: &Fit<'_>) -> Victim {
     }
 }
 
+/// Returns the arbiters that can be cut off without a data node.
+fn separate_arbiters(fit: &Fit<'_>) -> Option<Victim> {
+    if let Some(model) = fit.model {
+        let are_separate = model.has_arbiters() && model.machines.is_empty() && model.pods.is_none();
+        return are_separate.then(|| Victim::new(Target::Arbiters, "the arbiters"));
+    }
+    let separate = fit.separate_arbiters();
+    let words = if separate == fit.names(NodeRole::Arbiter) {
+        "the arbiters".to_owned()
+    } else {
+        separate.join(", ")
+    };
+    (!separate.is_empty()).then(|| Victim::new(Target::all(&separate), &words))
+}
+
 fn plan(fit: &Fit<'_>, story: &str, link: Cut, lasts: u64, outage: Expect) -> Plan {
     fit.plan(story, vec![link.starting(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
 }
@@ -43,6 +59,7 @@ const PARTIAL_CUT: Drill = Drill {
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
             The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node.",
     needs: &[],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
     plan: Variants(|fit| {
         let primary = fit.primary();
@@ -51,25 +68,19 @@ const PARTIAL_CUT: Drill = Drill {
         let with_client = fit.topology.route == Route::Direct;
         let client = if with_client { " One client cannot reach the former either." } else { "" };
         let cut = |Victim { target, words }: Victim| {
-            let story = format!(
-                "The network fails for {} between {} and {words}.{client}",
-                in_words(lasts),
-                primary.words
-            );
+            let length = in_words(lasts);
+            let story = match fit.model {
+                Some(_) => format!("For {length}, {words} and one client cannot reach {}.", primary.words),
+                None => {
+                    format!("The network fails for {length} between {} and {words}.{client}", primary.words)
+                }
+            };
             let link = fit.link(target, primary.target.clone(), lasts);
             plan(fit, &story, Cut { with_clients: with_client.into(), ..link }, lasts, Recovery)
         };
         let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1)
             .then(|| cut(Victim::new(Target::Replicas, "all replicas")).named(Some("replicas")));
-        let arbiters = fit.separate_arbiter().map(|_| {
-            let separate = fit.separate_arbiters();
-            let words = if separate == fit.names(NodeRole::Arbiter) {
-                "the arbiters".to_owned()
-            } else {
-                separate.join(", ")
-            };
-            cut(Victim::new(Target::all(&separate), &words)).named(Some("arbiters"))
-        });
+        let arbiters = separate_arbiters(fit).map(|arbiters| cut(arbiters).named(Some("arbiters")));
         Ok([cut(one_replica(fit))].into_iter().chain(replicas).chain(arbiters).collect())
     }),
 };
@@ -82,6 +93,7 @@ const ONE_WAY_CUT: Drill = Drill {
     about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it. \
             Without `--rto`, the first variant allows one more round of a manager, whose next renewal of its lease still arrives.",
     needs: &[],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
     plan: Variants(|fit| {
         let Victim { target, words } = fit.primary();
@@ -95,6 +107,9 @@ const ONE_WAY_CUT: Drill = Drill {
             let link = Cut { direction, ..fit.link(target.clone(), fit.servers(), lasts) };
             plan(fit, &story, link, lasts, outage)
         };
+        if fit.model.is_some() {
+            return Ok(vec![cut(Direction::Inbound, "receives nothing from the other members")]);
+        }
         Ok(vec![
             cut(Direction::Inbound, "can send to the other members, but receives nothing from them"),
             cut(Direction::Outbound, "receives from the other members, but cannot send to them")
@@ -110,6 +125,7 @@ const FLAPPING_LINK: Drill = Drill {
     failure_rank: None,
     about: "The link between the primary and one replica fails again and again, each time for longer than the detection takes.",
     needs: &[],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
     plan: One(|fit| {
         let primary = fit.primary();
@@ -117,13 +133,18 @@ const FLAPPING_LINK: Drill = Drill {
         let detection = fit.objectives.first_detection_ms;
         let down = detection + 2_000;
         let up = (detection / 2).max(1_000);
-        let times = fit.long().div_ceil(down + up).max(FLAPS_MIN);
+        let (times, pause) = match fit.model {
+            Some(_) => (FLAPS_MIN, String::new()),
+            None => (
+                fit.long().div_ceil(down + up).max(FLAPS_MIN),
+                format!(", and works for {} in between", in_words(up)),
+            ),
+        };
         let story = format!(
-            "The link between {} and {} fails {times} times for {}, and works for {} in between.",
+            "The link between {} and {} fails {times} times for {}{pause}.",
             primary.words,
             other.words,
-            in_words(down),
-            in_words(up)
+            in_words(down)
         );
         let link = fit.link(other.target, primary.target, down);
         let flaps = Cut { times: times as u32, every: Some(Span::millis(down + up)), ..link };

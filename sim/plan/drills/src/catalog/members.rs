@@ -2,11 +2,12 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
+use crate::expect::Expect::{NoFailover, OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
+use crate::model::{DiskTest, ModelFacts};
 use crate::platform::{Reason, Strike, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
@@ -64,18 +65,32 @@ fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
     fit.sequence(&story, vec![fit.power_loss(victim)], &[Recovery, fit.lost(Loss::Failures(1))])
 }
 
-const REPLICA_LOST: Drill = Drill {
+/// Plans the loss of a replica of Memgraph, for which its primary may wait.
+fn unnoticed_loss(fit: &Fit<'_>) -> Plan {
+    let story = "The machine of a replica loses power. Clients should not notice it.";
+    let down = 30_000;
+    let lost = fault::host_crash(&Target::named("data-2"), down).starting(fit.start());
+    fit.plan(story, vec![lost], down, &[RecoveryWithin(1_000), NoFailover, fit.lost(Loss::None)])
+}
+
+pub(super) const REPLICA_LOST: Drill = Drill {
     name: "replica-lost",
     title: "A replica's machine fails",
     topic: Topic::Crashes,
     failure_rank: None,
     about: "The machine of a replica loses power for a long time.",
     needs: &[Need::Failover],
+    on_models: OnModels::If(|model| model.has_spare_replica() || model.disk_test() == DiskTest::ReplicaLost),
     evidence: &[],
     plan: One(|fit| {
-        let victim = match groups(fit, NodeRole::Data).len() {
-            1 => Victim::new(Target::Replica, "a replica"),
-            _ => Victim::member(usual(fit, NodeRole::Data)?),
+        if fit.model.is_some_and(ModelFacts::is_memgraph) {
+            return Ok(unnoticed_loss(fit));
+        }
+        let are_alike = fit.model.is_some() || groups(fit, NodeRole::Data).len() == 1;
+        let victim = if are_alike {
+            Victim::new(Target::Replica, "a replica")
+        } else {
+            Victim::member(usual(fit, NodeRole::Data)?)
         };
         Ok(loses_power(fit, &victim))
     }),
@@ -88,6 +103,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
     failure_rank: None,
     about: "It restarts with a new disk, as in `volume-lost`. Each replica that differs from the others gets a variant.",
     needs: &[Need::Failover],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone],
     plan: Variants(|fit| {
         require(!fit.profile.without.contains_key("volume-lost"), "`volume-lost` is left out")?;
@@ -115,8 +131,12 @@ const ARBITER_LOST: Drill = Drill {
     failure_rank: None,
     about: "The machine of one arbiter loses power for a long time.",
     needs: &[Need::Arbiter],
+    on_models: OnModels::If(ModelFacts::has_sentinels),
     evidence: &[],
     plan: One(|fit| {
+        if fit.model.is_some() {
+            return Ok(loses_power(fit, &Victim::new(Target::Arbiter, "a sentinel")));
+        }
         let arbiter = usual(fit, NodeRole::Arbiter)?;
         require(
             !fit.topology.is_in_data_pod(arbiter),
@@ -133,6 +153,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
     failure_rank: None,
     about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: Variants(|fit| {
         let data = if Need::Failover.check(fit).is_ok() { groups(fit, NodeRole::Data) } else { Vec::new() };
@@ -157,6 +178,7 @@ const COORDINATOR_DOWN: Drill = Drill {
     failure_rank: None,
     about: "The arbiters are down for a long time. The system `patroni` and an imported `patroni.yml` call it `store-down`.",
     needs: &[Need::Coordinator],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let target = fit.profile.coordinator.as_deref().map_or(Target::Arbiters, Target::named);
@@ -180,6 +202,7 @@ const PROXY_LOST: Drill = Drill {
     failure_rank: None,
     about: "The machine of each proxy in turn loses power for a long time. Two machines must never hold the same address.",
     needs: &[Need::Proxy],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // With keepalived's `nopreempt`, any proxy may hold the address at the start.
@@ -203,6 +226,7 @@ const PROXY_KILLED: Drill = Drill {
     failure_rank: None,
     about: "The process of each proxy in turn is down for a long time, while its machine runs on.",
     needs: &[Need::Proxy, Need::NoContainers],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let story = format!(
@@ -223,6 +247,7 @@ const ALL_RESTART: Drill = Drill {
     failure_rank: Some(4),
     about: "All machines lose power at once, and restart after 2 s.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         Ok(fit.once(
@@ -240,6 +265,7 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
     failure_rank: None,
     about: "The first [certificate](tls.md) expires, and an operator renews it 30 s later.",
     needs: &[Need::Renewal],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         const RENEWED_AFTER_MS: u64 = 30_000;

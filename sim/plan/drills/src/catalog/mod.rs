@@ -1,15 +1,17 @@
-//! Lists the standard drills of real programs. Each is one [`Drill`] in one of the groups, which says all that is known about it.
+//! Lists the standard drills. Each is one [`Drill`] in one of the groups, which says all that is known about it.
 //!
 //! To add a drill, add an entry to a group. It then reaches Compose projects, manifests and descriptions, the manual's table, and the
-//! list of drills that a deployment does not get.
+//! list of drills that a deployment does not get. Its `on_models` says which models get it too.
 
 mod application;
 mod clocks;
 mod control;
+mod disks;
 mod kubernetes;
 mod links;
 mod manual;
 mod members;
+mod models;
 mod needs;
 mod primary;
 mod restores;
@@ -18,14 +20,18 @@ mod sites;
 mod upgrades;
 
 pub use manual::manual_page;
+pub(crate) use models::notes as notes_on_model;
 
 use crate::fit::{Fit, Plan};
+use crate::model::ModelFacts;
 use crate::platform::Reason;
 use firedrill_checkers::symptoms::Topic;
 use firedrill_scenario::Evidence;
+use firedrill_terms::CompactSort;
 use needs::Need;
 use serde::{Deserialize, Serialize};
 
+/// The drills of real programs, in the order of the manual.
 const GROUPS: [Group; 12] = [
     primary::GROUP,
     members::GROUP,
@@ -61,11 +67,23 @@ struct Drill {
     failure_rank: Option<usize>,
     /// The description of the failure in the manual.
     about: &'static str,
+    /// What real programs must have for it.
     needs: &'static [Need],
-    /// The facts that a run must show, beyond an effect of each fault.
+    on_models: OnModels,
+    /// The facts that a run of real programs must show, beyond an effect of each fault.
     evidence: &'static [Evidence],
     /// Gives its faults and its expectations. It is called only if the needs are met.
     plan: Planner,
+}
+
+/// The title of a drill that reports show by its name.
+const UNTITLED: &str = "";
+
+/// The models that get a drill. They are frozen, so a new drill is for none.
+enum OnModels {
+    Never,
+    All,
+    If(fn(&ModelFacts) -> bool),
 }
 
 enum Planner {
@@ -94,8 +112,17 @@ struct Entry {
     drill: &'static Drill,
 }
 
+fn entries_of(group: &'static Group) -> impl Iterator<Item = Entry> {
+    group.drills.iter().map(move |drill| Entry { group, drill })
+}
+
+/// Returns the entries that real programs can get. A profile knows only these.
 fn entries() -> impl Iterator<Item = Entry> {
-    GROUPS.iter().flat_map(|group| group.drills.iter().map(move |drill| Entry { group, drill }))
+    GROUPS.iter().flat_map(entries_of)
+}
+
+fn all_entries() -> impl Iterator<Item = Entry> {
+    entries().chain(entries_of(&models::GROUP))
 }
 
 /// Finds the entry that a profile means with a name. The control is no such entry, because it is itself a change of one.
@@ -108,30 +135,18 @@ fn find(name: &str) -> Option<Entry> {
     fitting.max_by_key(|entry| entry.drill.name.len())
 }
 
-/// Returns the failure of a standard drill in a few plain words, and its topic. The drills of models have the same names.
+/// Returns the failure of a standard drill in a few plain words, and its topic.
 #[doc(hidden)]
 pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
-    if let Some((_, title, topic)) = OF_MODELS.into_iter().find(|(own, ..)| *own == name) {
-        return Some((title, topic));
-    }
-    let entry = entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?;
-    Some((entry.drill.title, entry.drill.topic))
+    let drill = all_entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?.drill;
+    (drill.title != UNTITLED).then_some((drill.title, drill.topic))
 }
 
 /// Returns the place of a standard drill among those that fail most often, from 0. Its variants and all other drills have none.
 #[doc(hidden)]
 pub fn failure_rank(drill: &str) -> Option<usize> {
-    entries().find(|entry| entry.drill.name == drill)?.drill.failure_rank
+    all_entries().find(|entry| entry.drill.name == drill)?.drill.failure_rank
 }
-
-/// The titles of the drills that only models get, and that therefore have no entry.
-const OF_MODELS: [(&str, &str, Topic); 5] = [
-    ("lone-primary-lost", "A primary without a replica fails", Topic::Crashes),
-    ("pod-lost", "The primary's pod is evicted", Topic::Crashes),
-    ("rolling-upgrade", "The servers are upgraded", Topic::Operations),
-    ("routing-table-expires", "The clients' routing table expires", Topic::Operations),
-    ("short-stall", "The primary hangs for a moment", Topic::Crashes),
-];
 
 impl Entry {
     fn all_needs(self) -> impl Iterator<Item = Need> {
@@ -142,9 +157,22 @@ impl Entry {
         self.all_needs().any(|own| own == need)
     }
 
+    /// Returns the reason why a deployment does not get it, if there is one.
+    fn check(self, fit: &Fit<'_>) -> Result<(), Reason> {
+        let Some(model) = fit.model else {
+            return self.all_needs().try_for_each(|need| need.check(fit));
+        };
+        let applies = match self.drill.on_models {
+            OnModels::Never => false,
+            OnModels::All => true,
+            OnModels::If(applies) => applies(model),
+        };
+        needs::require(applies, "the model does not get this drill")
+    }
+
     /// Returns its plans with their names, and with the user's changes.
     fn plans(self, fit: &Fit<'_>) -> Result<Vec<(String, Plan)>, Reason> {
-        self.all_needs().try_for_each(|need| need.check(fit))?;
+        self.check(fit)?;
         let plans = match self.drill.plan {
             Planner::One(plan) => vec![plan(fit)?],
             Planner::Variants(plans) => plans(fit)?,
@@ -171,7 +199,7 @@ impl Entry {
         let is_requested = self.needs(Need::NewRelease) || self.needs(Need::UnsafeSettings);
         let is_chosen = is_requested || only.is_empty() || only.iter().any(|start| name.starts_with(start));
         // The variants of a site stand for other sites, and the plain name only for one of them.
-        let of_all = without.get(self.drill.name).filter(|_| !self.needs(Need::Sites));
+        let of_all = if self.needs(Need::Sites) { None } else { without.get(self.drill.name) };
         without
             .get(name)
             .or(of_all)
@@ -196,6 +224,20 @@ pub(crate) fn select(fit: &Fit<'_>) -> Selection {
         }
     }
     selection
+}
+
+/// Goes through the catalogue for a model. No report lists the drills that a model lacks, so this returns no reasons.
+pub(crate) fn select_for_model(fit: &Fit<'_>) -> Vec<(String, Plan)> {
+    let Ok(models) = fit.models() else { return Vec::new() };
+    if models.facts.has_only_experiments {
+        return Vec::new();
+    }
+    let mut plans = Vec::from_iter(all_entries().flat_map(|entry| entry.plans(fit)).flatten());
+    for (_, plan) in plans.iter_mut().filter(|(_, plan)| !plan.has_side_effects) {
+        models.add_side_effects(&mut plan.faults, &mut plan.story);
+    }
+    plans.compact_sort_by_key(|(name, _)| models::place(models.facts, name));
+    plans
 }
 
 impl Selection {

@@ -1,17 +1,19 @@
 //! Lists the drills that strike the primary.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic, disks};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
+use crate::model::ModelFacts;
+use crate::platform::models::SENTINEL_FAILOVER;
 use crate::platform::{Strike, Victim};
 use crate::profile::{Switchover, millis};
 use crate::standard::{SHORT_MS, in_words};
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::{Cut, DiskHarm, Hang};
+
+use firedrill_scenario::faults::{Cut, Hang};
 
 pub(super) const GROUP: Group = Group {
     title: "The primary",
@@ -28,9 +30,9 @@ pub(super) const GROUP: Group = Group {
         SWITCHOVER,
         PLANNED_RESTART,
         VOLUME_LOST,
-        SLOW_DISK,
-        DISK_FULL,
-        DISK_HANGS,
+        disks::SLOW_DISK,
+        disks::DISK_FULL,
+        disks::DISK_HANGS,
         MANAGER_HANGS,
     ],
 };
@@ -48,14 +50,12 @@ const PROCESS_KILLED: Drill = Drill {
     failure_rank: Some(1),
     about: "Its process is killed. Docker's restart policy, the kubelet or a supervisor starts it again.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
-        Ok(take_out(
-            fit,
-            "process-killed",
-            &|victim| fit.platform.kill(victim),
-            &[Recovery, fit.lost(Loss::None)],
-        ))
+        let is_replaced = fit.model.is_some_and(ModelFacts::killed_primary_stays_down);
+        let loss = if is_replaced { Loss::Failures(1) } else { Loss::None };
+        Ok(take_out(fit, "process-killed", &|victim| fit.platform.kill(victim), &[Recovery, fit.lost(loss)]))
     }),
 };
 
@@ -66,12 +66,13 @@ const MACHINE_LOST: Drill = Drill {
     failure_rank: Some(2),
     about: "The machine loses power for a long time.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
         Ok(take_out(
             fit,
             "machine-lost",
-            &|victim| fit.platform.power_off(victim),
+            &|victim| fit.platform.lose_machine(victim),
             &[Recovery, fit.lost(Loss::Failures(1))],
         ))
     }),
@@ -84,6 +85,7 @@ const LONG_OUTAGE: Drill = Drill {
     failure_rank: None,
     about: "Its machine has no power for so long that replicas may give up. MySQL and MariaDB get this drill.",
     needs: &[Need::Failover, Need::LongOutage],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let down = millis(fit.profile.long_outage);
@@ -104,15 +106,17 @@ const FROZEN: Drill = Drill {
     failure_rank: Some(5),
     about: "Its process stops for a long time.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
         let lasts = fit.long();
-        let freeze = |Victim { target, words }: &Victim| {
+        let freeze = |victim: &Victim| {
             let story = format!(
-                "The process of {words} freezes for {}, which is longer than a failover takes.",
+                "The {} freezes for {}, which is longer than a failover takes.",
+                fit.platform.part_of(victim, "process"),
                 in_words(lasts)
             );
-            Strike::lasting(lasts, fault::pause(target, lasts), story)
+            Strike::lasting(lasts, fault::pause(&victim.target, lasts), story)
         };
         Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
@@ -126,6 +130,7 @@ const LONG_CUT: Drill = Drill {
     about: "The primary and one client are cut off for a long time. A proxy or your application keeps its way to the primary, so that \
             writes still arrive. The variant `-machine` then cuts that way too.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[Evidence::Writer],
     plan: Variants(|fit| {
         let cut = |strike: &dyn Fn(&Victim) -> Strike| {
@@ -148,10 +153,14 @@ const SHORT_CUT: Drill = Drill {
     failure_rank: None,
     about: "The primary and one client are cut off for half the detection time, and at most 2.5 s. No failover may follow.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
-        let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, SHORT_MS);
+        let longest = if fit.model.is_some() { 2 * SHORT_MS } else { SHORT_MS };
+        let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, longest);
+        // A model has no profile with a pause. TCP doubles its timeouts, so it may send again only as long after the cut as that lasted.
+        let outage = if fit.model.is_some() { 2 * lasts + 1_500 } else { fit.pause() };
         let story = format!(
             "The network around {words} and one client fails for {}. No failover should follow.",
             in_words(lasts)
@@ -160,7 +169,7 @@ const SHORT_CUT: Drill = Drill {
         Ok(fit.once(
             strike,
             fit.repair("short-cut"),
-            &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
+            &[RecoveryWithin(outage), NoFailover, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -172,9 +181,11 @@ const SWITCHOVER: Drill = Drill {
     failure_rank: Some(7),
     about: "An operator hands the primary's role to a replica.",
     needs: &[Need::Switchover],
+    on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels()),
     evidence: &[],
     plan: One(|fit| {
         let (target, words, loss) = match (&fit.profile.switchover, &fit.profile.usual_switchover) {
+            _ if fit.model.is_some() => (Target::named("sentinel-1"), SENTINEL_FAILOVER, Loss::Isolation),
             (None, Some(Switchover::Primary(words))) => (Target::Primary, &**words, Loss::None),
             (None, Some(Switchover::Arbiter(words))) => {
                 (Target::named(fit.last_arbiter()?), &**words, Loss::Isolation)
@@ -185,7 +196,8 @@ const SWITCHOVER: Drill = Drill {
             fault: fault::command(&target, words).into(),
             story: "An operator hands the primary's role to a replica.".to_owned(),
             down: Some(0),
-            lasts: millis(fit.profile.round),
+            // A run of a model has a fixed length, and does not wait until the deployment has recovered.
+            lasts: if fit.model.is_some() { fit.recovery } else { millis(fit.profile.round) },
         };
         Ok(fit.once(
             strike,
@@ -206,14 +218,16 @@ const PLANNED_RESTART: Drill = Drill {
     failure_rank: Some(6),
     about: "Its process gets SIGTERM, and restarts.",
     needs: &[Need::NoKubernetes],
+    on_models: OnModels::All,
     evidence: &[],
     // One node is enough even if no primary is known, because `rolling-restart` restarts each.
     plan: One(|fit| {
-        Ok(fit.once(
-            fit.platform.stop(&fit.primary()),
-            fit.rejoin("planned-restart"),
-            &[Recovery, fit.lost(Loss::None)],
-        ))
+        let outage = if fit.model.is_some() { RecoveryWithin(10_000) } else { Recovery };
+        let expect = [outage, fit.lost(Loss::None)];
+        Ok(match fit.models().ok().and_then(|models| models.eviction()) {
+            Some(eviction) => fit.procedure(eviction, &expect),
+            None => fit.once(fit.platform.stop(&fit.primary()), fit.rejoin("planned-restart"), &expect),
+        })
     }),
 };
 
@@ -224,6 +238,11 @@ const VOLUME_LOST: Drill = Drill {
     failure_rank: Some(3),
     about: "It restarts with a new disk, which has only what `set_up` has put there. A pod is deleted with its claims.",
     needs: &[],
+    on_models: OnModels::If(|model| {
+        // An empty node of a cluster has another id, and Memgraph's coordinators do not let it accept writes. Pods get `pod-lost`.
+        let keeps_role = model.has_sentinels() || model.is_memgraph() && model.coordinators == 0;
+        keeps_role && model.replicas > 0 && model.pods.is_none() && !model.loses_volumes
+    }),
     evidence: &[Evidence::DataGone],
     plan: One(|fit| {
         let victims = fit.possible_primaries();
@@ -235,67 +254,9 @@ const VOLUME_LOST: Drill = Drill {
         if is_command && repair.is_some() {
             strikes.truncate(1);
         }
-        Ok(fit.in_turn("data node", strikes, repair, &[Recovery, fit.lost(Loss::Failures(1))]))
-    }),
-};
-
-const SLOW_DISK: Drill = Drill {
-    name: "slow-disk",
-    title: "The primary's disk is slow",
-    topic: Topic::Disks,
-    failure_rank: None,
-    about: "Each sync takes 200 ms longer. No failover may follow.",
-    needs: &[],
-    evidence: &[],
-    plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
-        let lasts = fit.long();
-        let story = format!(
-            "Each sync of the disk of {words} takes 200 ms longer for {}. No failover should follow.",
-            in_words(lasts)
-        );
-        let slow = fault::disk(&target, DiskHarm::Slow(Span::millis(200)), lasts);
-        let expect = [RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)];
-        Ok(fit.once(Strike::lasting(lasts, slow, story), fit.repair("slow-disk"), &expect))
-    }),
-};
-
-const DISK_FULL: Drill = Drill {
-    name: "disk-full",
-    title: "The primary's disk is full",
-    topic: Topic::Disks,
-    failure_rank: None,
-    about: "The disk has no free space for a long time. etcd, MariaDB, MySQL, PostgreSQL, Redis and Valkey get this drill.",
-    needs: &[Need::GrowingFiles],
-    evidence: &[],
-    plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
-        let lasts = fit.long();
-        let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
-        let strike = Strike::lasting(lasts, fault::disk(&target, DiskHarm::Full, lasts), story);
-        // A server may refuse only the writes that need a new block, so the first refusal can come late.
-        let mut plan = fit.once(strike, fit.repair("disk-full"), &[Recovery, fit.lost(Loss::Failures(1))]);
-        if let Some(words) = &fit.profile.burst {
-            plan.faults.insert(1, fault::follow_up(words).starting(fit.after(500)));
-        }
-        Ok(Plan { load: Load::LargeValues, ..plan })
-    }),
-};
-
-const DISK_HANGS: Drill = Drill {
-    name: "disk-hangs",
-    title: "The primary's disk hangs",
-    topic: Topic::Disks,
-    failure_rank: None,
-    about: "The disk answers nothing for a long time, while the process runs on.",
-    needs: &[Need::Peer, Need::Syncs],
-    evidence: &[],
-    plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
-        let lasts = fit.long();
-        let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
-        let strike = Strike::lasting(lasts, fault::disk(&target, DiskHarm::Stuck, lasts), story);
-        Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
+        // The primary of a model is back before a failover, so only the copying of its empty data set can lose a write.
+        let loss = if fit.model.is_some() { Loss::None } else { Loss::Failures(1) };
+        Ok(fit.in_turn("data node", strikes, repair, &[Recovery, fit.lost(loss)]))
     }),
 };
 
@@ -307,6 +268,7 @@ const MANAGER_HANGS: Drill = Drill {
     about: "A manager such as Patroni stops for a long time, while its database runs on. Without a proxy, one client loses its way to \
             that database, and tries any second primary.",
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let program = fit.manager()?.to_owned();

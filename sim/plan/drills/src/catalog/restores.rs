@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect;
 use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
@@ -91,6 +91,7 @@ const RESTORE: Drill = Drill {
     failure_rank: None,
     about: "The clients first write until at least three backups have been due.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| after(fit, "several backups", None)),
 };
@@ -103,6 +104,7 @@ const LATE: Drill = Drill {
     about: "The operator begins ten backup intervals after the loss, and at most a day. Meanwhile the failing job must not destroy the \
             backups. Only the restored data is judged, and not the time.",
     needs: &[Need::BackupJob],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         require(fit.platform.destroy_command().is_none(), "Kubernetes starts new data nodes at once")?;
@@ -128,6 +130,7 @@ const AFTER_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary first loses power.",
     needs: &[Need::Failover, Need::BackupJob],
+    on_models: OnModels::Never,
     evidence: &[Evidence::Failover, Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let down = fit.long();
@@ -142,6 +145,7 @@ const AFTER_OUTAGE: Drill = Drill {
     failure_rank: None,
     about: "The archive is first cut off for two backup intervals.",
     needs: &[Need::Archive],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
@@ -157,6 +161,7 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
     failure_rank: None,
     about: "The archive's disk is first full for two backup intervals.",
     needs: &[Need::Archive],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
@@ -173,6 +178,7 @@ const AFTER_CRASH: Drill = Drill {
     about: "The archive is first killed when it next sends something, as in a backup, and restarts. What it leaves behind, such as a lock, must not stop the \
             later backups.",
     needs: &[Need::Archive, Need::BackupJob],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         // Two cycles hold a transfer even if the job's own work lengthens its period.
@@ -196,6 +202,7 @@ const TO_POINT: Drill = Drill {
     failure_rank: None,
     about: "The commands of `mistake` delete data, and the next backup includes that. The moment before is restored.",
     needs: &[Need::Mistake],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let point = fit.latest_start() + 2 * cycle(fit)?;

@@ -2,11 +2,12 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
+use crate::model::ModelFacts;
 use crate::platform::Victim;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
@@ -49,6 +50,7 @@ const ROLLING_RESTART: Drill = Drill {
     failure_rank: None,
     about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let mut members = fit.members();
@@ -75,6 +77,7 @@ const ROLLING_KILL: Drill = Drill {
     failure_rank: None,
     about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // In a Compose file, this drill alone tests the restart policies.
@@ -102,6 +105,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     failure_rank: None,
     about: "One arbiter is killed, and the primary 10 s later. Both stay down for a long time.",
     needs: &[Need::Failover, Need::Arbiter],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // The arbiters may need an election of their own before they can decide on a failover.
@@ -132,6 +136,7 @@ const SECOND_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then that of the new primary, in each shard.",
     needs: &[Need::Failover],
+    on_models: OnModels::If(|model| model.fails_over() && model.has_spare_replica()),
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let shards = fit.topology.shards;
@@ -157,16 +162,20 @@ const ARBITERS_RESTART: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then all arbiters are restarted together.",
     needs: &[Need::Failover, Need::Arbiter],
+    on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels() && model.pods.is_none()),
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
-        let step = if fit.topology.is_in_data_pod(fit.names(NodeRole::Arbiter)[0]) {
+        let are_in_data_pods =
+            fit.names(NodeRole::Arbiter).first().is_some_and(|name| fit.topology.is_in_data_pod(name));
+        let step = if are_in_data_pods {
             // The deletion of their pods would restart the data nodes too.
             let kill = fault::crash(&Target::Arbiters, RESTART_MS);
             Step { faults: vec![kill.starting(fit.start())], lasts: RESTART_MS }
         } else {
             fit.restart(&Target::Arbiters.into())
         };
-        Ok(after_failover(fit, "all arbiters are restarted together", step, Loss::Failures(1)))
+        let arbiters = if fit.model.is_some() { "sentinels" } else { "arbiters" };
+        Ok(after_failover(fit, &format!("all {arbiters} are restarted together"), step, Loss::Failures(1)))
     }),
 };
 
@@ -178,6 +187,7 @@ const PROXIES_RESTART: Drill = Drill {
     about: "A replica's process is killed, and stays down for a long time. All proxies are killed 2 s later, and must start although its \
             name does not resolve.",
     needs: &[Need::Failover, Need::Proxy, Need::DockerNames, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let down = fit.long() + 2 * RESTART_MS;
@@ -197,6 +207,7 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then all machines lose power at once.",
     needs: &[Need::Failover, Need::UnattendedStart],
+    on_models: OnModels::Never,
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let strike = fit.platform.power_cycle_all();
@@ -213,6 +224,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. \
             Asynchronous replication loses the writes of the stall, and so misses a shorter RPO. Without `--rto`, the limit includes the stall.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Lag],
     plan: One(|fit| {
         // A manager must have had the time to notice the lag.
@@ -237,6 +249,7 @@ const STALE_REPLICA: Drill = Drill {
     about: "One of several replicas gets nothing for 10 s more than the RPO, and the primary's machine is then lost. The writes that another \
             replica has must survive. Where the first primary is fixed, each replica that differs from the others gets a variant.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[Evidence::Lag],
     plan: Variants(|fit| {
         require(fit.topology.replicas() > 1, "there is no choice between replicas")?;
@@ -273,6 +286,7 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long.",
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let first = fit.platform.outage();
@@ -281,9 +295,12 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
             fault::host_crash(&Target::Primary, first + RESTART_MS).starting(fit.start()),
             fault::host_crash(&Target::Primary, away).starting(at::after_start(first)),
         ];
+        let length = match fit.model {
+            Some(_) => String::new(),
+            None => format!(" for {}", in_words(first + RESTART_MS)),
+        };
         let story = format!(
-            "The primary loses power for {}. Just before it returns, its successor loses power for {}.",
-            in_words(first + RESTART_MS),
+            "The primary loses power{length}. Just before it returns, its successor loses power for {}.",
             in_words(away)
         );
         let lasts = fit.platform.power_off(&Victim::primary()).lasts + away;

@@ -1,7 +1,7 @@
 //! Lists the drills that strike a whole site.
 
 use super::Planner::Variants;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -65,6 +65,7 @@ const SITE_LOST: Drill = Drill {
     failure_rank: None,
     about: "The site loses power, and returns after the failover.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: Variants(|fit| {
         of_each_site(fit, "loses power", Loss::Failures(1), |target, down| {
@@ -80,6 +81,7 @@ const SITE_CUT: Drill = Drill {
     failure_rank: None,
     about: "The site is cut off together with one client, and returns after the failover.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: Variants(|fit| {
         let cut = |target: &Target, lasts| fault::cut_with_client(target, lasts).into();

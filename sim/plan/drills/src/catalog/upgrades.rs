@@ -1,7 +1,7 @@
 //! Lists the drills that replace the members' release, fail over in between, and go back.
 
 use super::Planner::One;
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{Recovery, RunbookSucceeds};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -59,6 +59,7 @@ const UPGRADE: Drill = Drill {
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
             one. A StatefulSet chooses its own order.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, Loss::None)),
 };
@@ -71,6 +72,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
     about: "All members but the primary are upgraded, and the primary then loses power. It returns with the old release, \
             and must follow a primary with the new one.",
     needs: &[Need::Failover],
+    on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Failover, Evidence::Inventory],
     plan: One(|fit| {
         let mut steps = steps(fit, Rollout::AllButPrimary)?;
@@ -86,6 +88,7 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     failure_rank: None,
     about: "All members are upgraded, and then return to the old release in the same order.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     plan: One(|fit| {
         let mut all = steps(fit, Rollout::All)?;

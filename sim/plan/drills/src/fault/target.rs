@@ -11,6 +11,8 @@ pub(crate) enum Target {
     /// The first client of the workload.
     Client,
     Data,
+    /// Any one of the arbiters.
+    Arbiter,
     Arbiters,
     /// The targets of the fault before.
     Same,
@@ -41,6 +43,7 @@ impl fmt::Display for Target {
             Target::Replicas => out.write_str("replicas"),
             Target::Client => out.write_str("client"),
             Target::Data => out.write_str("data"),
+            Target::Arbiter => out.write_str("arbiter"),
             Target::Arbiters => out.write_str("arbiters"),
             Target::Same => out.write_str("same"),
             Target::Named(name) => out.write_str(name),

@@ -1,15 +1,19 @@
 //! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts strikes together,
-//! and `scenario` writes the result. All times are in ms.
+//! and `scenario` or `model_scenario` writes the result. All times are in ms.
 
+mod model_scenario;
 mod network;
 mod plan;
 mod scenario;
 
+pub(crate) use model_scenario::LOAD_OF_MODELS;
 pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, Step};
 
 use crate::expect::{Expect, Loss, Objectives};
 use crate::fault::{Target, at};
-use crate::platform::{Platform, Setting, Victim};
+use crate::model::ModelFacts;
+use crate::platform::models::Models;
+use crate::platform::{Platform, Reason, Setting, Victim};
 use crate::profile::{Profile, millis};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Topology;
@@ -24,6 +28,8 @@ const WHOLE_WITHIN_MS: u64 = 90_000;
 pub(crate) struct Fit<'a> {
     pub topology: &'a Topology,
     pub platform: Box<dyn Platform + 'a>,
+    /// It is set if the drills run on a model.
+    pub model: Option<&'a ModelFacts>,
     pub profile: &'a Profile,
     pub objectives: Objectives,
     /// The time that the drills leave for a failover.
@@ -36,12 +42,32 @@ impl<'a> Fit<'a> {
     pub fn new(topology: &'a Topology, profile: &'a Profile, objectives: Objectives) -> Fit<'a> {
         let recovery = objectives.time_for_failover_ms(millis(profile.recovery));
         let platform = Setting { topology, recovery }.platform();
-        Fit { topology, platform, profile, objectives, recovery, strikes_once: false }
+        Fit { topology, platform, model: None, profile, objectives, recovery, strikes_once: false }
+    }
+
+    pub fn of_model(
+        facts: &'a ModelFacts,
+        topology: &'a Topology,
+        profile: &'a Profile,
+        objectives: Objectives,
+    ) -> Fit<'a> {
+        let fit = Fit::new(topology, profile, objectives);
+        Fit { platform: Box::new(fit.platform_of(facts)), model: Some(facts), ..fit }
+    }
+
+    /// Returns the platform with the methods that only it has, if the drills run on a model.
+    pub fn models(&self) -> Result<Models<'a>, Reason> {
+        Ok(self.platform_of(self.model.ok_or("the deployment does not run on a model")?))
+    }
+
+    fn platform_of(&self, facts: &'a ModelFacts) -> Models<'a> {
+        let setting = Setting { topology: self.topology, recovery: self.recovery };
+        Models { setting, facts, first_detection_ms: self.objectives.first_detection_ms }
     }
 
     /// The length of a fault that outlasts a failover.
     pub fn long(&self) -> u64 {
-        self.platform.setting().long()
+        self.platform.long()
     }
 
     /// The time for which writes may stop without a failure of the primary.
@@ -59,7 +85,10 @@ impl<'a> Fit<'a> {
 
     /// The start of the first fault. Each seed meets another moment in the period of the server's checks.
     pub fn start(&self) -> At {
-        at::between(self.latest_start() - millis(self.profile.round), self.latest_start())
+        let latest = self.latest_start();
+        self.platform
+            .fixed_start()
+            .unwrap_or_else(|| at::between(latest - millis(self.profile.round), latest))
     }
 
     /// The start of a fault that begins at least this long after the first.

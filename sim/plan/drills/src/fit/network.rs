@@ -11,7 +11,11 @@ use firedrill_scenario::faults::Cut;
 impl<'a> Fit<'a> {
     /// Returns the data nodes and the arbiters.
     pub fn servers(&self) -> Target {
-        let arbiters = (!self.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters);
+        let has_arbiters = match self.model {
+            Some(model) => model.has_arbiters(),
+            None => !self.names(NodeRole::Arbiter).is_empty(),
+        };
+        let arbiters = has_arbiters.then_some(Target::Arbiters);
         Target::Several([Target::Data].into_iter().chain(arbiters).collect())
     }
 

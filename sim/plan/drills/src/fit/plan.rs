@@ -3,6 +3,7 @@
 use super::Fit;
 use crate::expect::{Expect, Loss};
 use crate::fault::{self, Fault, Target, Timed, at};
+use crate::platform::models::Procedure;
 use crate::platform::{Strike, Victim};
 use crate::profile::Workload;
 use firedrill_deployments::compose::NodeRole;
@@ -35,6 +36,10 @@ pub(crate) struct Plan {
     pub has_fixed_times: bool,
     /// Whether the drill passes by breaking the objectives, to show that the others could find a loss.
     pub must_lose_writes: bool,
+    /// Whether its faults already say what becomes of the pods of a model, so that the platform must add nothing.
+    pub has_side_effects: bool,
+    /// The things on which its outcome depends, and that a model lacks.
+    pub not_simulated: Vec<String>,
     /// The user's merge patches of the scenario.
     pub patches: Vec<Value>,
 }
@@ -55,6 +60,11 @@ pub(crate) struct Step {
 }
 
 impl Plan {
+    /// Returns the number of its faults that wait until the deployment has recovered.
+    pub fn waits(&self) -> u64 {
+        self.faults.iter().filter(|fault| *fault.at() == at::recovery()).count() as u64
+    }
+
     pub fn named(self, variant: Option<&str>) -> Plan {
         Plan { variant: variant.map(str::to_owned), ..self }
     }
@@ -93,6 +103,10 @@ impl Fit<'_> {
             _ => true,
         });
         Plan { story: story.to_owned(), faults, lasts, expect, ..Plan::default() }
+    }
+
+    pub fn procedure(&self, Procedure { story, faults, lasts }: Procedure, expect: &[Expect]) -> Plan {
+        self.plan(&story, faults, lasts, expect)
     }
 
     /// Plans one strike, and the operator's command after it.
@@ -161,7 +175,8 @@ impl Fit<'_> {
         {
             faults.push(fault::follow_up(words).starting(at::after_heal(REPAIR_AFTER_MS)));
         }
-        Step { faults, lasts: lasts + down.map_or(0, |_| REPAIR_AFTER_MS) }
+        let repair_time = if down.is_some() && self.platform.needs_repairs() { REPAIR_AFTER_MS } else { 0 };
+        Step { faults, lasts: lasts + repair_time }
     }
 
     /// Makes a strike of any member a part of a sequence. The repair is one for data nodes, so other members do not get it.

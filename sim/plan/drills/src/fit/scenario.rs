@@ -1,9 +1,9 @@
-//! Writes the plan of a drill as a scenario. Real programs get shorter drills and fewer seeds than the models do.
+//! Writes the plan of a drill as a scenario for real programs, which get shorter drills and fewer seeds than the models do.
 
 use super::{Fit, Load, Plan};
 use crate::expect::{Expect, Loss, PROBE_INTERVAL_MAX_MS};
 use crate::experiment::Experiment;
-use crate::fault::{self, at};
+use crate::fault;
 use crate::profile::millis;
 use crate::promises::Promises;
 use crate::standard::ms;
@@ -67,13 +67,13 @@ impl Fit<'_> {
         let mut heal = self.latest_start() + plan.lasts + 1_000;
         let mut tail = millis(self.profile.rejoins) + self.rebuild();
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
-            let waits = plan.faults.iter().filter(|fault| *fault.at() == at::recovery()).count() as u64;
+            let waits = plan.waits();
             heal += START_WITHIN_MS + waits * (self.whole_within() + 2_000);
             (load["until_whole"], tail) = self.until_whole(waits);
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
         let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);
-        let expectations = Promises::of(self.profile).texts_with(&expect, self.objectives, interval);
+        let expectations = Promises::of(self.profile).texts(&expect, self.objectives, interval);
         let mut scenario = json!({
             "version": 1,
             "name": name,

@@ -37,7 +37,7 @@ impl Platform for Compose<'_> {
     }
 
     fn kill(&self, Victim { target, words }: &Victim) -> Strike {
-        let lasts = self.0.long();
+        let lasts = self.long();
         let (crash, then) = match self.restarts(target) {
             true => (fault::kill(target), ", and Docker restarts its container".to_owned()),
             false => (

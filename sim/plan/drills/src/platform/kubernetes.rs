@@ -11,9 +11,9 @@ use firedrill_scenario::faults::Runbook;
 use serde_json::Value;
 
 /// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.
-pub(crate) const NOTICED_MS: u64 = 55_000;
+const NOTICED_MS: u64 = 55_000;
 /// Pods tolerate an unreachable node for this long.
-pub(crate) const TOLERATED_MS: u64 = 300_000;
+const TOLERATED_MS: u64 = 300_000;
 /// Most pods end long before their grace period does, which some operators set to half an hour.
 const GRACE_MAX_MS: u64 = 120_000;
 /// With this patch, a StatefulSet replaces only the pods that an operator deletes.
@@ -23,16 +23,6 @@ pub const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
 pub(crate) struct Kubernetes<'a> {
     pub setting: Setting<'a>,
     pub pods: &'a PodFacts,
-}
-
-impl Victim {
-    /// Names the victim's container, pod, node or zone, without an article.
-    pub fn own(&self, part: &str) -> String {
-        match self.target {
-            Target::Primary => format!("primary's {part}"),
-            _ => format!("{part} of {}", self.words),
-        }
-    }
 }
 
 impl Kubernetes<'_> {
@@ -102,7 +92,7 @@ impl Platform for Kubernetes<'_> {
 
     fn kill(&self, victim: &Victim) -> Strike {
         let story = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
-        Strike::lasting(self.setting.long(), fault::kill(&victim.target), story)
+        Strike::lasting(self.long(), fault::kill(&victim.target), story)
     }
 
     fn restarter(&self) -> &'static str {
@@ -133,6 +123,17 @@ impl Platform for Kubernetes<'_> {
         let down = self.outage();
         let story = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
         Strike::lasting(down + self.start(), fault::host_crash(&victim.target, down), story)
+    }
+
+    fn lose_zone(&self, victim: &Victim) -> Result<Strike, Reason> {
+        let down = self.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
+        let story = format!(
+            "The {} loses power for {}, so that Kubernetes evicts its pods.",
+            victim.own("zone"),
+            in_words(down)
+        );
+        let zone = Target::ZoneOf(victim.target.clone().into());
+        Ok(Strike::lasting(down + self.start(), fault::host_crash(&zone, down), story))
     }
 
     fn power_cycle_all(&self) -> Strike {

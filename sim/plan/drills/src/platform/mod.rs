@@ -2,6 +2,7 @@
 
 mod compose;
 pub(crate) mod kubernetes;
+pub(crate) mod models;
 mod programs;
 
 use crate::fault::{self, Fault, Target};
@@ -10,8 +11,8 @@ use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{PlatformKind, Topology};
 use firedrill_input::Error;
-use firedrill_scenario::Span;
 use firedrill_scenario::faults::{self as faults, Crash, Keeps};
+use firedrill_scenario::{At, Span};
 use serde_json::Value;
 
 /// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
@@ -86,8 +87,18 @@ pub(crate) trait Platform {
     /// Cuts the power of the victim's machine for longer than a failover takes.
     fn power_off(&self, victim: &Victim) -> Strike {
         let down = self.outage();
-        let story = format!("The machine of {} loses power for {}.", victim.words, in_words(down));
+        let story = format!("The {} loses power for {}.", self.part_of(victim, "machine"), in_words(down));
         Strike::lasting(down, fault::host_crash(&victim.target, down), story)
+    }
+
+    /// Cuts the power of the victim's machine in a drill that has no other fault, and can therefore afford a longer absence.
+    fn lose_machine(&self, victim: &Victim) -> Strike {
+        self.power_off(victim)
+    }
+
+    /// Cuts the power of all machines in the victim's zone.
+    fn lose_zone(&self, _: &Victim) -> Result<Strike, Reason> {
+        Err("the deployment has no zones")
     }
 
     /// Cuts the power of all machines for a moment.
@@ -141,9 +152,29 @@ pub(crate) trait Platform {
     /// The time that a target gets to shut down.
     fn grace(&self, target: &Target) -> u64;
 
+    /// The length of a fault that outlasts a failover.
+    fn long(&self) -> u64 {
+        self.setting().recovery + BEYOND_RECOVERY_MS
+    }
+
     /// The length of a machine's failure that both the servers and the platform must notice.
     fn outage(&self) -> u64 {
-        self.setting().long()
+        self.long()
+    }
+
+    /// The start of the first fault, if it does not follow from the profile.
+    fn fixed_start(&self) -> Option<At> {
+        None
+    }
+
+    /// Whether a member that returns may need an operator's command, for which a drill must leave time.
+    fn needs_repairs(&self) -> bool {
+        true
+    }
+
+    /// Names the victim's process, disk or machine in a description, without an article.
+    fn part_of(&self, victim: &Victim, part: &str) -> String {
+        format!("{part} of {}", victim.words)
     }
 
     /// The time that the platform may add until a deployment is whole.
@@ -176,11 +207,6 @@ impl<'a> Setting<'a> {
         }
     }
 
-    /// The length of a fault that outlasts a failover.
-    pub fn long(self) -> u64 {
-        self.recovery + BEYOND_RECOVERY_MS
-    }
-
     /// Returns a strike whose victim is back at once, although a failover may follow.
     pub fn brief(self, fault: impl Into<Fault>, story: String) -> Strike {
         Strike { fault: fault.into(), story, down: Some(RESTART_MS), lasts: self.recovery.max(RESTART_MS) }
@@ -198,6 +224,19 @@ impl Victim {
 
     pub fn member(name: &str) -> Victim {
         Target::named(name).into()
+    }
+
+    /// Names the victim's container, pod, node or zone, without an article.
+    pub fn own(&self, part: &str) -> String {
+        match self.target {
+            Target::Primary => format!("primary's {part}"),
+            _ => format!("{part} of {}", self.words),
+        }
+    }
+
+    /// Names the victim at the beginning of a sentence.
+    pub fn as_subject(&self) -> String {
+        self.words.strip_prefix("the ").map_or_else(|| self.words.clone(), |rest| format!("The {rest}"))
     }
 }
 
@@ -222,6 +261,11 @@ impl Strike {
 
 pub(crate) fn refused_upgrade(why: &str, help: &str) -> Error {
     Error::Usage(format!("--upgrade-to {why}\n  help: {help}"))
+}
+
+pub(crate) fn refused_upgrade_of_model() -> Error {
+    let help = "give a Compose file or manifests with --real, or use --system";
+    refused_upgrade("needs containers or a server's folder", help)
 }
 
 /// Adds a release to the settings of a system, and reads them.

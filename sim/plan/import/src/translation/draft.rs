@@ -2,8 +2,8 @@
 
 use super::deployment::{Deployment, node_config, releases};
 use super::redis::options::is_bookkeeping;
-use super::scenarios;
-use firedrill_drills::{Draft, Model, entry_for};
+
+use firedrill_drills::{Draft, entry_for};
 use firedrill_input::{Account, Place};
 use firedrill_scenario::NOT_SIMULATED;
 use std::mem::take;
@@ -29,15 +29,14 @@ impl Deployment {
             (draft.profile, draft.notes) = (profile, self.notes);
             return draft;
         }
-        draft.notes = scenarios::notes(&self);
-        let model = draft.model.insert(Model::default());
-        (model.usual_recovery_ms, model.is_unwatched) =
-            (scenarios::usual_recovery_ms(&self), self.is_unwatched);
-        model.promises = scenarios::promises(&self);
-        (model.load, model.nodes) = (scenarios::ASSUMED_LOAD.to_owned(), node_config::of(&self));
-        (model.closing_notes, model.is_minor) = (closing_notes, is_bookkeeping);
-        model.chart = Some(self.chart.clone()).filter(|chart| !chart.is_empty());
-        model.drills = Box::new(move |objectives, prefix| scenarios::files(&self, objectives, prefix));
+        draft.experiments = take(&mut self.experiments);
+        let model = draft.use_model(self.model_facts());
+        model.usual_recovery_ms = self.usual_recovery_ms();
+        model.promises = self.promises();
+        model.nodes = node_config::of(&self);
+        model.closing_notes = closing_notes;
+        model.is_minor = is_bookkeeping;
+        model.chart = Some(self.chart).filter(|chart| !chart.is_empty());
         draft
     }
 

@@ -5,7 +5,7 @@
 //!
 //! - `formats` and `redis` parse shell scripts and the servers' own configuration.
 //! - `sources` reads each kind of file. Compose files and manifests go through `containers`, which imitates their start scripts.
-//! - `deployment` is the result, `scenarios` makes its drills, and `draft` hands both over to be written.
+//! - `deployment` is the result, and `draft` hands it over to the catalogue of drills.
 
 mod containers;
 mod deployment;
@@ -13,7 +13,7 @@ mod draft;
 pub(crate) mod formats;
 pub(crate) mod input;
 pub(crate) mod redis;
-mod scenarios;
+
 pub(crate) mod sources;
 #[cfg(test)]
 mod tests;

@@ -134,3 +134,11 @@ fn models_get_their_stored_drills() {
     }
     assert!(changes.is_empty(), "{}\nIf this is intended, renew with UPDATE_GOLDEN=1.", changes.join("\n"));
 }
+
+#[test]
+fn a_model_whose_disk_does_not_matter_gets_the_loss_of_a_replica_once() {
+    let without_snapshots = WITHOUT_SENTINELS.replace("60 100", "''");
+    let report = crate::project::read(&without_snapshots);
+    crate::project::assert_says(&report, "notes", "replica-lost takes its place");
+    assert_eq!(report["wrote"].to_string().matches("replica-lost.json").count(), 1, "{report:#}");
+}

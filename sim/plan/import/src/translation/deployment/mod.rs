@@ -4,6 +4,7 @@ mod access;
 pub(crate) mod cluster;
 pub(crate) mod copies;
 mod data_nodes;
+mod facts;
 pub(crate) mod known_bugs;
 mod lines;
 pub(crate) mod machines;
@@ -167,11 +168,11 @@ impl Deployment {
     }
 
     /// The nodes of each zone, where nodes of a cluster share machines: each machine is in one.
-    pub fn zones(&self) -> Option<BTreeMap<String, Vec<&String>>> {
+    pub fn zones(&self) -> Option<BTreeMap<String, Vec<String>>> {
         let is_needed = self.kind == Kind::Cluster && !self.machines.is_empty();
-        let mut zones: BTreeMap<String, Vec<&String>> = BTreeMap::new();
+        let mut zones: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (machine, number) in self.machines.iter().zip((1..=ZONES).cycle()) {
-            zones.entry(format!("zone-{number}")).or_default().extend(machine);
+            zones.entry(format!("zone-{number}")).or_default().extend_from_slice(machine);
         }
         is_needed.then_some(zones)
     }

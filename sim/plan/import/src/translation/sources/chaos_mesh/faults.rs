@@ -7,7 +7,7 @@ use crate::Error;
 use crate::translation::deployment::pods::NEW_POD_MS;
 use crate::translation::deployment::{Deployment, Experiment, Kind};
 use crate::translation::formats::yaml::Cursor;
-use crate::translation::scenarios::usual_recovery_ms;
+
 use firedrill_drills::DELETE;
 use firedrill_scenario::merge;
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ impl<'a> Translator<'a> {
 
     /// The length of an experiment that lasts until somebody deletes it: longer than a failover takes.
     pub fn endless_ms(&self) -> u64 {
-        usual_recovery_ms(self.deployment) + 20_000
+        self.deployment.usual_recovery_ms() + 20_000
     }
 
     /// Returns the experiment, and what was assumed for it.

@@ -1,4 +1,11 @@
-//! Lets a translation into one of our models bring its own drills, which are longer and have more seeds.
+//! Holds the part of a draft that only a deployment on one of our models has.
+
+mod facts;
+mod pods;
+
+pub(crate) use facts::DiskTest;
+pub use facts::{ModelFacts, ModelKind};
+pub use pods::{HookFailover, NEW_POD_MS, NO_HOOK, Pods};
 
 use crate::Files;
 use crate::expect::Objectives;
@@ -12,7 +19,11 @@ type MakeDrills = Box<dyn Fn(Objectives, &str) -> Files>;
 /// The part of a draft that only a model has.
 #[non_exhaustive]
 pub struct Model {
+    /// Makes the drills of a model without `facts`.
     pub drills: MakeDrills,
+    /// With these, the model gets its drills from the catalogue.
+    #[doc(hidden)]
+    pub facts: Option<ModelFacts>,
     /// The time in ms that a healthy failover needs.
     pub usual_recovery_ms: u64,
     #[doc(hidden)]
@@ -34,6 +45,7 @@ impl Default for Model {
     fn default() -> Model {
         Model {
             drills: Box::new(|_, _| Vec::new()),
+            facts: None,
             usual_recovery_ms: 0,
             promises: Promises::of(&Profile::default()),
             is_unwatched: false,

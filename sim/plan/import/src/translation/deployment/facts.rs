@@ -1,0 +1,88 @@
+//! Derives from a deployment the facts on which its drills depend.
+
+use super::cluster::shards_of_replicas;
+use super::{Deployment, Kind};
+use firedrill_drills::standard::ms;
+use firedrill_drills::{ModelFacts, ModelKind, Profile, Promises};
+use firedrill_protocols::cluster::slots::even_split;
+use firedrill_servers::{Catalog, Timing};
+use serde_json::{Value, json};
+
+impl Deployment {
+    pub fn model_facts(&self) -> ModelFacts {
+        let system = &self.system;
+        let data = [&system["sentinel"]["data"], &system["cluster"]];
+        ModelFacts {
+            kind: match self.kind {
+                Kind::Sentinel => ModelKind::Sentinel,
+                Kind::Cluster => ModelKind::Cluster,
+                // Real programs have a profile instead of these facts.
+                Kind::Memgraph | Kind::Programs => ModelKind::Memgraph,
+            },
+            data_nodes: self.nodes,
+            replicas: self.replicas,
+            sentinels: self.sentinels(),
+            coordinators: self.coordinators(),
+            is_unwatched: self.is_unwatched,
+            shards: self.shards.clone(),
+            slots: even_split(self.shards.len() as u16),
+            shards_of_replicas: shards_of_replicas(&self.shards),
+            lone_primary: self.lone_primaries().into_iter().next(),
+            detection_ms: self.detection_ms,
+            return_s: self.return_s,
+            has_log: self.has_log,
+            syncs_always: data.iter().any(|data| data["persistence"] == "log_always"),
+            snapshot_after_s: self.snapshot_after_s,
+            uses_names: self.uses_names(),
+            restarts_following_itself: system["sentinel"]["data"]["restarts_following_itself"] == true,
+            has_clients_outside: system["memgraph"]["names"]["clients_outside"] == true,
+            machines: self.machines.clone(),
+            zones: self.zones(),
+            in_docker: self.in_docker,
+            stays_down: self.stays_down,
+            in_kubernetes: self.in_kubernetes,
+            pods: self.pods,
+            pods_together: self.pods_together,
+            loses_volumes: self.loses_volumes,
+            start_script: self.start_script.clone(),
+            has_only_experiments: self.is_assumed,
+        }
+    }
+
+    /// Returns the time that a healthy failover of this deployment needs: detection, votes, promotion and the clients' search for the new
+    /// primary.
+    pub fn usual_recovery_ms(&self) -> u64 {
+        let detection = self.detection_ms;
+        match self.kind {
+            Kind::Sentinel => detection + 5_000 + self.proxy_ms,
+            Kind::Cluster => detection * 2 + 3_000,
+            // An operator's monitoring waits 5 s for a silent instance, when it first notices it and once more before the promotion.
+            Kind::Memgraph if self.coordinators() == 0 => detection + 20_000,
+            Kind::Memgraph => detection + 10_000,
+            Kind::Programs => {
+                self.profile.as_ref().map_or(0, |profile| profile.recovery.0.as_millis() as u64)
+            }
+        }
+    }
+
+    /// Returns what the folders of the servers promise with the settings of a model, so that it gets the same limits as its containers would.
+    pub fn promises(&self) -> Promises {
+        let (data, folders) = match self.kind {
+            Kind::Sentinel => (&self.system["sentinel"]["data"], &["redis"][..]),
+            Kind::Cluster => (&self.system["cluster"], &["redis", "cluster"][..]),
+            Kind::Memgraph | Kind::Programs => (&Value::Null, &[][..]),
+        };
+        let settings = json!({
+            "appendonly": if data["persistence"] == "log_every_second" { "yes" } else { "no" },
+            "min-replicas-to-write": data["min-replicas-to-write"],
+            "min-replicas-max-lag": data["min-replicas-max-lag"],
+            "cluster-node-timeout": ms(self.detection_ms),
+        });
+        let mut timing = Timing::default();
+        for product in folders.iter().filter_map(|id| Catalog::built_in().by_id(id)) {
+            // A time of more than a day is an error, and promises nothing.
+            _ = timing.add_promises(&[(product, settings.clone())]);
+        }
+        Promises::of(&Profile::of_value(timing.fields.into()).unwrap_or_default())
+    }
+}
