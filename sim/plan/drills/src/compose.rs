@@ -31,9 +31,11 @@ pub fn draft(
     project.passwords.iter().for_each(|password| ledger.secrets().learn(password));
     request.files.first().map(|first| checked_catalog(first)).transpose()?;
     let set_paths = |config: &mut Config, change: &dyn Fn(&Path) -> PathBuf| {
-        [config.files, config.env_files, config.images] =
-            [&request.files, &request.env_files, &inputs.images]
-                .map(|paths| paths.iter().map(|path| change(path).display().to_string()).collect());
+        let changed =
+            |paths: &[PathBuf]| paths.iter().map(|path| change(path).display().to_string()).collect();
+        config.files = changed(&request.files);
+        config.env_files = changed(&request.env_files);
+        config.images = changed(&inputs.images);
     };
     let mut config = Config::default();
     config.profiles.clone_from(&request.profiles);

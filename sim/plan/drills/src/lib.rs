@@ -113,10 +113,14 @@ fn draft(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Erro
 
 fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
     let earlier = if given.update { Record::read(&given.out)? } else { None };
-    let remembered = earlier.as_ref().filter(|_| !given.forget_options);
+    let remembered = if given.forget_options { None } else { earlier.as_ref() };
     let options = given.completed(remembered)?;
     let of_user = earlier.as_ref().filter(|it| !given.forget_options || it.detection_of_run_ms.is_none());
-    of_user.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
+    if let Some(record) = of_user
+        && !options.real
+    {
+        record.check_kind(&options.out, false)?;
+    }
     let mut deployment = draft(ledger, &options, read)?;
     let runs_containers = deployment.topology.runs_containers();
     options.check_stored_checks(ledger.secrets(), &deployment.topology)?;
@@ -160,7 +164,9 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     deployment.assumed.extend(deployment.load(objectives));
     let mut files = deployment.files(objectives, &record.prefix);
     // Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.
-    files.iter_mut().filter(|_| !runs_containers).for_each(|(_, file)| ledger.secrets().hide_in_file(file));
+    if !runs_containers {
+        files.iter_mut().for_each(|(_, file)| ledger.secrets().hide_in_file(file));
+    }
     reservations::add(&mut files, &deployment, &unread, ledger.secrets())?;
 
     let mut changes = if options.update {

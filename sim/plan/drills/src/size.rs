@@ -16,9 +16,10 @@ impl Draft {
             )));
         }
         let size = &self.topology.size;
-        let Some(restore) = self.profile.restore.as_mut().filter(|_| size.data_size.is_some()) else {
+        if size.data_size.is_none() {
             return Ok(());
-        };
+        }
+        let Some(restore) = &mut self.profile.restore else { return Ok(()) };
         if restore.size.is_some() {
             let help = "remove the sizes and rates from `restore`, and give your rates in the hint `rates`";
             return Err(Error::Usage(format!(

@@ -132,8 +132,11 @@ fn is_of_ours(text: &str) -> bool {
 /// Returns the software of a file that looks like YAML but is none, such as an INI file.
 pub(crate) fn of_broken_yaml(path: &Path, text: &str) -> Option<&'static Software> {
     let is_yaml = path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
-    let software = other_software::of_text(path, text).filter(|_| !is_of_ours(text) && !is_yaml)?;
-    Some(software).filter(|software| software.name == "systemd" || !other_software::mentions_ours(text))
+    if is_yaml || is_of_ours(text) {
+        return None;
+    }
+    other_software::of_text(path, text)
+        .filter(|software| software.name == "systemd" || !other_software::mentions_ours(text))
 }
 
 /// Recognises a YAML document. `follows_compose` says that an earlier one is a Compose file, which this one may add to.

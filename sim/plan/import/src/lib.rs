@@ -56,5 +56,8 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
 
 fn mark_all_used(at: yaml::Cursor<'_>) {
     at.mark_used();
-    at.fields().map(|(_, field)| field).chain(at.items().filter(|_| at.is_list())).for_each(mark_all_used);
+    at.fields().for_each(|(_, field)| mark_all_used(field));
+    if at.is_list() {
+        at.items().for_each(mark_all_used);
+    }
 }

@@ -29,10 +29,10 @@ pub(crate) fn sort(ledger: &Ledger, inputs: &Request) -> Result<Sorted, Error> {
                 },
             },
             TextKind::Variables => {
-                let software =
-                    other_software::of_text(path, &text).filter(|_| !other_software::mentions_ours(&text));
-                stray_variables =
-                    stray_variables.or(software.map(|software| software.refusal_of_file(&place)));
+                if stray_variables.is_none() && !other_software::mentions_ours(&text) {
+                    let software = other_software::of_text(path, &text);
+                    stray_variables = software.map(|software| software.refusal_of_file(&place));
+                }
                 env_files.push(path.clone());
             }
             kind => texts.push((kind, path.clone(), text)),

@@ -196,7 +196,10 @@ fn options_are_accepted_and_refused_as_by_the_servers() {
             let is_deferred = ["yes", "-77x", "1 2 3"]
                 .iter()
                 .all(|value| server_accepts(&server, &project, &format!("{name} {value}")));
-            for value in ["yes", "0", "1", "-1", "70000", "100mb", "1 2"].iter().filter(|_| !is_deferred) {
+            if is_deferred {
+                continue;
+            }
+            for value in ["yes", "0", "1", "-1", "70000", "100mb", "1 2"] {
                 let line = format!("{name} {value}");
                 project.write("redis.conf", format!("port 6379\n{line}\n"));
                 let answer = project.import_with(&options);

@@ -35,12 +35,15 @@ fn locate_project(project: &mut Value, folder: &Path) {
     let located = |path: &str| {
         // Compose takes the project's folder from the path of a link, and not from its target.
         let joined = Path::new(".").join(folder).join(path);
-        let name = joined.file_name().filter(|_| joined.is_file());
-        let whole = match name {
-            Some(name) => joined.parent()?.canonicalize().ok()?.join(name),
-            None => joined.canonicalize().ok()?,
+        let absolute = match joined.file_name() {
+            Some(name) if joined.is_file() => joined.parent()?.canonicalize().ok()?.join(name),
+            _ => joined.canonicalize().ok()?,
         };
-        Some(whole.strip_prefix(&here).ok().filter(|_| whole != here).unwrap_or(&whole).display().to_string())
+        let shortest = match absolute.strip_prefix(&here) {
+            Ok(below) if absolute != here => below,
+            _ => &absolute,
+        };
+        Some(shortest.display().to_string())
     };
     for field in ["files", "env_files", "images"] {
         for path in project.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten() {

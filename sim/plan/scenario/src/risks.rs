@@ -37,7 +37,7 @@ pub fn read(path: &Path) -> Result<Risks, Error> {
     let ledger = Ledger::default();
     let place = Place::of(path);
     let documents = yaml::documents(&ledger, &text::read(&ledger, path)?, &place)?;
-    let top = documents.first().filter(|_| documents.len() == 1).map(|it| it.cursor());
+    let top = if let [only] = &documents[..] { Some(only.cursor()) } else { None };
     let all = top.map(|top| {
         ["x-firedrill", "accept"].into_iter().fold(top, |outer, key| {
             if outer.fields().count() == 1 && outer.get(key).exists() { outer.get(key) } else { outer }

@@ -43,8 +43,10 @@ pub fn catalog(system: &SystemConfig) -> Result<Catalog, String> {
 /// Returns the servers of a system without a model that hold its data or decide on its failovers.
 pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Product> {
     let all = catalog.products();
-    let of_container = |role, name: &str| catalog.by_name(name).filter(|_| role <= NodeRole::Arbiter);
-    let cluster = |shards: usize| catalog.with_purpose(Purpose::Cluster).take(shards.min(1));
+    let of_container =
+        |role, name: &str| if role <= NodeRole::Arbiter { catalog.by_name(name) } else { None };
+    let cluster =
+        |shards: usize| if shards > 0 { catalog.with_purpose(Purpose::Cluster).next() } else { None };
     let of_command = |command: &Command| {
         let line = match command {
             Command::Shell(line) => line.clone(),
@@ -84,13 +86,17 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
     let is_covered = |advice: &Advice| {
         of_libraries.iter().any(|it| advice.helps.iter().all(|kind| it.helps.contains(kind)))
     };
-    let general = catalog.by_id("application").filter(|_| application.is_some());
-    of_libraries
-        .iter()
-        .copied()
-        .chain(general.into_iter().flat_map(|it| catalog.advice_for(it)).filter(|it| !is_covered(it)))
-        .chain(own)
-        .chain(catalog.general_advice(system.name()).filter(|_| system.needs_real_programs()))
+    let mut all = of_libraries.clone();
+    if application.is_some()
+        && let Some(general) = catalog.by_id("application")
+    {
+        all.extend(catalog.advice_for(general).filter(|it| !is_covered(it)));
+    }
+    all.extend(own);
+    if system.needs_real_programs() {
+        all.extend(catalog.general_advice(system.name()));
+    }
+    all.into_iter()
         .cloned()
         .map(|mut advice| {
             if let Some(change) = advice.with_one_replica.take()

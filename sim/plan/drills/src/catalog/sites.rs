@@ -22,7 +22,7 @@ pub(super) const GROUP: Group = Group {
 
 fn site_of_primary<'a>(fit: &Fit<'_>, sites: &'a Sites) -> Option<&'a String> {
     // A site that needs a runbook to be left has the primary.
-    let manual = sites.failover.keys().next().filter(|_| sites.failover.len() == 1);
+    let manual = if sites.failover.len() == 1 { sites.failover.keys().next() } else { None };
     let primary = fit.topology.first_primary.as_ref().or_else(|| sites.members.get(manual?)?.first());
     let primary = primary.map(String::as_str).or(fit.names(NodeRole::Data).first().copied());
     let own = sites.members.iter().find(|(_, members)| members.iter().any(|name| Some(&**name) == primary));

@@ -68,7 +68,8 @@ impl Changes {
             self.write.push((name.clone(), fresh.clone()));
         }
         for (name, base) in record.into_iter().flat_map(|record| &record.copies) {
-            match read(name)?.filter(|_| !self.copies.contains(name)) {
+            match read(name)? {
+                _ if self.copies.contains(name) => {}
                 Some(old) if old == *base => self.remove.push(name.clone()),
                 Some(_) => {
                     self.notes.push(format!("{name} is no longer used, and stays because you edited it"))

@@ -181,11 +181,13 @@ impl Sites {
     /// Warns of each member without a site, and of a site that has most of the arbiters.
     pub(crate) fn warnings(&self, topology: &Topology) -> Vec<String> {
         let arbiters = topology.names(NodeRole::Arbiter);
+        let mut homeless = arbiters.clone();
         // Every pod is in the zone of its node.
-        let others = [NodeRole::Proxy, NodeRole::Service].into_iter().filter(|_| !self.are_zones);
-        let all = arbiters.iter().copied().chain(others.flat_map(|role| topology.names(role)));
-        let homeless =
-            Vec::from_iter(all.filter(|name| self.members.values().flatten().all(|it| it != name)));
+        if !self.are_zones {
+            homeless.extend(topology.names(NodeRole::Proxy));
+            homeless.extend(topology.names(NodeRole::Service));
+        }
+        homeless.retain(|name| self.members.values().flatten().all(|it| it != name));
         let majority = self.members.iter().filter_map(|(site, members)| {
             let own = members.iter().filter(|it| arbiters.contains(&it.as_str())).count();
             (2 * own > arbiters.len()).then(|| {

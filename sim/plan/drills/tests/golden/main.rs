@@ -96,7 +96,8 @@ fn stored_deployments_get_their_stored_drills() {
             std::fs::write(path, now).expect("the text can be written");
         } else if now != stored {
             let line = now.lines().zip(stored.lines()).take_while(|(now, stored)| now == stored).count();
-            let [now, stored] = [&now, &stored].map(|text| text.lines().nth(line).unwrap_or("the end"));
+            let now = now.lines().nth(line).unwrap_or("the end");
+            let stored = stored.lines().nth(line).unwrap_or("the end");
             changes.push(format!("{}:{}\n  stored: {stored}\n  now:    {now}", path.display(), line + 1));
         }
     }

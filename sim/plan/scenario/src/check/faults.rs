@@ -94,10 +94,12 @@ fn check_rename(place: &str, rename: &Rename, view: &View, scenario: &Scenario) 
     let names = view.host_names();
     refuse_if(names.is_empty(), || no_names(&format!("{place}.name"), scenario))?;
     let zones = view.zones();
-    for zone in rename.zone.split('+').filter(|_| rename.zone != EVERYWHERE) {
-        refuse_if(!zones.iter().any(|known| known == zone), || {
-            unknown(&format!("{place}.zone"), format!("`{zone}` is no zone of this system"), zone, &zones)
-        })?;
+    if rename.zone != EVERYWHERE {
+        for zone in rename.zone.split('+') {
+            refuse_if(!zones.iter().any(|known| known == zone), || {
+                unknown(&format!("{place}.zone"), format!("`{zone}` is no zone of this system"), zone, &zones)
+            })?;
+        }
     }
     let name = &rename.name;
     refuse_if(!names.contains(name), || {

@@ -49,11 +49,13 @@ fn check_primary(scenario: &Scenario) -> Checked {
     let is_role = |name: &str| name.split([':', '+']).any(|word| ROLES.contains(&word));
     let needs_one =
         scenario.faults.iter().position(|fault| fault.names().iter().any(|(_, name)| is_role(name)));
-    match needs_one.filter(|_| !firedrill_systems::servers::show_failovers(&scenario.system)) {
-        Some(at) => Err(Invalid::new(format!("faults[{at}]"), "no process says when it is the primary")
-            .help("add the events `primary` and `replica` to its `log` or its `status`, or name a node")),
-        None => Ok(()),
+    if let Some(at) = needs_one
+        && !firedrill_systems::servers::show_failovers(&scenario.system)
+    {
+        return Err(Invalid::new(format!("faults[{at}]"), "no process says when it is the primary")
+            .help("add the events `primary` and `replica` to its `log` or its `status`, or name a node"));
     }
+    Ok(())
 }
 
 /// A complaint about a name, with the nearest right one or all of them.
@@ -228,9 +230,9 @@ fn check_commands(scenario: &Scenario, view: &View) -> Checked {
         }
         let place = format!("faults[{at}].command.words");
         // What the fault itself refuses has a better explanation.
-        let refused =
-            scenario.system.refuses_command(&command.as_sent(view)).filter(|_| fault.is_nothing().is_none());
-        if let Some((what, help)) = refused {
+        if let Some((what, help)) = scenario.system.refuses_command(&command.as_sent(view))
+            && fault.is_nothing().is_none()
+        {
             return Err(Invalid::new(place, what).help(help));
         }
         for mention in scenario.system.mentions_in_command(&command.words, &all) {

@@ -22,7 +22,10 @@ impl Away {
 
     /// What is done when they end.
     pub(super) fn leave(self, view: &View, targets: &[NodeIndex]) -> Vec<Action> {
-        let hosts = view.hosts_of(targets).into_iter().filter(|_| self.name_vanishes);
+        if !self.name_vanishes {
+            return Vec::new();
+        }
+        let hosts = view.hosts_of(targets).into_iter();
         hosts.filter_map(|host| view.ip_of(host)).map(Action::HideNames).collect()
     }
 

@@ -121,9 +121,9 @@ fn with_addresses(view: &View, words: &str) -> String {
         rest = &rest[piece.len()..];
         let is_port = rest.split_whitespace().next().is_some_and(|next| next.parse::<u16>().is_ok());
         let name = piece.trim_end();
-        match view.named(name).filter(|_| is_port) {
-            Some(node) => format!("{}{}", view.address(node).ip(), &piece[name.len()..]),
-            None => piece.to_owned(),
+        match view.named(name) {
+            Some(node) if is_port => format!("{}{}", view.address(node).ip(), &piece[name.len()..]),
+            _ => piece.to_owned(),
         }
     };
     words.split_inclusive(char::is_whitespace).map(replace).collect()

@@ -84,7 +84,7 @@ impl FaultKind for Disk {
         let start = |node: &NodeIndex| (well, Action::Start { node: *node, data: Data::Kept });
         let ends_processes = matches!(self.harm, DiskHarm::Failing | DiskHarm::FailingOnce | DiskHarm::Full);
         Plan {
-            later: targets.iter().filter(|_| ends_processes).map(start).collect(),
+            later: if ends_processes { targets.iter().map(start).collect() } else { Vec::new() },
             label,
             actions: targets.iter().map(|node| Action::Disk(*node, harm)).collect(),
             targets,

@@ -73,7 +73,10 @@ fn in_deployment(scenario: &File, place: &str) -> Option<(File, Place)> {
     let below = place.strip_prefix("system.")?;
     let system = scenario.value(locate::place(&scenario.text, "system")?)?;
     let name = system.get("from").unwrap_or(&system).as_str()?;
-    let deployment = scenario.beside(name).filter(|_| name.to_lowercase().ends_with(".json"))?;
+    if !name.to_lowercase().ends_with(".json") {
+        return None;
+    }
+    let deployment = scenario.beside(name)?;
     let place = locate::place(&deployment.text, below)?;
     Some((deployment, place))
 }

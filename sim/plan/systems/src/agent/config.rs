@@ -96,7 +96,7 @@ impl Config {
             health: self.health,
             routing: self.routing,
             rollout: self.rollout,
-            backup: self.backup.clone().filter(|_| cluster.store.is_some()),
+            backup: if cluster.store.is_some() { self.backup.clone() } else { None },
             least_privilege: self.least_privilege,
             quirks: self.quirks,
             cluster,

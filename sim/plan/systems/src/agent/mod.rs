@@ -127,7 +127,7 @@ impl Config {
             (KEEPER_PORT, Kind::Keeper),
         ];
         // A port that nobody dials is not open.
-        let ports = &ports[..ports.len() - usize::from(!self.options.lease.keeper_beside)];
+        let ports = if self.options.lease.keeper_beside { &ports[..] } else { &ports[..ports.len() - 1] };
         for (at, host) in machines.agents.iter().enumerate() {
             let shared = settings.clone();
             let id = NodeId(at as u8 + 1);
@@ -185,8 +185,10 @@ impl Config {
         let Some(host) = machines.disk else { return };
         let ports = [(DISK_PORT, Kind::Disk)];
         service(build, "shared-disk", host, &ports, settings, disk::SharedDisk::new);
-        let watched = machines.agents.iter().enumerate().filter(|_| self.options.slots.is_some());
-        for (at, host) in watched {
+        if self.options.slots.is_none() {
+            return;
+        }
+        for (at, host) in machines.agents.iter().enumerate() {
             let id = NodeId(at as u8 + 1);
             service(build, &format!("slot-{}", id.0), *host, &[], settings, move |settings| {
                 slots::SlotWatch::new(settings, id)

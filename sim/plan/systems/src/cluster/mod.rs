@@ -303,10 +303,11 @@ impl ClientConfig {
                 .filter(|age| !age.is_zero()),
             resends: self.resends.unwrap_or(base.resends),
             spares_appends: base.spares_appends && self.resends.is_none(),
-            // Who keeps connections on which an answer is late keeps them whatever the library does.
+            // `closes_on_timeout: false` overrides the library's own timeout.
             answer_timeout: match self.answer_timeout {
                 Some(span) => Some(span.0),
-                None => base.answer_timeout.filter(|_| self.closes_on_timeout != Some(false)),
+                None if self.closes_on_timeout == Some(false) => None,
+                None => base.answer_timeout,
             },
             ..base
         }

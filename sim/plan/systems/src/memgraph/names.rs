@@ -88,9 +88,12 @@ impl Config {
 
     /// Internal names of servers by their external ones, if coordinators tell clients the names of their own network.
     pub(super) fn inside_names(&self) -> BTreeMap<Address, Address> {
+        if !self.names.as_reached {
+            return BTreeMap::new();
+        }
         let pair =
             |name: String| (self.bolt(&name, Advertised::External), self.bolt(&name, Advertised::Internal));
-        self.servers().filter(|_| self.names.as_reached).map(pair).collect()
+        self.servers().map(pair).collect()
     }
 
     /// Whether the `at`-th client is in the cluster's own network.

@@ -45,7 +45,10 @@ impl Config {
 
     /// Names MAIN for clients, and adds the operator if there is one.
     pub(super) fn add_operator(&self, build: &mut Builder<Memgraph>, machines: &Machines) {
-        let Some(first) = machines.instances.first().filter(|_| self.is_standalone()) else { return };
+        if !self.is_standalone() {
+            return;
+        }
+        let Some(first) = machines.instances.first() else { return };
         let main = Resolution::Ip(*build.address(*first, BOLT_PORT).ip());
         build.names().everywhere(MAIN, main);
         let Some(settings) = self.operator else { return };

@@ -130,7 +130,10 @@ pub(super) fn only_modelled_options(options: &Options) -> Vec<&'static str> {
 pub(super) fn time_of(line: &str) -> Option<u32> {
     let mut parts =
         line.split_whitespace().nth(4)?.split([':', '.']).map_while(|part| part.parse::<u32>().ok());
-    let [hours, minutes, seconds, millis] = [parts.next()?, parts.next()?, parts.next()?, parts.next()?];
+    let hours = parts.next()?;
+    let minutes = parts.next()?;
+    let seconds = parts.next()?;
+    let millis = parts.next()?;
     Some(((hours * 60 + minutes) * 60 + seconds) * 1000 + millis)
 }
 

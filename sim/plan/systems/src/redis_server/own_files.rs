@@ -98,7 +98,8 @@ fn lines_of(text: &str, groups: &[String]) -> Vec<Line> {
         let mut words = words.clone();
         let mut renamed = None;
         let is_sentinels = words[0].eq_ignore_ascii_case("sentinel") && words.len() > 2;
-        let option = present_name(&words[..1 + usize::from(is_sentinels)].join(":"));
+        let name_length = if is_sentinels { 2 } else { 1 };
+        let option = present_name(&words[..name_length].join(":"));
         let has_group = names_group(&words);
         let ours =
             words.get(2).and_then(|name| groups.get(monitored.iter().position(|known| *known == name)?));
@@ -117,8 +118,8 @@ fn lines_of(text: &str, groups: &[String]) -> Vec<Line> {
         }
         let has_subject =
             has_group || ["client-output-buffer-limit", "rename-command"].contains(&option.as_str());
-        let (key, value) =
-            words.split_at((1 + usize::from(is_sentinels) + usize::from(has_subject)).min(words.len()));
+        let key_length = if has_subject { name_length + 1 } else { name_length };
+        let (key, value) = words.split_at(key_length.min(words.len()));
         let is_needed = option == "rename-command"
             && Needed::ALL
                 .iter()

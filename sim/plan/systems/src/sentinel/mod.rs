@@ -589,7 +589,7 @@ impl Config {
                 let is_again = !is_first.replace(false);
                 let node = DataNode::new(settings.clone(), me).of_shard(shard).closed(is_closed);
                 let node = node.addressed(announces, primary.clone());
-                let question = question.clone().filter(|_| is_again);
+                let question = if is_again { question.clone() } else { None };
                 Box::new(node.following_itself(is_again && follows_itself).asking(question, in_new_pods))
             });
             build.served_by(self.data_server(shard, me, place, follows, names));
@@ -717,10 +717,11 @@ impl Config {
             retry_max: or(client.retry_max, base.retry_max),
             retry_adds: base.retry_adds,
             connect_timeout: or(client.connect_timeout, base.connect_timeout),
-            // Who keeps connections on which an answer is late keeps them whatever the library does.
+            // `closes_on_timeout: false` overrides the library's own timeout.
             answer_timeout: match client.answer_timeout {
                 Some(span) => Some(span.0),
-                None => base.answer_timeout.filter(|_| client.closes_on_timeout != Some(false)),
+                None if client.closes_on_timeout == Some(false) => None,
+                None => base.answer_timeout,
             },
             resends: match client.resends {
                 Some(true) if base.resends == 0 => u32::MAX,

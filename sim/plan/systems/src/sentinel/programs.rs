@@ -86,8 +86,9 @@ impl Config {
         real.software.extend(haproxy.map(|haproxy| format!(" behind {haproxy}")));
         self.add_real_clients(&mut real, layout)?;
         for (places, announced) in [(&data, self.data.announce_ip), (&sentinels, self.announce_ip)] {
-            let stable = places.iter().filter(|_| announced == Announced::Stable);
-            real.deployment.services.extend(stable.map(|place| (place.address, place.host)));
+            if announced == Announced::Stable {
+                real.deployment.services.extend(places.iter().map(|place| (place.address, place.host)));
+            }
         }
         Ok(real)
     }

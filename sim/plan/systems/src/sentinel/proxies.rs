@@ -49,12 +49,14 @@ impl Config {
     ) -> Option<HostIndex> {
         let Some(Proxy::Haproxy(settings)) = self.proxy else { return None };
         let host = build.host("haproxy-1", "clients", "here");
-        let named = nodes.iter().zip(1..).filter(|_| settings.resolvers);
+
         let mut names: Vec<Arc<str>> = Vec::new();
-        for (node, number) in named {
-            let name = format!("data-{number}");
-            build.names().everywhere(&name, Resolution::Ip(*node.ip()));
-            names.push(name.into());
+        if settings.resolvers {
+            for (node, number) in nodes.iter().zip(1..) {
+                let name = format!("data-{number}");
+                build.names().everywhere(&name, Resolution::Ip(*node.ip()));
+                names.push(name.into());
+            }
         }
         let mut ports = vec![("haproxy-1", PORT_DATA, true)];
         if self.client.read_from_replicas {
