@@ -42,11 +42,11 @@ pub fn draft(
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
     set_paths(&mut config, &Path::to_owned);
-    let mut survey = config.surveyed().map_err(|why| not_started(&why, &project))?;
+    let mut discovered = config.surveyed().map_err(|why| not_started(&why, &project))?;
     let out = without_links(&inputs.out);
-    set_paths(&mut survey.config, &|path| seen_from(&out, path));
+    set_paths(&mut discovered.config, &|path| seen_from(&out, path));
     let hints = format!("{}: x-firedrill", project.hints_place);
-    let mut deployment = Draft::of_containers(ledger, survey.into(), &hints)?;
+    let mut deployment = Draft::of_containers(ledger, discovered.into(), &hints)?;
     account(&project, &request, &mut deployment);
     Ok(deployment)
 }
@@ -77,7 +77,7 @@ fn check_inputs(files: &[PathBuf], env_files: &[PathBuf], inputs: &Request) -> R
     Ok(())
 }
 
-/// Returns the error of a survey, with the parts of the input that may be its cause.
+/// Returns the error of a discovery, with the parts of the input that may be its cause.
 fn not_started(why: &str, project: &Project) -> Error {
     let omitted = project.not_honoured.iter().take(5).map(|item| format!("not simulated: {item}"));
     let notes = unset_variables(project).into_iter().chain(omitted).map(|text| format!("note: {text}"));

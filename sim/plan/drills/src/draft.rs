@@ -39,7 +39,7 @@ pub struct Draft {
     pub(crate) without_effect: Vec<(String, String)>,
     /// The standard drills that the deployment does not get. Making its files fills this in.
     pub(crate) omitted: Vec<Omission>,
-    /// The titles of those whose failures can still strike it.
+    /// The titles of those whose failures can still affect it.
     pub(crate) untested: Vec<String>,
     /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,

@@ -50,10 +50,10 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
     set_paths(&mut config, staging.path(), &Path::to_owned);
-    let mut survey = config.surveyed().map_err(Error::BadInput)?;
+    let mut discovered = config.surveyed().map_err(Error::BadInput)?;
     let out = without_links(&inputs.out);
-    set_paths(&mut survey.config, Path::new(COPIES), &|path| seen_from(&out, path));
-    let mut deployment = Draft::of_containers(ledger, survey.into(), "firedrill/hints")?;
+    set_paths(&mut discovered.config, Path::new(COPIES), &|path| seen_from(&out, path));
+    let mut deployment = Draft::of_containers(ledger, discovered.into(), "firedrill/hints")?;
     if stored.iter().any(|(name, _)| *name == STORED[1]) {
         deployment.piped.push((format!("{COPIES}/.gitignore"), format!("{}*\n", STORED[1])));
         deployment.notes.push(format!("git ignores {COPIES}/{}, which has the Secrets. Every run needs it, and `--update` writes it again", STORED[1]));

@@ -7,6 +7,7 @@
 //! 3. `folder` writes or updates the files, and a [`Report`] says what happened.
 
 mod catalog;
+mod caveats;
 mod changes;
 pub mod compose;
 mod containers;
@@ -27,7 +28,7 @@ mod quorum;
 mod read_profile;
 mod report;
 mod request;
-mod reservations;
+
 mod servers;
 mod size;
 mod sources;
@@ -167,7 +168,7 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     if !runs_containers {
         files.iter_mut().for_each(|(_, file)| ledger.secrets().hide_in_file(file));
     }
-    reservations::add(&mut files, &deployment, &unread, ledger.secrets())?;
+    caveats::add(&mut files, &deployment, &unread, ledger.secrets())?;
 
     let mut changes = if options.update {
         Changes::update(&options.out, &files, &deployment.copies, earlier.as_ref(), &replaced_metrics(given))?

@@ -76,7 +76,7 @@ impl Objectives {
 
     fn report_failover(self, deployment: &mut Draft, detection: u64) {
         let time = |ms: u64| text::ms(ms as f64);
-        self.report_whole(deployment);
+        self.report_recovery_terms(deployment);
         if detection >= self.recovery_ms()
             && deployment.model.as_ref().is_none_or(|model| !model.is_unwatched)
         {
@@ -88,10 +88,10 @@ impl Objectives {
         }
     }
 
-    /// Adds the terms on which the deployment counts as whole again.
-    fn report_whole(self, deployment: &mut Draft) {
+    /// Adds the terms on which the deployment counts as recovered.
+    fn report_recovery_terms(self, deployment: &mut Draft) {
         if deployment.model.is_none() && deployment.profile.whole_within.is_none() {
-            let within = text::ms(deployment.fit(self).whole_within() as f64);
+            let within = text::ms(deployment.fit(self).healthy_within() as f64);
             deployment.assumed.push(format!(
                 "the deployment must be whole again within {within} after a fault has ended (`firedrill manual whole` has the hints)"
             ));

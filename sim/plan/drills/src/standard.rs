@@ -74,7 +74,7 @@ impl Standard {
     }
 }
 
-/// Lets a fault begin when the deployment is whole again after the fault before.
+/// Lets a fault begin when the deployment has recovered from the fault before.
 pub fn when_whole(fault: &mut Value) {
     for fields in fault.as_object_mut().into_iter().flat_map(|kinds| kinds.values_mut()) {
         fields["at"] = json!({ "on": "whole", "plus": "1s" });
@@ -86,7 +86,7 @@ pub fn ms(span: u64) -> String {
     if span.is_multiple_of(1_000) { format!("{}s", span / 1_000) } else { format!("{span}ms") }
 }
 
-/// Returns a length for a story.
+/// Returns a length for a description.
 pub fn in_words(span: u64) -> String {
     match span {
         120_000.. if span.is_multiple_of(60_000) => format!("{} minutes", span / 60_000),

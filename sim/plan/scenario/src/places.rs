@@ -33,7 +33,7 @@ mod tests {
     use firedrill_protocols::contract::stream;
 
     /// What the target of a fault names, in a scenario with these places.
-    fn struck(places: &str, target: &str) -> Result<String, String> {
+    fn affected(places: &str, target: &str) -> Result<String, String> {
         let text = format!(
             r#"{{"name": "a", "system": {{"sentinel": {{}}}}, {places}, "faults": [{{"cut": {{"target": "{target}", "at": "20s"}}}}]}}"#
         );
@@ -53,7 +53,7 @@ mod tests {
             ("rack:data-3", "data-3"),
             ("zone:data-3", "data-3 sentinel-3"),
         ] {
-            assert_eq!(struck(racks, target).as_deref(), Ok(nodes), "{target}");
+            assert_eq!(affected(racks, target).as_deref(), Ok(nodes), "{target}");
         }
     }
 
@@ -71,7 +71,7 @@ mod tests {
                 "`data-2` is in another zone than `data-1`",
             ),
         ] {
-            let told = struck(places, target).expect_err(places);
+            let told = affected(places, target).expect_err(places);
             assert!(told.contains(said), "{told}");
         }
     }

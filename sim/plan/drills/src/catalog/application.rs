@@ -43,8 +43,8 @@ pub(super) const OF_MANAGED_DATABASE: Group = Group {
 };
 
 /// Plans a drill that may have this loss. Every drill of an application also gets the expectations about its checks.
-fn plan(fit: &Fit<'_>, story: &str, faults: Vec<Fault>, lasts: u64, loss: Loss) -> Plan {
-    let mut plan = fit.plan(story, faults, lasts, &[Expect::Recovery, fit.lost(loss)]);
+fn plan(fit: &Fit<'_>, description: &str, faults: Vec<Fault>, lasts: u64, loss: Loss) -> Plan {
+    let mut plan = fit.plan(description, faults, lasts, &[Expect::Recovery, fit.lost(loss)]);
     if fit.topology.managed.is_some() {
         // The state of a managed database is its provider's concern.
         plan.expect.retain(|expect| matches!(expect, Expect::Loses(_)));
@@ -109,14 +109,14 @@ const IDLE_DROPPED: Drill = Drill {
         let lasts = after + QUIET_BEYOND_MS;
         let servers = [fit.names(NodeRole::Data), fit.names(NodeRole::Arbiter), fit.proxies()].concat();
         let from = Target::Several(servers.into_iter().map(|name| fit.platform.alone(name)).collect());
-        let story = format!(
+        let description = format!(
             "No request comes for {}, and a gateway silently drops the connections that are idle for {}.",
             in_words(lasts),
             in_words(after)
         );
         let gateway =
             Idle::new(users(fit)?.to_string(), from.to_string(), Span::millis(after), fault::length(lasts));
-        Ok(plan(fit, &story, vec![gateway.starting(fit.start())], lasts, Loss::None))
+        Ok(plan(fit, &description, vec![gateway.starting(fit.start())], lasts, Loss::None))
     }),
 };
 
@@ -136,11 +136,11 @@ const NAME_SERVER_DOWN: Drill = Drill {
             fault::dns(&target, DnsHarm::Failing, lasts).starting(fit.after(0)),
             Reset::new(target.to_string()).starting(fit.after(1_000)),
         ];
-        let story = format!(
+        let description = format!(
             "The application's name server fails for {}, and its connections are reset meanwhile.",
             in_words(lasts)
         );
-        Ok(plan(fit, &story, faults, lasts, Loss::None))
+        Ok(plan(fit, &description, faults, lasts, Loss::None))
     }),
 };
 
@@ -154,10 +154,10 @@ const CONNECTIONS_RESET: Drill = Drill {
     on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let story = "All connections to the database are reset, as when a proxy fails over.";
+        let description = "All connections to the database are reset, as when a proxy fails over.";
         Ok(plan(
             fit,
-            story,
+            description,
             vec![Reset::new(database(fit)?.to_string()).starting(fit.start())],
             1_000,
             Loss::None,
@@ -176,8 +176,8 @@ const DATABASE_RESTART: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
-        let story = "The database restarts, as for a minor upgrade.";
-        Ok(plan(fit, story, vec![stop.starting(fit.start())], grace + RESTART_MS, Loss::None))
+        let description = "The database restarts, as for a minor upgrade.";
+        Ok(plan(fit, description, vec![stop.starting(fit.start())], grace + RESTART_MS, Loss::None))
     }),
 };
 
@@ -193,8 +193,8 @@ const DATABASE_AWAY: Drill = Drill {
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
-        let story = format!("The database is stopped for {}.", in_words(away));
-        Ok(plan(fit, &story, vec![stop.starting(fit.start())], grace.max(away), Loss::None))
+        let description = format!("The database is stopped for {}.", in_words(away));
+        Ok(plan(fit, &description, vec![stop.starting(fit.start())], grace.max(away), Loss::None))
     }),
 };
 
@@ -211,11 +211,11 @@ const START_WHILE_AWAY: Drill = Drill {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
         let restart = fault::crash(&users(fit)?, 1_000).starting(fit.after(away / 4));
-        let story = format!(
+        let description = format!(
             "The database is stopped for {}, and the application is restarted meanwhile.",
             in_words(away)
         );
-        Ok(plan(fit, &story, vec![stop.starting(fit.after(0)), restart], grace.max(away), Loss::None))
+        Ok(plan(fit, &description, vec![stop.starting(fit.after(0)), restart], grace.max(away), Loss::None))
     }),
 };
 
@@ -230,14 +230,14 @@ const PRIMARY_SILENT: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::Silent)?;
-        let story = format!(
+        let description = format!(
             "The primary falls silent for good, and its name moves to the standby {} later.",
             in_words(takes)
         );
         // The standby may lack the last writes, for which the application is not to blame.
         Ok(with_standby(
             fit,
-            plan(fit, &story, vec![failover.starting(fit.start())], takes, Loss::Failures(1)),
+            plan(fit, &description, vec![failover.starting(fit.start())], takes, Loss::Failures(1)),
         ))
     }),
 };
@@ -253,11 +253,14 @@ const PRIMARY_READ_ONLY: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
-        let story = format!(
+        let description = format!(
             "The primary stays up but turns read-only, and its name moves to the standby {} later.",
             in_words(takes)
         );
-        Ok(with_standby(fit, plan(fit, &story, vec![failover.starting(fit.start())], takes, Loss::None)))
+        Ok(with_standby(
+            fit,
+            plan(fit, &description, vec![failover.starting(fit.start())], takes, Loss::None),
+        ))
     }),
 };
 
@@ -279,10 +282,10 @@ const OLD_ANSWER: Drill = Drill {
             fault::dns(&users_and_witness(fit)?, DnsHarm::Stale, lasts).starting(fit.after(0)),
             Reset::new(database(fit)?.to_string()).starting(fit.after(takes + stale / 10)),
         ];
-        let story = format!(
+        let description = format!(
             "After a failover, the old primary returns read-only, and the name server keeps its address for {}.",
             in_words(stale)
         );
-        Ok(plan(fit, &story, faults, lasts, Loss::None))
+        Ok(plan(fit, &description, faults, lasts, Loss::None))
     }),
 };

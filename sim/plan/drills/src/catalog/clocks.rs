@@ -7,7 +7,7 @@ use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::model::ModelFacts;
-use crate::platform::{BEYOND_RECOVERY_MS, Strike, Victim};
+use crate::platform::{BEYOND_RECOVERY_MS, Injection, Victim};
 use crate::profile::millis;
 use crate::standard::in_words;
 
@@ -29,23 +29,24 @@ fn jump(fit: &Fit<'_>) -> u64 {
 fn ahead_and_behind(fit: &Fit<'_>, Victim { target, words }: Victim) -> Plan {
     let jump = jump(fit);
     let lasts = fit.long();
-    let story = format!(
+    let description = format!(
         "The clock of {words} is {} ahead for {}, and later as far behind.",
         in_words(jump),
         in_words(lasts)
     );
-    let step = |clock| fit.step(Strike::lasting(lasts, clock, String::new()), None);
+    let step = |clock| fit.step(Injection::lasting(lasts, clock, String::new()), None);
     let steps =
         vec![step(fault::clock_ahead(&target, jump, lasts)), step(fault::clock_behind(&target, jump, lasts))];
-    fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)])
+    fit.sequence(&description, steps, &[Recovery, fit.lost(Loss::None)])
 }
 
 fn ahead_and_back(fit: &Fit<'_>, Victim { target, words }: Victim) -> Plan {
     let jump = fit.long();
-    let story = format!("The clock of {words} is {0} ahead for {0}, and then jumps back.", in_words(jump));
+    let description =
+        format!("The clock of {words} is {0} ahead for {0}, and then jumps back.", in_words(jump));
     let ahead = fault::clock_ahead(&target, jump, jump).starting(fit.start());
     // Timers may wait until the clock has reached its former time again.
-    fit.plan(&story, vec![ahead], 2 * jump, &[Recovery, fit.lost(Loss::None)])
+    fit.plan(&description, vec![ahead], 2 * jump, &[Recovery, fit.lost(Loss::None)])
 }
 
 const CLOCK_JUMP: Drill = Drill {
@@ -86,16 +87,19 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let strike = fit.platform.power_off(&Victim::primary());
+        let injection = fit.platform.power_off(&Victim::primary());
         let delay = fit.objectives.first_detection_ms / 2;
         let target = Target::Several(
             [Target::Data].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
         );
         let clock = fault::clock_ahead(&target, jump(fit), fit.long());
-        let story =
-            format!("{} During the failover, other clocks jump {} ahead.", strike.story, in_words(jump(fit)));
-        let faults = vec![strike.fault.starting(fit.start()), clock.starting(at::after_start(delay))];
-        Ok(fit.plan(&story, faults, strike.lasts + delay, &[Recovery, fit.lost(Loss::Failures(1))]))
+        let description = format!(
+            "{} During the failover, other clocks jump {} ahead.",
+            injection.description,
+            in_words(jump(fit))
+        );
+        let faults = vec![injection.fault.starting(fit.start()), clock.starting(at::after_start(delay))];
+        Ok(fit.plan(&description, faults, injection.lasts + delay, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -114,19 +118,20 @@ const CLOCK_DRIFT: Drill = Drill {
         let lead = millis(fit.profile.round) + 2_000;
         let lasts = lead + isolation.lasts;
         let slow = fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts);
-        let (mut faults, story) = if fit.model.is_some() {
-            let story = format!(
+        let (mut faults, description) = if fit.model.is_some() {
+            let description = format!(
                 "The primary's clock runs 8 % slow, and it is cut off with one client for {}.",
                 in_words(isolation.lasts)
             );
-            (vec![slow.starting(fit.start())], story)
+            (vec![slow.starting(fit.start())], description)
         } else {
             // Drifts add up, and the primary is among the servers.
             let fast = fault::clock_drift(&fit.servers(), DRIFT_PPM, lasts);
-            let story = format!("The primary's clock runs 8 % slower than the others. {}", isolation.story);
-            (vec![fast.starting(fit.start()), slow.starting(at::after_start(0))], story)
+            let description =
+                format!("The primary's clock runs 8 % slower than the others. {}", isolation.description);
+            (vec![fast.starting(fit.start()), slow.starting(at::after_start(0))], description)
         };
         faults.push(isolation.fault.starting(at::after_start(lead)));
-        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
     }),
 };

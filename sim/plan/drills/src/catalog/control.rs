@@ -25,8 +25,8 @@ const UNSAFE_SETTINGS: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let risk = fit.unsafe_settings()?;
-        // Such a deployment may never be whole again, so nothing can wait for that.
-        let once = Fit { strikes_once: true, ..Fit::new(fit.topology, fit.profile, fit.objectives) };
+        // Such a deployment may never recover, so nothing can wait for that.
+        let once = Fit { has_one_victim: true, ..Fit::new(fit.topology, fit.profile, fit.objectives) };
         let plans = super::find(&risk.drill).and_then(|entry| entry.plans(&once).ok()).unwrap_or_default();
         let own = plans.into_iter().find(|(name, _)| *name == risk.drill);
         let (_, mut plan) = own.ok_or("the drill that `unsafe_settings` changes does not apply")?;

@@ -8,7 +8,7 @@ use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
 use crate::model::{DiskTest, ModelFacts, ModelKind};
 use crate::platform::models::{LATEST_START_MS, Models};
-use crate::platform::{Strike, Victim};
+use crate::platform::{Injection, Victim};
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_scenario::Span;
 use firedrill_scenario::faults::DiskHarm;
@@ -27,24 +27,24 @@ pub(super) const SLOW_DISK: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
-        let (lasts, story, outage) = match fit.model.map(ModelFacts::disk_test) {
+        let (lasts, description, outage) = match fit.model.map(ModelFacts::disk_test) {
             Some(DiskTest::SlowFailover) => return Ok(slow_failover(fit, fit.models()?)),
             Some(DiskTest::SlowRestart) => return Ok(slow_restart(fit, fit.models()?.facts)),
             Some(_) => {
-                let story = "Each sync of the primary's disk takes 200 ms longer for half a minute.";
-                (30_000, story.to_owned(), Recovery)
+                let description = "Each sync of the primary's disk takes 200 ms longer for half a minute.";
+                (30_000, description.to_owned(), Recovery)
             }
             None => {
-                let story = format!(
+                let description = format!(
                     "Each sync of the disk of {words} takes 200 ms longer for {}.",
                     in_words(fit.long())
                 );
-                (fit.long(), story, RecoveryWithin(fit.pause()))
+                (fit.long(), description, RecoveryWithin(fit.pause()))
             }
         };
         let slow = fault::disk(&target, DiskHarm::Slow(Span::millis(200)), lasts);
-        let strike = Strike::lasting(lasts, slow, format!("{story} No failover should follow."));
-        Ok(fit.once(strike, fit.repair("slow-disk"), &[outage, NoFailover, fit.lost(Loss::None)]))
+        let injection = Injection::lasting(lasts, slow, format!("{description} No failover should follow."));
+        Ok(fit.once(injection, fit.repair("slow-disk"), &[outage, NoFailover, fit.lost(Loss::None)]))
     }),
 };
 
@@ -59,19 +59,20 @@ pub(super) const DISK_FULL: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
-        let (lasts, story, loss) = match fit.model.map(ModelFacts::disk_test) {
+        let (lasts, description, loss) = match fit.model.map(ModelFacts::disk_test) {
             Some(DiskTest::FailedSnapshot { due_s }) => {
-                let story = "The primary's disk is full until after the next snapshot is due. A server that cannot write it refuses writes.";
-                ((due_s + 60) * 1_000, story.to_owned(), Loss::None)
+                let description = "The primary's disk is full until after the next snapshot is due. A server that cannot write it refuses writes.";
+                ((due_s + 60) * 1_000, description.to_owned(), Loss::None)
             }
             _ => {
-                let story = format!("The disk of {words} has no free space for {}.", in_words(fit.long()));
-                (fit.long(), story, Loss::Failures(1))
+                let description =
+                    format!("The disk of {words} has no free space for {}.", in_words(fit.long()));
+                (fit.long(), description, Loss::Failures(1))
             }
         };
-        let strike = Strike::lasting(lasts, fault::disk(&target, DiskHarm::Full, lasts), story);
+        let injection = Injection::lasting(lasts, fault::disk(&target, DiskHarm::Full, lasts), description);
         // A server may refuse only the writes that need a new block, so the first refusal can come late.
-        let mut plan = fit.once(strike, fit.repair("disk-full"), &[Recovery, fit.lost(loss)]);
+        let mut plan = fit.once(injection, fit.repair("disk-full"), &[Recovery, fit.lost(loss)]);
         if let Some(words) = &fit.profile.burst {
             plan.faults.insert(1, fault::follow_up(words).starting(fit.after(500)));
         }
@@ -92,9 +93,10 @@ pub(super) const DISK_HANGS: Drill = Drill {
         let primary = fit.primary();
         let lasts = fit.long();
         let disk = fit.platform.part_of(&primary, "disk");
-        let story = format!("The {disk} hangs for {}, while its process runs on.", in_words(lasts));
-        let strike = Strike::lasting(lasts, fault::disk(&primary.target, DiskHarm::Stuck, lasts), story);
-        Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
+        let description = format!("The {disk} hangs for {}, while its process runs on.", in_words(lasts));
+        let injection =
+            Injection::lasting(lasts, fault::disk(&primary.target, DiskHarm::Stuck, lasts), description);
+        Ok(fit.once(injection, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -111,19 +113,19 @@ fn slow_failover(fit: &Fit<'_>, models: Models<'_>) -> Plan {
         ModelKind::Cluster => "Nodes save nodes.conf before they vote or take over",
         _ => "Sentinels save their file before they vote, so votes split more often",
     };
-    let story =
+    let description =
         format!("The primary's process is killed while each sync of all disks takes 200 ms longer. {waits}.");
     // After a split vote, sentinels wait twice `failover-timeout`, and the primary must not be back before that.
     let down = if models.facts.has_sentinels() { models.gone() } else { fit.long() };
     let faults = vec![all_disks_slow(200, down), fault::crash(&Target::Primary, down).starting(fit.start())];
-    fit.plan(&story, faults, down, &[Recovery, fit.lost(Loss::Failures(1))])
+    fit.plan(&description, faults, down, &[Recovery, fit.lost(Loss::Failures(1))])
 }
 
 /// Plans [`DiskTest::SlowRestart`].
 fn slow_restart(fit: &Fit<'_>, model: &ModelFacts) -> Plan {
-    let story = "All processes are killed and started again while each sync of all disks takes 500 ms longer. The coordinators sync their \
+    let description = "All processes are killed and started again while each sync of all disks takes 500 ms longer. The coordinators sync their \
                  votes and their log before MAIN takes writes again.";
     let kill = fault::crash(&Target::all(&model.servers()), RESTART_MS);
     let faults = vec![all_disks_slow(500, fit.recovery), kill.starting(fit.start())];
-    fit.plan(story, faults, fit.recovery, &[Recovery, fit.lost(Loss::None)])
+    fit.plan(description, faults, fit.recovery, &[Recovery, fit.lost(Loss::None)])
 }

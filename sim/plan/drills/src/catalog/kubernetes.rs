@@ -8,7 +8,7 @@ use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::Fit;
 use crate::platform::kubernetes::DELETE;
-use crate::platform::{Reason, Strike};
+use crate::platform::{Injection, Reason};
 use crate::standard::in_words;
 use firedrill_scenario::faults::DnsHarm;
 
@@ -33,9 +33,9 @@ fn command(fit: &Fit<'_>, words: &str) -> Fault {
 }
 
 /// Deletes the primary's pod, and leaves time for a failover as well.
-fn deletion(fit: &Fit<'_>) -> Result<Strike, Reason> {
+fn deletion(fit: &Fit<'_>) -> Result<Injection, Reason> {
     let cluster = fit.cluster()?;
-    Ok(Strike {
+    Ok(Injection {
         lasts: fit.recovery + cluster.stopping() + cluster.start(),
         ..fit.platform.stop(&fit.primary())
     })
@@ -65,13 +65,13 @@ const POD_FORCE_DELETED: Drill = Drill {
     on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let story = format!(
+        let description = format!(
             "The {} is deleted by force, so its successor starts without waiting for its end.",
             fit.primary().own("pod")
         );
         let delete = fault::command(&fit.primary().target, &format!("{DELETE} pod $POD --force"));
-        let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), delete, story);
-        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
+        let injection = Injection::lasting(fit.recovery + fit.cluster()?.start(), delete, description);
+        Ok(fit.once(injection, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -91,12 +91,12 @@ const NODE_DRAINED: Drill = Drill {
         let back = "kubectl uncordon --selector kubernetes.io/os; tail -n 1 drain.log; grep -q ' drained$' drain.log";
         // The node takes pods again only after the time for a failover, because a local volume keeps the pod from moving.
         let back = fault::follow_up(back).starting(fit.after(fit.recovery + fit.cluster()?.stopping()));
-        let story = format!(
+        let description = format!(
             "The {} is drained within the disruption budgets, and later accepts pods again.",
             fit.primary().own("node")
         );
         Ok(fit.plan(
-            &story,
+            &description,
             vec![command(fit, drain), back],
             deletion(fit)?.lasts,
             &[Recovery, fit.lost(Loss::None)],
@@ -155,13 +155,13 @@ const API_SERVER_DOWN: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let lasts = fit.platform.outage();
-        let story = format!(
+        let description = format!(
             "The API server answers no request for {}. Clients should not notice it.",
             in_words(lasts)
         );
         let fault = fault::pause(&Target::named("kube-apiserver"), lasts).starting(fit.start());
         Ok(fit.plan(
-            &story,
+            &description,
             vec![fault],
             lasts,
             &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
@@ -180,10 +180,10 @@ const DNS_DOWN: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let cluster = fit.cluster()?;
-        let Strike { fault: delete, lasts, .. } = deletion(fit)?;
+        let Injection { fault: delete, lasts, .. } = deletion(fit)?;
         require(cluster.pods.uses_dns, "no pod has looked a name up")?;
         let outage = fault::dns(&Target::all(&cluster.pods.nodes), DnsHarm::Failing, lasts);
-        let story = format!(
+        let description = format!(
             "The {} is deleted while the look-ups of all pods fail for {}.",
             fit.primary().own("pod"),
             in_words(lasts)
@@ -191,7 +191,7 @@ const DNS_DOWN: Drill = Drill {
         // A start script that has failed meanwhile is in its back-off.
         let lasts = lasts + fit.recovery + cluster.start();
         Ok(fit.plan(
-            &story,
+            &description,
             vec![outage.starting(fit.start()), delete.starting(fit.start())],
             lasts,
             &[Recovery, fit.lost(Loss::None)],

@@ -47,8 +47,8 @@ fn separate_arbiters(fit: &Fit<'_>) -> Option<Victim> {
     (!separate.is_empty()).then(|| Victim::new(Target::all(&separate), &words))
 }
 
-fn plan(fit: &Fit<'_>, story: &str, link: Cut, lasts: u64, outage: Expect) -> Plan {
-    fit.plan(story, vec![link.starting(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
+fn plan(fit: &Fit<'_>, description: &str, link: Cut, lasts: u64, outage: Expect) -> Plan {
+    fit.plan(description, vec![link.starting(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
 }
 
 const PARTIAL_CUT: Drill = Drill {
@@ -69,14 +69,14 @@ const PARTIAL_CUT: Drill = Drill {
         let client = if with_client { " One client cannot reach the former either." } else { "" };
         let cut = |Victim { target, words }: Victim| {
             let length = in_words(lasts);
-            let story = match fit.model {
+            let description = match fit.model {
                 Some(_) => format!("For {length}, {words} and one client cannot reach {}.", primary.words),
                 None => {
                     format!("The network fails for {length} between {} and {words}.{client}", primary.words)
                 }
             };
             let link = fit.link(target, primary.target.clone(), lasts);
-            plan(fit, &story, Cut { with_clients: with_client.into(), ..link }, lasts, Recovery)
+            plan(fit, &description, Cut { with_clients: with_client.into(), ..link }, lasts, Recovery)
         };
         let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1)
             .then(|| cut(Victim::new(Target::Replicas, "all replicas")).named(Some("replicas")));
@@ -103,9 +103,9 @@ const ONE_WAY_CUT: Drill = Drill {
                 if has_lease && direction == Direction::Inbound { millis(fit.profile.round) } else { 0 };
             let lasts = fit.long() + renewal;
             let outage = RecoveryWithin(fit.objectives.recovery_ms() + renewal);
-            let story = format!("For {}, {words} {what}.", in_words(lasts));
+            let description = format!("For {}, {words} {what}.", in_words(lasts));
             let link = Cut { direction, ..fit.link(target.clone(), fit.servers(), lasts) };
-            plan(fit, &story, link, lasts, outage)
+            plan(fit, &description, link, lasts, outage)
         };
         if fit.model.is_some() {
             return Ok(vec![cut(Direction::Inbound, "receives nothing from the other members")]);
@@ -140,7 +140,7 @@ const FLAPPING_LINK: Drill = Drill {
                 format!(", and works for {} in between", in_words(up)),
             ),
         };
-        let story = format!(
+        let description = format!(
             "The link between {} and {} fails {times} times for {}{pause}.",
             primary.words,
             other.words,
@@ -148,6 +148,6 @@ const FLAPPING_LINK: Drill = Drill {
         );
         let link = fit.link(other.target, primary.target, down);
         let flaps = Cut { times: times as u32, every: Some(Span::millis(down + up)), ..link };
-        Ok(plan(fit, &story, flaps, times * (down + up), Recovery))
+        Ok(plan(fit, &description, flaps, times * (down + up), Recovery))
     }),
 };

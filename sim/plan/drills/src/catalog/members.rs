@@ -1,4 +1,4 @@
-//! Lists the drills that strike other members than the primary, or all members at once.
+//! Lists the drills that affect other members than the primary, or all members at once.
 
 use super::Planner::{One, Variants};
 use super::needs::require;
@@ -8,7 +8,7 @@ use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::model::{DiskTest, ModelFacts};
-use crate::platform::{Reason, Strike, Victim};
+use crate::platform::{Injection, Reason, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_scenario::faults::Reset;
@@ -61,16 +61,16 @@ pub(super) fn kinds_of_replicas<'a>(fit: &Fit<'a>) -> Vec<(Option<&'a str>, Vict
 }
 
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
-    let story = fit.platform.power_off(victim).story;
-    fit.sequence(&story, vec![fit.power_loss(victim)], &[Recovery, fit.lost(Loss::Failures(1))])
+    let description = fit.platform.power_off(victim).description;
+    fit.sequence(&description, vec![fit.power_loss(victim)], &[Recovery, fit.lost(Loss::Failures(1))])
 }
 
 /// Plans the loss of a replica of Memgraph, for which its primary may wait.
 fn unnoticed_loss(fit: &Fit<'_>) -> Plan {
-    let story = "The machine of a replica loses power. Clients should not notice it.";
+    let description = "The machine of a replica loses power. Clients should not notice it.";
     let down = 30_000;
     let lost = fault::host_crash(&Target::named("data-2"), down).starting(fit.start());
-    fit.plan(story, vec![lost], down, &[RecoveryWithin(1_000), NoFailover, fit.lost(Loss::None)])
+    fit.plan(description, vec![lost], down, &[RecoveryWithin(1_000), NoFailover, fit.lost(Loss::None)])
 }
 
 pub(super) const REPLICA_LOST: Drill = Drill {
@@ -182,13 +182,13 @@ const COORDINATOR_DOWN: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let target = fit.profile.coordinator.as_deref().map_or(Target::Arbiters, Target::named);
-        let story = format!(
+        let description = format!(
             "All processes that decide on failovers are down for {}. Clients should not notice it.",
             in_words(fit.long())
         );
-        let strike = Strike::lasting(fit.long(), fault::crash(&target, fit.long()), story);
+        let injection = Injection::lasting(fit.long(), fault::crash(&target, fit.long()), description);
         Ok(fit.once(
-            strike,
+            injection,
             fit.repair("coordinator-down"),
             &[RecoveryWithin(fit.pause()), fit.lost(Loss::None)],
         ))
@@ -214,8 +214,13 @@ const PROXY_LOST: Drill = Drill {
             true => [Recovery, fit.lost(Loss::Failures(1)), OneHolder],
             false => [Recovery, fit.lost(Loss::None), OneHolder],
         };
-        let strike = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
-        Ok(fit.in_turn("proxy", proxies.into_iter().map(strike).collect(), fit.repair("proxy-lost"), &expect))
+        let injection = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
+        Ok(fit.in_turn(
+            "proxy",
+            proxies.into_iter().map(injection).collect(),
+            fit.repair("proxy-lost"),
+            &expect,
+        ))
     }),
 };
 
@@ -229,14 +234,19 @@ const PROXY_KILLED: Drill = Drill {
     on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let story = format!(
+        let description = format!(
             "The process of a proxy is killed and stays down for {}, while its machine runs on.",
             in_words(fit.long())
         );
-        let strike =
-            |name| Strike::lasting(fit.long(), fault::crash(&Target::named(name), fit.long()), story.clone());
-        let strikes = fit.proxies().into_iter().map(strike).collect();
-        Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(Loss::None)]))
+        let injection = |name| {
+            Injection::lasting(
+                fit.long(),
+                fault::crash(&Target::named(name), fit.long()),
+                description.clone(),
+            )
+        };
+        let injections = fit.proxies().into_iter().map(injection).collect();
+        Ok(fit.in_turn("proxy", injections, fit.repair("proxy-killed"), &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -275,12 +285,12 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
             Reset::new(Target::all(&fit.members()).to_string()).starting(at::time(expired)),
             fault::follow_up_on_each(&Target::Same, words).starting(at::time(expired + RENEWED_AFTER_MS)),
         ];
-        let story = format!(
+        let description = format!(
             "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",
             in_words(RENEWED_AFTER_MS)
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
-        let plan = fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
+        let plan = fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
         Ok(Plan { tags: &["certificate-expires"], ..plan })
     }),
 };

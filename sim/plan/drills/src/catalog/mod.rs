@@ -234,7 +234,7 @@ pub(crate) fn select_for_model(fit: &Fit<'_>) -> Vec<(String, Plan)> {
     }
     let mut plans = Vec::from_iter(all_entries().flat_map(|entry| entry.plans(fit)).flatten());
     for (_, plan) in plans.iter_mut().filter(|(_, plan)| !plan.has_side_effects) {
-        models.add_side_effects(&mut plan.faults, &mut plan.story);
+        models.add_side_effects(&mut plan.faults, &mut plan.description);
     }
     plans.compact_sort_by_key(|(name, _)| models::place(models.facts, name));
     plans
@@ -246,7 +246,7 @@ impl Selection {
     }
 }
 
-/// Returns the titles of the failures that can strike this deployment, although it gets no drill for them. A group stands for all its drills.
+/// Returns the titles of the failures that can affect this deployment, although it gets no drill for them. A group stands for all its drills.
 pub(crate) fn untested(fit: &Fit<'_>) -> Vec<String> {
     let mut titles = Vec::from_iter(entries().filter_map(|entry| {
         let unmet = Vec::from_iter(entry.all_needs().filter(|need| need.check(fit).is_err()));

@@ -63,13 +63,13 @@ const SHORT_STALL: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let lasts = (fit.objectives.first_detection_ms / 2).clamp(USUAL_STALL_MS, SHORT_MS);
-        let story = format!(
+        let description = format!(
             "The primary stops for {}, as in a live migration or a slow command. No failover should follow.",
             in_words(lasts)
         );
         let stall = fault::pause(&Target::Primary, lasts).starting(fit.start());
         Ok(fit.plan(
-            &story,
+            &description,
             vec![stall],
             lasts,
             &[RecoveryWithin(lasts + 1_000), NoFailover, fit.lost(Loss::None)],
@@ -90,7 +90,7 @@ const ROLLING_UPGRADE: Drill = Drill {
         let models = fit.models()?;
         let (mut rollout, outage) = models.rollout();
         if !models.facts.is_memgraph() {
-            rollout.story += " All have the same release before and after: a server of a lower one cannot copy from a higher one.";
+            rollout.description += " All have the same release before and after: a server of a lower one cannot copy from a higher one.";
         }
         Ok(fit.procedure(rollout, &[RecoveryWithin(outage), fit.lost(Loss::None)]))
     }),
@@ -112,7 +112,7 @@ const POD_LOST: Drill = Drill {
     plan: One(|fit| {
         let models = fit.models()?;
         let back = models.quick_return();
-        let story = format!(
+        let description = format!(
             "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there {} later. What \
              the pod had stored is lost with it.",
             in_words(back)
@@ -123,7 +123,7 @@ const POD_LOST: Drill = Drill {
             ..fault::crash(&Target::Primary, back)
         };
         Ok(fit.plan(
-            &story,
+            &description,
             vec![eviction.starting(fit.start())],
             fit.recovery,
             &[Recovery, fit.lost(Loss::None)],
@@ -141,8 +141,8 @@ const ROUTING_TABLE_EXPIRES: Drill = Drill {
     on_models: OnModels::If(|model| model.has_clients_outside),
     evidence: &[],
     plan: One(|fit| {
-        let story = "Nothing fails, but clients need a new routing table, as they do every 5 minutes.";
-        Ok(fit.plan(story, Vec::new(), 250_000, &[RecoveryWithin(5_000), fit.lost(Loss::None)]))
+        let description = "Nothing fails, but clients need a new routing table, as they do every 5 minutes.";
+        Ok(fit.plan(description, Vec::new(), 250_000, &[RecoveryWithin(5_000), fit.lost(Loss::None)]))
     }),
 };
 
@@ -163,12 +163,12 @@ const PODS_START_TOGETHER: Drill = Drill {
         let model = fit.models()?.facts;
         let back = ALL_DOWN_MS + model.unseen_ms();
         let lasts = back + fit.recovery + 10_000;
-        let mut story = "All pods end at the same moment and start together, as after a restart of the whole Kubernetes cluster."
+        let mut description = "All pods end at the same moment and start together, as after a restart of the whole Kubernetes cluster."
             .to_owned();
         let mut restart = fault::terminate(&Target::all(&model.servers()), 10_000, back);
         if model.loses_volumes {
             restart.data = Keeps::VolumeLost;
-            story += " What they had stored is lost with them.";
+            description += " What they had stored is lost with them.";
         }
         // With a start script, the model can only show that the servers themselves would come together. The script decides whether
         // they get the chance.
@@ -182,7 +182,7 @@ const PODS_START_TOGETHER: Drill = Drill {
         Ok(Plan {
             not_simulated: model.start_script.iter().map(depends).collect(),
             has_side_effects: true,
-            ..fit.plan(&story, vec![restart.starting(fit.start())], lasts, &expect)
+            ..fit.plan(&description, vec![restart.starting(fit.start())], lasts, &expect)
         })
     }),
 };

@@ -1,4 +1,4 @@
-//! Lists the drills that strike the primary.
+//! Lists the drills that affect the primary.
 
 use super::Planner::{One, Variants};
 use super::{Drill, Evidence, Group, Need, OnModels, Topic, disks};
@@ -8,7 +8,7 @@ use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
 use crate::model::ModelFacts;
 use crate::platform::models::SENTINEL_FAILOVER;
-use crate::platform::{Strike, Victim};
+use crate::platform::{Injection, Victim};
 use crate::profile::{Switchover, millis};
 use crate::standard::{SHORT_MS, in_words};
 use firedrill_deployments::topology::Route;
@@ -37,10 +37,10 @@ pub(super) const GROUP: Group = Group {
     ],
 };
 
-/// Strikes the primary, which must then rejoin its cluster.
-fn take_out(fit: &Fit<'_>, drill: &str, strike: &dyn Fn(&Victim) -> Strike, expect: &[Expect]) -> Plan {
-    let strikes = fit.possible_primaries().iter().map(strike).collect();
-    fit.in_turn("data node", strikes, fit.rejoin(drill), expect)
+/// Takes the primary out, which must then rejoin its cluster.
+fn take_out(fit: &Fit<'_>, drill: &str, inject: &dyn Fn(&Victim) -> Injection, expect: &[Expect]) -> Plan {
+    let injections = fit.possible_primaries().iter().map(inject).collect();
+    fit.in_turn("data node", injections, fit.rejoin(drill), expect)
 }
 
 const PROCESS_KILLED: Drill = Drill {
@@ -89,12 +89,12 @@ const LONG_OUTAGE: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let down = millis(fit.profile.long_outage);
-        let story = format!("The primary's machine loses power for {}.", in_words(down));
-        let strike = Strike::lasting(down, fault::host_crash(&Target::Primary, down), story);
+        let description = format!("The primary's machine loses power for {}.", in_words(down));
+        let injection = Injection::lasting(down, fault::host_crash(&Target::Primary, down), description);
         let repair = fit.repair("long-outage").or(fit.rejoin("machine-lost"));
         Ok(Plan {
             load: Load::Sparse(1_000),
-            ..fit.once(strike, repair, &[Recovery, fit.lost(Loss::Failures(1))])
+            ..fit.once(injection, repair, &[Recovery, fit.lost(Loss::Failures(1))])
         })
     }),
 };
@@ -111,12 +111,12 @@ const FROZEN: Drill = Drill {
     plan: One(|fit| {
         let lasts = fit.long();
         let freeze = |victim: &Victim| {
-            let story = format!(
+            let description = format!(
                 "The {} freezes for {}, which is longer than a failover takes.",
                 fit.platform.part_of(victim, "process"),
                 in_words(lasts)
             );
-            Strike::lasting(lasts, fault::pause(&victim.target, lasts), story)
+            Injection::lasting(lasts, fault::pause(&victim.target, lasts), description)
         };
         Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
@@ -133,8 +133,8 @@ const LONG_CUT: Drill = Drill {
     on_models: OnModels::All,
     evidence: &[Evidence::Writer],
     plan: Variants(|fit| {
-        let cut = |strike: &dyn Fn(&Victim) -> Strike| {
-            take_out(fit, "long-cut", strike, &[Recovery, fit.lost(Loss::Isolation)])
+        let cut = |inject: &dyn Fn(&Victim) -> Injection| {
+            take_out(fit, "long-cut", inject, &[Recovery, fit.lost(Loss::Isolation)])
         };
         // Without a replica, there is no successor beside which a writer could do harm.
         let usual =
@@ -161,13 +161,13 @@ const SHORT_CUT: Drill = Drill {
         let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, longest);
         // A model has no profile with a pause. TCP doubles its timeouts, so it may send again only as long after the cut as that lasted.
         let outage = if fit.model.is_some() { 2 * lasts + 1_500 } else { fit.pause() };
-        let story = format!(
+        let description = format!(
             "The network around {words} and one client fails for {}. No failover should follow.",
             in_words(lasts)
         );
-        let strike = Strike::lasting(lasts, fault::cut_with_client(&target, lasts), story);
+        let injection = Injection::lasting(lasts, fault::cut_with_client(&target, lasts), description);
         Ok(fit.once(
-            strike,
+            injection,
             fit.repair("short-cut"),
             &[RecoveryWithin(outage), NoFailover, fit.lost(Loss::None)],
         ))
@@ -192,15 +192,15 @@ const SWITCHOVER: Drill = Drill {
             }
             _ => (fit.primary().target, fit.switchover()?, Loss::None),
         };
-        let strike = Strike {
+        let injection = Injection {
             fault: fault::command(&target, words).into(),
-            story: "An operator hands the primary's role to a replica.".to_owned(),
+            description: "An operator hands the primary's role to a replica.".to_owned(),
             down: Some(0),
             // A run of a model has a fixed length, and does not wait until the deployment has recovered.
             lasts: if fit.model.is_some() { fit.recovery } else { millis(fit.profile.round) },
         };
         Ok(fit.once(
-            strike,
+            injection,
             fit.repair("switchover"),
             &[
                 if matches!(loss, Loss::None) { RecoveryWithin(fit.pause()) } else { Recovery },
@@ -247,16 +247,16 @@ const VOLUME_LOST: Drill = Drill {
     plan: One(|fit| {
         let victims = fit.possible_primaries();
         let repair = fit.rejoin("volume-lost");
-        let mut strikes =
+        let mut injections =
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
-        let is_command = matches!(strikes[0].fault, Fault::Command(_));
+        let is_command = matches!(injections[0].fault, Fault::Command(_));
         // Only the first fault has a known time, which the repair of a deleted pod needs.
         if is_command && repair.is_some() {
-            strikes.truncate(1);
+            injections.truncate(1);
         }
         // The primary of a model is back before a failover, so only the copying of its empty data set can lose a write.
         let loss = if fit.model.is_some() { Loss::None } else { Loss::Failures(1) };
-        Ok(fit.in_turn("data node", strikes, repair, &[Recovery, fit.lost(loss)]))
+        Ok(fit.in_turn("data node", injections, repair, &[Recovery, fit.lost(loss)]))
     }),
 };
 
@@ -273,16 +273,16 @@ const MANAGER_HANGS: Drill = Drill {
     plan: One(|fit| {
         let program = fit.manager()?.to_owned();
         let lasts = fit.long();
-        let mut story =
+        let mut description =
             format!("On the primary, {program} hangs for {}, while the database runs on.", in_words(lasts));
         let hang = Hang::new(Target::Primary.to_string(), program, fault::length(lasts));
         let mut faults = vec![hang.starting(fit.start())];
         if fit.topology.route == Route::Direct {
             let link = Cut { with_clients: 1, ..fit.link(Target::Client, Target::Primary, lasts) };
             faults.push(link.starting(at::after_start(0)));
-            story += " One client looks for another primary.";
+            description += " One client looks for another primary.";
         }
         // A replica gets all writes until its promotion, so only the time with two primaries can lose more than a failure does.
-        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]))
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };

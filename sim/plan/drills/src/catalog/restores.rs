@@ -30,7 +30,7 @@ fn cycle(fit: &Fit<'_>) -> Result<u64, Reason> {
 }
 
 /// Plans the restore of the latest state, or of the state at the time `point`.
-fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
+fn plan(fit: &Fit<'_>, description: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
     let restore = fit.restore()?;
     let cycle = cycle(fit)?;
     // A job that has stopped after its first backup must have missed two, and each seed meets another moment of the cycle.
@@ -68,7 +68,7 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
     Ok(Plan {
         load: Load::Sparse(restore.pause_ms()),
         ..fit.plan(
-            story,
+            description,
             faults,
             until + COMMANDS_WITHIN_MS + fit.rebuild() + fit.topology.size.restore_time().as_millis() as u64,
             &expect,
@@ -78,10 +78,10 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
 
 /// Plans a restore after a failure of this length, which begins in the middle of the first cycle.
 fn after(fit: &Fit<'_>, what: &str, failure: Option<(Fault, u64)>) -> Result<Plan, Reason> {
-    let story =
+    let description =
         format!("After {what}, all data nodes lose their volumes, and an operator restores the backup.");
     let start = fit.after(cycle(fit)? / 2);
-    plan(fit, &story, failure.map(|(fault, lasts)| (fault.starting(start), lasts)), None)
+    plan(fit, &description, failure.map(|(fault, lasts)| (fault.starting(start), lasts)), None)
 }
 
 const RESTORE: Drill = Drill {
@@ -109,11 +109,11 @@ const LATE: Drill = Drill {
     plan: One(|fit| {
         require(fit.platform.destroy_command().is_none(), "Kubernetes starts new data nodes at once")?;
         let wait = (10 * cycle(fit)?).min(86_400_000);
-        let story = format!(
+        let description = format!(
             "All data nodes lose their volumes, and an operator restores the backup only after {}.",
             in_words(wait)
         );
-        let mut plan = plan(fit, &story, None, None)?;
+        let mut plan = plan(fit, &description, None, None)?;
         if let Some(Fault::Restore(disaster)) = plan.faults.last_mut() {
             disaster.delay = Some(Span::millis(wait));
             disaster.calculated = None;
@@ -185,10 +185,10 @@ const AFTER_CRASH: Drill = Drill {
         let from = fit.latest_start();
         let lasts = 2 * cycle(fit)?;
         let crash = fault::crash(&Target::named(fit.archive()?), RESTART_MS);
-        let story = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
+        let description = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
         plan(
             fit,
-            story,
+            description,
             Some((crash.starting(at::first_send(fit.archive()?, from, from + lasts)), lasts)),
             None,
         )
@@ -207,7 +207,8 @@ const TO_POINT: Drill = Drill {
     plan: One(|fit| {
         let point = fit.latest_start() + 2 * cycle(fit)?;
         let mistake = Runbook::new(fit.restore()?.mistake.clone()).starting(at::time(point + 1_000));
-        let story = "Data is deleted by mistake, and an operator later restores the moment before that.";
-        plan(fit, story, Some((mistake, 10_000)), Some(point))
+        let description =
+            "Data is deleted by mistake, and an operator later restores the moment before that.";
+        plan(fit, description, Some((mistake, 10_000)), Some(point))
     }),
 };

@@ -6,7 +6,7 @@ use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
-use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
+use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, SequenceStep};
 use crate::model::ModelFacts;
 use crate::platform::Victim;
 use crate::profile::millis;
@@ -36,11 +36,11 @@ pub(super) const GROUP: Group = Group {
     ],
 };
 
-fn after_failover(fit: &Fit<'_>, then: &str, step: Step, loss: Loss) -> Plan {
-    let story = format!(
+fn after_failover(fit: &Fit<'_>, then: &str, step: SequenceStep, loss: Loss) -> Plan {
+    let description = format!(
         "The primary loses power, and returns after the failover. When the deployment is whole, {then}."
     );
-    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
+    fit.sequence(&description, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
 }
 
 const ROLLING_RESTART: Drill = Drill {
@@ -54,7 +54,7 @@ const ROLLING_RESTART: Drill = Drill {
     evidence: &[],
     plan: One(|fit| {
         let mut members = fit.members();
-        let story = if let Ok(cluster) = fit.cluster() {
+        let description = if let Ok(cluster) = fit.cluster() {
             members.retain(|name| match fit.names(NodeRole::Data).contains(name) {
                 true => cluster.workloads().is_err(),
                 false => !fit.topology.is_in_data_pod(name),
@@ -66,7 +66,7 @@ const ROLLING_RESTART: Drill = Drill {
             "An operator restarts each member in turn, and waits each time until the deployment is whole."
         };
         let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
-        Ok(fit.sequence(story, steps, &[Recovery, fit.lost(Loss::None)]))
+        Ok(fit.sequence(description, steps, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -90,11 +90,11 @@ const ROLLING_KILL: Drill = Drill {
             fit.step_of(&victim.target, fit.platform.kill_unattended(&victim), repair)
         };
         let steps = fit.members().into_iter().map(kill).collect();
-        let story = format!(
+        let description = format!(
             "The process of each member is killed in turn. Only {} starts it again.",
             fit.platform.restarter()
         );
-        Ok(fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]))
+        Ok(fit.sequence(&description, steps, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -113,7 +113,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
         let long = fit.long();
         let gap = 10_000;
         let lasts = gap + long + REPAIR_AFTER_MS;
-        // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are struck.
+        // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are killed.
         let mut faults = vec![
             fault::crash(&Target::named(arbiter), long + gap).starting(fit.start()),
             fault::crash(&Target::Primary, long).starting(fit.after(gap)),
@@ -121,11 +121,15 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
         faults.extend(
             fit.rejoin("machine-lost").map(|words| fault::follow_up(words).starting(fit.after(lasts))),
         );
-        let story = format!(
+        let description = format!(
             "While {arbiter} is down, the process of the primary is killed, and stays down for {}.",
             in_words(long)
         );
-        Ok(fit.sequence(&story, vec![Step { faults, lasts }], &[Recovery, fit.lost(Loss::Failures(1))]))
+        Ok(fit.sequence(
+            &description,
+            vec![SequenceStep { faults, lasts }],
+            &[Recovery, fit.lost(Loss::Failures(1))],
+        ))
     }),
 };
 
@@ -149,9 +153,9 @@ const SECOND_FAILOVER: Drill = Drill {
             ));
         }
         let steps = (0..2 * shards).map(|turn| fit.power_loss(&Target::PrimaryOfShard(turn % shards).into()));
-        let story = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
+        let description = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
                      the deployment is whole.";
-        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2))]))
+        Ok(fit.sequence(description, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };
 
@@ -170,7 +174,7 @@ const ARBITERS_RESTART: Drill = Drill {
         let step = if are_in_data_pods {
             // The deletion of their pods would restart the data nodes too.
             let kill = fault::crash(&Target::Arbiters, RESTART_MS);
-            Step { faults: vec![kill.starting(fit.start())], lasts: RESTART_MS }
+            SequenceStep { faults: vec![kill.starting(fit.start())], lasts: RESTART_MS }
         } else {
             fit.restart(&Target::Arbiters.into())
         };
@@ -195,8 +199,9 @@ const PROXIES_RESTART: Drill = Drill {
             fault::crash(&Target::Replica, down).starting(fit.start()),
             fault::crash(&Target::all(&fit.proxies()), RESTART_MS).starting(at::after_start(RESTART_MS)),
         ];
-        let story = format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
-        Ok(fit.plan(&story, faults, down, &[Recovery, fit.lost(Loss::None)]))
+        let description =
+            format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
+        Ok(fit.plan(&description, faults, down, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -210,8 +215,8 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     on_models: OnModels::Never,
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
-        let strike = fit.platform.power_cycle_all();
-        let step = fit.step(fit.platform.setting().brief(strike.fault, strike.story), None);
+        let injection = fit.platform.power_cycle_all();
+        let step = fit.step(fit.platform.setting().brief(injection.fault, injection.description), None);
         Ok(after_failover(fit, "all machines lose power for a moment", step, Loss::Failures(2)))
     }),
 };
@@ -229,15 +234,20 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     plan: One(|fit| {
         // A manager must have had the time to notice the lag.
         let lag = millis(fit.profile.round) + 2_000;
-        let strike = fit.platform.power_off(&Target::Same.into());
+        let injection = fit.platform.power_off(&Target::Same.into());
         let stall = fit.link(Target::Primary, Target::Replicas, lag + 500);
-        let story = format!(
+        let description = format!(
             "The replicas get nothing for {}, and the primary then loses power for {}.",
             in_words(lag),
             in_words(fit.platform.outage())
         );
-        let faults = vec![stall.starting(fit.start()), strike.fault.starting(at::after_start(lag))];
-        Ok(fit.plan(&story, faults, lag + strike.lasts, &[RecoveryAfterLag(lag), fit.lost(Loss::Lag(lag))]))
+        let faults = vec![stall.starting(fit.start()), injection.fault.starting(at::after_start(lag))];
+        Ok(fit.plan(
+            &description,
+            faults,
+            lag + injection.lasts,
+            &[RecoveryAfterLag(lag), fit.lost(Loss::Lag(lag))],
+        ))
     }),
 };
 
@@ -255,18 +265,18 @@ const STALE_REPLICA: Drill = Drill {
         require(fit.topology.replicas() > 1, "there is no choice between replicas")?;
         let lag = fit.objectives.rpo_ms.unwrap_or(0).min(LAG_MAX_MS) + 10_000;
         let plan = |(variant, Victim { target, words })| {
-            let strike = fit.platform.power_off(&Target::Same.into());
+            let injection = fit.platform.power_off(&Target::Same.into());
             let stall = fit.link(Target::Primary, target, lag + 500);
-            let story = format!(
+            let description = format!(
                 "For {}, {words} gets nothing. The primary then loses power for {}.",
                 in_words(lag),
                 in_words(fit.platform.outage())
             );
-            let faults = vec![stall.starting(fit.start()), strike.fault.starting(at::after_start(lag))];
+            let faults = vec![stall.starting(fit.start()), injection.fault.starting(at::after_start(lag))];
             fit.plan(
-                &story,
+                &description,
                 faults,
-                lag + strike.lasts,
+                lag + injection.lasts,
                 &[RecoveryAfterLag(lag), fit.lost(Loss::Failures(1))],
             )
             .named(variant)
@@ -299,11 +309,11 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
             Some(_) => String::new(),
             None => format!(" for {}", in_words(first + RESTART_MS)),
         };
-        let story = format!(
+        let description = format!(
             "The primary loses power{length}. Just before it returns, its successor loses power for {}.",
             in_words(away)
         );
         let lasts = fit.platform.power_off(&Victim::primary()).lasts + away;
-        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(2))]))
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };

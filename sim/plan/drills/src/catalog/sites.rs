@@ -1,4 +1,4 @@
-//! Lists the drills that strike a whole site.
+//! Lists the drills that affect a whole site.
 
 use super::Planner::Variants;
 use super::{Drill, Group, Need, OnModels, Topic};
@@ -43,17 +43,17 @@ fn of_each_site(
         let reaction = commands.map_or(0, |_| millis(sites.reaction));
         let down = fit.platform.outage() + reaction;
         let lasts = fit.platform.power_off(&target.clone().into()).lasts + reaction;
-        let mut story = format!("The site {site} {what} for {}, and then returns.", in_words(down));
+        let mut description = format!("The site {site} {what} for {}, and then returns.", in_words(down));
         let mut faults = vec![failure(&target, down).starting(fit.after(0))];
         let mut expect =
             vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(loss)];
         if let Some(commands) = commands {
-            story += &format!(" An operator fails over after {}.", in_words(reaction));
+            description += &format!(" An operator fails over after {}.", in_words(reaction));
             faults.push(Runbook::new(commands.clone()).starting(fit.after(reaction.max(1))));
             expect.extend([Expect::RunbookSucceeds, Expect::OnePrimary]);
         }
         let variant = (site_of_primary(fit, sites) != Some(site)).then(|| site.clone());
-        Plan { variant, ..fit.plan(&story, faults, lasts, &expect) }
+        Plan { variant, ..fit.plan(&description, faults, lasts, &expect) }
     };
     Ok(sites.members.iter().filter(|(_, members)| !members.is_empty()).map(|(site, _)| plan(site)).collect())
 }

@@ -5,7 +5,7 @@ use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{Recovery, RunbookSucceeds};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
-use crate::fit::{Fit, Plan, Step};
+use crate::fit::{Fit, Plan, SequenceStep};
 use crate::platform::{Reason, Rollout, Victim};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_scenario::faults::Runbook;
@@ -18,17 +18,18 @@ pub(super) const GROUP: Group = Group {
 };
 
 /// Returns a step in which an operator gives commands.
-fn operator(fit: &Fit<'_>, commands: impl Into<Fault>) -> Step {
-    Step { faults: vec![commands.starting(fit.start())], lasts: fit.recovery }
+fn operator(fit: &Fit<'_>, commands: impl Into<Fault>) -> SequenceStep {
+    SequenceStep { faults: vec![commands.starting(fit.start())], lasts: fit.recovery }
 }
 
 /// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
-fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
+fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<SequenceStep>, Reason> {
     let upgrade = fit.upgrade()?;
     let data = fit.names(NodeRole::Data);
-    let strikes = fit.platform.upgrade(upgrade, rollout)?.into_iter();
-    let mut steps: Vec<Step> =
-        strikes.map(|(target, strike)| fit.step_of(&target, strike, fit.rejoin("planned-restart"))).collect();
+    let injections = fit.platform.upgrade(upgrade, rollout)?.into_iter();
+    let mut steps: Vec<SequenceStep> = injections
+        .map(|(target, injection)| fit.step_of(&target, injection, fit.rejoin("planned-restart")))
+        .collect();
     if let Ok(words) = Need::Failover.check(fit).and(fit.switchover())
         && rollout != Rollout::AllButPrimary
         && fit.topology.shards < 2
@@ -40,15 +41,15 @@ fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
     Ok(steps)
 }
 
-/// Plans an upgrade whose story ends with `then`, and which may have this loss.
-fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, loss: Loss) -> Result<Plan, Reason> {
+/// Plans an upgrade whose description ends with `then`, and which may have this loss.
+fn plan(fit: &Fit<'_>, then: &str, steps: Vec<SequenceStep>, loss: Loss) -> Result<Plan, Reason> {
     let release = fit.upgrade()?.to.rsplit('/').next().unwrap_or_default();
     let mut expect = vec![Recovery, fit.lost(loss)];
     if steps.iter().any(|step| matches!(step.faults[0], Fault::Runbook(_))) {
         expect.push(RunbookSucceeds);
     }
-    let story = format!("An operator upgrades the members to the new {release} one by one{then}.");
-    Ok(fit.sequence(&story, steps, &expect))
+    let description = format!("An operator upgrades the members to the new {release} one by one{then}.");
+    Ok(fit.sequence(&description, steps, &expect))
 }
 
 const UPGRADE: Drill = Drill {

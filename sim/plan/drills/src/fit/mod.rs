@@ -1,4 +1,4 @@
-//! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts strikes together,
+//! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts injections together,
 //! and `scenario` or `model_scenario` writes the result. All times are in ms.
 
 mod model_scenario;
@@ -7,7 +7,7 @@ mod plan;
 mod scenario;
 
 pub(crate) use model_scenario::LOAD_OF_MODELS;
-pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, Step};
+pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, SequenceStep};
 
 use crate::expect::{Expect, Loss, Objectives};
 use crate::fault::{Target, at};
@@ -21,8 +21,8 @@ use firedrill_scenario::At;
 
 /// The load runs for at most this long before the first fault, however much loss the objective allows.
 const HISTORY_MAX_MS: u64 = 300_000;
-/// A drill waits at least this long until the deployment is whole, which outlasts Docker's longest pause before a restart.
-const WHOLE_WITHIN_MS: u64 = 90_000;
+/// A drill waits at least this long until the deployment has recovered, which outlasts Docker's longest pause before a restart.
+const HEALTHY_WITHIN_MS: u64 = 90_000;
 
 /// A deployment, with all that shapes its drills.
 pub(crate) struct Fit<'a> {
@@ -34,15 +34,15 @@ pub(crate) struct Fit<'a> {
     pub objectives: Objectives,
     /// The time that the drills leave for a failover.
     pub recovery: u64,
-    /// Whether a drill strikes only the first of the victims that it would strike in turn.
-    pub strikes_once: bool,
+    /// Whether a drill takes out only the first of the victims that it would take out in turn.
+    pub has_one_victim: bool,
 }
 
 impl<'a> Fit<'a> {
     pub fn new(topology: &'a Topology, profile: &'a Profile, objectives: Objectives) -> Fit<'a> {
         let recovery = objectives.time_for_failover_ms(millis(profile.recovery));
         let platform = Setting { topology, recovery }.platform();
-        Fit { topology, platform, model: None, profile, objectives, recovery, strikes_once: false }
+        Fit { topology, platform, model: None, profile, objectives, recovery, has_one_victim: false }
     }
 
     pub fn of_model(
@@ -96,9 +96,9 @@ impl<'a> Fit<'a> {
         at::time(self.latest_start() + delay)
     }
 
-    /// The time for which a drill waits until the deployment is whole again.
-    pub fn whole_within(&self) -> u64 {
-        let usual = WHOLE_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins))
+    /// The time for which a drill waits until the deployment has recovered.
+    pub fn healthy_within(&self) -> u64 {
+        let usual = HEALTHY_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins))
             + self.platform.comeback()
             + self.rebuild();
         self.profile.whole_within.map_or(usual + self.profile.lag.map_or(0, millis), millis)

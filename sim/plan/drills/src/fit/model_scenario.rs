@@ -102,7 +102,7 @@ impl Fit<'_> {
         let mut scenario = json!({
             "version": 1,
             "name": name,
-            "story": plan.story,
+            "story": plan.description,
             "system": DEPLOYMENT,
             "workload": { "append": load },
             "duration": format!("{}s", timeline.duration_s),

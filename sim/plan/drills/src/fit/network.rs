@@ -2,7 +2,7 @@
 
 use super::Fit;
 use crate::fault::{self, Target};
-use crate::platform::{Strike, Victim};
+use crate::platform::{Injection, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{Member, Route};
@@ -51,7 +51,7 @@ impl<'a> Fit<'a> {
     }
 
     /// Cuts the victim off together with a writer. Clients that use a proxy or the application can only write if that still reaches the victim.
-    pub fn isolation(&self, victim: &Victim) -> Strike {
+    pub fn isolation(&self, victim: &Victim) -> Injection {
         let topology = self.topology;
         let (addresses, writer) = match &topology.route {
             _ if !self.has_intermediary() => return self.platform.isolate(victim),
@@ -74,7 +74,7 @@ impl<'a> Fit<'a> {
             [self.servers()].into_iter().chain(services.map(|it| Target::named(&it.name))).collect(),
         );
         let lasts = self.platform.outage();
-        let story = format!(
+        let description = format!(
             "A cut separates {} from the other members for {}, but not from {writer}.",
             victim.words,
             in_words(lasts)
@@ -84,6 +84,6 @@ impl<'a> Fit<'a> {
             // A pod may keep its lock in the control plane.
             link.from = link.from.map(|members| format!("{members}+kube-apiserver"));
         }
-        Strike::lasting(lasts, link, story)
+        Injection::lasting(lasts, link, description)
     }
 }

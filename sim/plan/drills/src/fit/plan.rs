@@ -1,10 +1,10 @@
-//! Puts strikes together to the plan of a drill, with the repairs that they need.
+//! Puts injections together to the plan of a drill, with the repairs that they need.
 
 use super::Fit;
 use crate::expect::{Expect, Loss};
 use crate::fault::{self, Fault, Target, Timed, at};
 use crate::platform::models::Procedure;
-use crate::platform::{Strike, Victim};
+use crate::platform::{Injection, Victim};
 use crate::profile::Workload;
 use firedrill_deployments::compose::NodeRole;
 use serde_json::Value;
@@ -12,7 +12,7 @@ use serde_json::Value;
 /// An operator gives a restarted server this much time before a repair.
 pub(crate) const REPAIR_AFTER_MS: u64 = 5_000;
 
-/// Ends the story of a drill in which the deployment does not become whole by itself.
+/// Ends the description of a drill in which the deployment does not recover by itself.
 const REPAIRED: &str = " An operator then repairs the cluster.";
 
 /// A drill for one deployment.
@@ -20,7 +20,7 @@ const REPAIRED: &str = " An operator then repairs the cluster.";
 pub(crate) struct Plan {
     /// The ending of its name, if its entry in the catalogue gives several plans.
     pub variant: Option<String>,
-    pub story: String,
+    pub description: String,
     pub faults: Vec<Fault>,
     /// The time from the first fault until the deployment should work again.
     pub lasts: u64,
@@ -32,7 +32,7 @@ pub(crate) struct Plan {
     pub load: Load,
     /// The tags that tell a report what the drill tests beyond its faults.
     pub tags: &'static [&'static str],
-    /// Whether the run keeps its length, and does not wait until the deployment is whole.
+    /// Whether the run keeps its length, and does not wait until the deployment has recovered.
     pub has_fixed_times: bool,
     /// Whether the drill passes by breaking the objectives, to show that the others could find a loss.
     pub must_lose_writes: bool,
@@ -54,7 +54,7 @@ pub(crate) enum Load {
 }
 
 /// A fault with its follow-ups, and the time that they take.
-pub(crate) struct Step {
+pub(crate) struct SequenceStep {
     pub faults: Vec<Fault>,
     pub lasts: u64,
 }
@@ -72,7 +72,7 @@ impl Plan {
 
 impl Fit<'_> {
     /// Adds the expectations about the end of a run, and removes those that cannot be checked in this deployment.
-    pub fn plan(&self, story: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
+    pub fn plan(&self, description: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
         let topology = self.topology;
         // A lost write breaks linearizability, so a drill that may lose one cannot expect it.
         let keeps_all = expect.iter().any(|it| matches!(it, Expect::Loses(Loss::None)));
@@ -102,23 +102,27 @@ impl Fit<'_> {
             Expect::SizeFits => topology.size.is_declared(),
             _ => true,
         });
-        Plan { story: story.to_owned(), faults, lasts, expect, ..Plan::default() }
+        Plan { description: description.to_owned(), faults, lasts, expect, ..Plan::default() }
     }
 
-    pub fn procedure(&self, Procedure { story, faults, lasts }: Procedure, expect: &[Expect]) -> Plan {
-        self.plan(&story, faults, lasts, expect)
+    pub fn procedure(&self, Procedure { description, faults, lasts }: Procedure, expect: &[Expect]) -> Plan {
+        self.plan(&description, faults, lasts, expect)
     }
 
-    /// Plans one strike, and the operator's command after it.
-    pub fn once(&self, strike: Strike, repair: Option<&str>, expect: &[Expect]) -> Plan {
-        let follows_return = self.platform.times_return(&strike.fault);
-        let mut plan =
-            self.plan(&strike.story, vec![strike.fault.starting(self.start())], strike.lasts, expect);
+    /// Plans one injection, and the operator's command after it.
+    pub fn once(&self, injection: Injection, repair: Option<&str>, expect: &[Expect]) -> Plan {
+        let follows_return = self.platform.times_return(&injection.fault);
+        let mut plan = self.plan(
+            &injection.description,
+            vec![injection.fault.starting(self.start())],
+            injection.lasts,
+            expect,
+        );
         if let Some(words) = repair {
-            let delay = strike.down.unwrap_or(strike.lasts) + REPAIR_AFTER_MS;
+            let delay = injection.down.unwrap_or(injection.lasts) + REPAIR_AFTER_MS;
             let at = if follows_return { at::after_heal(REPAIR_AFTER_MS) } else { self.after(delay) };
             plan.faults.push(fault::follow_up(words).starting(at));
-            plan.story += REPAIRED;
+            plan.description += REPAIRED;
             plan.lasts = plan.lasts.max(delay);
         }
         plan
@@ -134,40 +138,48 @@ impl Fit<'_> {
         };
         plan.lasts += REPAIR_AFTER_MS;
         plan.faults.push(command.starting(self.after(plan.lasts)));
-        plan.story += REPAIRED;
+        plan.description += REPAIRED;
     }
 
-    /// Plans the same strike for several victims, of which `each` names one.
+    /// Plans the same injection for several victims, of which `each` names one.
     pub fn in_turn(
         &self,
         each: &str,
-        mut strikes: Vec<Strike>,
+        mut injections: Vec<Injection>,
         repair: Option<&str>,
         expect: &[Expect],
     ) -> Plan {
-        if strikes.len() == 1 || self.strikes_once {
-            return self.once(strikes.swap_remove(0), repair, expect);
+        if injections.len() == 1 || self.has_one_victim {
+            return self.once(injections.swap_remove(0), repair, expect);
         }
-        let story = format!("{} This happens to each {each} in turn.", strikes[0].story);
-        self.sequence(&story, strikes.into_iter().map(|strike| self.step(strike, repair)).collect(), expect)
+        let description = format!("{} This happens to each {each} in turn.", injections[0].description);
+        self.sequence(
+            &description,
+            injections.into_iter().map(|injection| self.step(injection, repair)).collect(),
+            expect,
+        )
     }
 
-    /// Plans steps of which each waits until the deployment is whole again.
-    pub fn sequence(&self, story: &str, mut steps: Vec<Step>, expect: &[Expect]) -> Plan {
+    /// Plans steps of which each waits until the deployment has recovered.
+    pub fn sequence(&self, description: &str, mut steps: Vec<SequenceStep>, expect: &[Expect]) -> Plan {
         for step in steps.iter_mut().skip(1) {
             step.faults[0].set_start(at::recovery());
         }
         let lasts = steps.iter().map(|step| step.lasts).sum();
         let mut plan =
-            self.plan(story, steps.into_iter().flat_map(|step| step.faults).collect(), lasts, expect);
+            self.plan(description, steps.into_iter().flat_map(|step| step.faults).collect(), lasts, expect);
         if plan.faults.iter().any(|fault| matches!(fault, Fault::Command(command) if command.unplanned)) {
-            plan.story += REPAIRED;
+            plan.description += REPAIRED;
         }
         plan
     }
 
-    /// Makes a strike a part of a sequence. Only a victim that returns at the end of its fault can get the repair.
-    pub fn step(&self, Strike { fault, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
+    /// Makes an injection a part of a sequence. Only a victim that returns at the end of its fault can get the repair.
+    pub fn step(
+        &self,
+        Injection { fault, down, lasts, .. }: Injection,
+        repair: Option<&str>,
+    ) -> SequenceStep {
         let returns = down.is_some() && !fault.stays();
         let mut faults = vec![fault.starting(self.start())];
         if let Some(words) = repair
@@ -176,21 +188,21 @@ impl Fit<'_> {
             faults.push(fault::follow_up(words).starting(at::after_heal(REPAIR_AFTER_MS)));
         }
         let repair_time = if down.is_some() && self.platform.needs_repairs() { REPAIR_AFTER_MS } else { 0 };
-        Step { faults, lasts: lasts + repair_time }
+        SequenceStep { faults, lasts: lasts + repair_time }
     }
 
-    /// Makes a strike of any member a part of a sequence. The repair is one for data nodes, so other members do not get it.
-    pub fn step_of(&self, target: &Target, strike: Strike, repair: Option<&str>) -> Step {
-        self.step(strike, if self.holds_data(target) { repair } else { None })
+    /// Makes an injection of any member a part of a sequence. The repair is one for data nodes, so other members do not get it.
+    pub fn step_of(&self, target: &Target, injection: Injection, repair: Option<&str>) -> SequenceStep {
+        self.step(injection, if self.holds_data(target) { repair } else { None })
     }
 
     /// Returns the fault of `machine-lost` as a step.
-    pub fn power_loss(&self, victim: &Victim) -> Step {
+    pub fn power_loss(&self, victim: &Victim) -> SequenceStep {
         self.step_of(&victim.target, self.platform.power_off(victim), self.rejoin("machine-lost"))
     }
 
     /// Returns the fault of `planned-restart` as a step.
-    pub fn restart(&self, victim: &Victim) -> Step {
+    pub fn restart(&self, victim: &Victim) -> SequenceStep {
         self.step_of(&victim.target, self.platform.stop(victim), self.rejoin("planned-restart"))
     }
 

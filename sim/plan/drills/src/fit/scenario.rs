@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 
 /// A run lets its first fault wait this long for a deployment that is still forming.
 const START_WITHIN_MS: u64 = 30_000;
-/// A drill ends when the deployment has been whole for this long.
-const WHOLE_FOR_MS: u64 = 20_000;
+/// A drill ends when the deployment has been healthy for this long.
+const HEALTHY_FOR_MS: u64 = 20_000;
 /// If the members may need longer for their data, a run costs ten times as much as usual, and a drill gets only one seed.
 const LONG_REBUILD_MS: u64 = 600_000;
 /// An experiment begins at this time or earlier.
@@ -68,8 +68,8 @@ impl Fit<'_> {
         let mut tail = millis(self.profile.rejoins) + self.rebuild();
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
             let waits = plan.waits();
-            heal += START_WITHIN_MS + waits * (self.whole_within() + 2_000);
-            (load["until_whole"], tail) = self.until_whole(waits);
+            heal += START_WITHIN_MS + waits * (self.healthy_within() + 2_000);
+            (load["until_whole"], tail) = self.until_healthy(waits);
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
         let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);
@@ -77,7 +77,7 @@ impl Fit<'_> {
         let mut scenario = json!({
             "version": 1,
             "name": name,
-            "story": plan.story,
+            "story": plan.description,
             "system": DEPLOYMENT,
             "workload": { self.profile.workload.name(): load },
             "probe": probe,
@@ -87,7 +87,7 @@ impl Fit<'_> {
             "expect": expectations,
             "seeds": if self.rebuild() > LONG_REBUILD_MS { "1" } else { "1..3" },
         });
-        // With the user's own faults, the drill has another story.
+        // With the user's own faults, the drill has another description.
         if !plan.evidence.is_empty() && plan.patches.iter().all(|patch| patch.get("faults").is_none()) {
             scenario["probe"]["evidence"] = json!(plan.evidence);
         }
@@ -107,9 +107,9 @@ impl Fit<'_> {
     }
 
     /// Returns the terms on which a run ends, and the longest time that they take after the last fault.
-    fn until_whole(&self, waits: u64) -> (Value, u64) {
-        let mut within = self.whole_within();
-        let mut terms = json!({ "within": ms(within), "stays": ms(WHOLE_FOR_MS) });
+    fn until_healthy(&self, waits: u64) -> (Value, u64) {
+        let mut within = self.healthy_within();
+        let mut terms = json!({ "within": ms(within), "stays": ms(HEALTHY_FOR_MS) });
         // One long wait shows how late the application is, so a drill with several faults need not repeat it.
         if self.topology.application.is_some() && waits == 0 {
             within = within.max(millis(self.profile.application_within));
@@ -118,7 +118,7 @@ impl Fit<'_> {
         if let Some(lag) = self.profile.lag {
             terms["lag"] = json!(ms(millis(lag) + 1_000));
         }
-        (terms, within + WHOLE_FOR_MS)
+        (terms, within + HEALTHY_FOR_MS)
     }
 
     /// Returns the pause of a load that only writes now and then.

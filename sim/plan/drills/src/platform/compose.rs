@@ -1,6 +1,6 @@
-//! Strikes the containers of a Compose project, with their restart policies and grace periods.
+//! Injects faults into the containers of a Compose project, with their restart policies and grace periods.
 
-use super::{Platform, Setting, Strike, Victim, refused_upgrade, with_release};
+use super::{Injection, Platform, Setting, Victim, refused_upgrade, with_release};
 use crate::fault::{self, Fault, Target};
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
@@ -36,7 +36,7 @@ impl Platform for Compose<'_> {
         self.0
     }
 
-    fn kill(&self, Victim { target, words }: &Victim) -> Strike {
+    fn kill(&self, Victim { target, words }: &Victim) -> Injection {
         let lasts = self.long();
         let (crash, then) = match self.restarts(target) {
             true => (fault::kill(target), ", and Docker restarts its container".to_owned()),
@@ -45,27 +45,27 @@ impl Platform for Compose<'_> {
                 format!(". Its container has no restart policy, and stays down for {}", in_words(lasts)),
             ),
         };
-        let story = format!("The process of {words} is killed{then}.");
-        Strike { lasts, ..self.0.brief(crash, story) }
+        let description = format!("The process of {words} is killed{then}.");
+        Injection { lasts, ..self.0.brief(crash, description) }
     }
 
-    fn kill_unattended(&self, victim: &Victim) -> Strike {
+    fn kill_unattended(&self, victim: &Victim) -> Injection {
         let crash = Crash { forever: !self.restarts(&victim.target), ..fault::kill(&victim.target) };
-        Strike { fault: crash.into(), ..self.kill(victim) }
+        Injection { fault: crash.into(), ..self.kill(victim) }
     }
 
     fn restarter(&self) -> &'static str {
         "its restart policy"
     }
 
-    fn stop(&self, Victim { target, words }: &Victim) -> Strike {
-        let story = format!(
+    fn stop(&self, Victim { target, words }: &Victim) -> Injection {
+        let description = format!(
             "An operator restarts {words} with `docker stop`, which waits up to {}, and `docker start`.",
             in_words(self.stop_grace(target))
         );
         let restart = fault::terminate(target, self.grace(target), RESTART_MS);
         let lasts = self.0.recovery.max(self.stop_grace(&Target::Primary) + RESTART_MS);
-        Strike { lasts, ..self.0.brief(restart, story) }
+        Injection { lasts, ..self.0.brief(restart, description) }
     }
 
     fn grace(&self, target: &Target) -> u64 {

@@ -1,6 +1,6 @@
-//! Strikes pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
+//! Injects faults into pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
 
-use super::{BEYOND_RECOVERY_MS, Platform, Reason, Rollout, Setting, Strike, Victim, refused_upgrade};
+use super::{BEYOND_RECOVERY_MS, Injection, Platform, Reason, Rollout, Setting, Victim, refused_upgrade};
 use crate::fault::{self, Target};
 use crate::profile::{Upgrade, millis};
 use crate::standard::{RESTART_MS, in_words, ms};
@@ -90,63 +90,66 @@ impl Platform for Kubernetes<'_> {
         self.setting
     }
 
-    fn kill(&self, victim: &Victim) -> Strike {
-        let story = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
-        Strike::lasting(self.long(), fault::kill(&victim.target), story)
+    fn kill(&self, victim: &Victim) -> Injection {
+        let description = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
+        Injection::lasting(self.long(), fault::kill(&victim.target), description)
     }
 
     fn restarter(&self) -> &'static str {
         "the kubelet"
     }
 
-    fn stop(&self, victim: &Victim) -> Strike {
-        Strike {
+    fn stop(&self, victim: &Victim) -> Injection {
+        Injection {
             fault: fault::command(&victim.target, &format!("{DELETE} pod $POD")).into(),
-            story: format!("The {} is deleted, with its hooks and its grace period.", victim.own("pod")),
+            description: format!(
+                "The {} is deleted, with its hooks and its grace period.",
+                victim.own("pod")
+            ),
             down: None,
             lasts: self.replacement(),
         }
     }
 
-    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
+    fn wipe(&self, victim: &Victim) -> Result<Injection, Reason> {
         if !self.pods.has_claims {
             return Err("the pods have no claims, so `pod-deleted` loses their data already");
         }
-        Ok(Strike::lasting(
+        Ok(Injection::lasting(
             self.setting.recovery.max(RESTART_MS) + self.start(),
             fault::command(&victim.target, &self.destruction()),
             format!("The {} and its volumes are deleted at once.", victim.own("pod")),
         ))
     }
 
-    fn power_off(&self, victim: &Victim) -> Strike {
+    fn power_off(&self, victim: &Victim) -> Injection {
         let down = self.outage();
-        let story = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
-        Strike::lasting(down + self.start(), fault::host_crash(&victim.target, down), story)
+        let description = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
+        Injection::lasting(down + self.start(), fault::host_crash(&victim.target, down), description)
     }
 
-    fn lose_zone(&self, victim: &Victim) -> Result<Strike, Reason> {
+    fn lose_zone(&self, victim: &Victim) -> Result<Injection, Reason> {
         let down = self.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
-        let story = format!(
+        let description = format!(
             "The {} loses power for {}, so that Kubernetes evicts its pods.",
             victim.own("zone"),
             in_words(down)
         );
         let zone = Target::ZoneOf(victim.target.clone().into());
-        Ok(Strike::lasting(down + self.start(), fault::host_crash(&zone, down), story))
+        Ok(Injection::lasting(down + self.start(), fault::host_crash(&zone, down), description))
     }
 
-    fn power_cycle_all(&self) -> Strike {
-        Strike::lasting(
+    fn power_cycle_all(&self) -> Injection {
+        Injection::lasting(
             self.setting.recovery.max(RESTART_MS) + millis(self.pods.ready_time),
             fault::host_crash(&Target::all(&self.pods.nodes), RESTART_MS),
             "All nodes lose power for a moment, so all pods start together.".to_owned(),
         )
     }
 
-    fn isolate(&self, victim: &Victim) -> Strike {
+    fn isolate(&self, victim: &Victim) -> Injection {
         let node = Victim::new(victim.target.clone(), &format!("the {}", victim.own("node")));
-        Strike::isolation(&node, self.outage())
+        Injection::isolation(&node, self.outage())
     }
 
     /// The StatefulSet chooses the order, so no member is named.
@@ -161,7 +164,7 @@ impl Platform for Kubernetes<'_> {
         Ok(Vec::new())
     }
 
-    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Strike)>, Reason> {
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Injection)>, Reason> {
         let workloads = self.workloads()?;
         let timeout = ms(self.rollout());
         let container = self.pods.seen.iter().find_map(|pod| Some(&*pod.containers[pod.data_container?].0));
@@ -184,8 +187,9 @@ impl Platform for Kubernetes<'_> {
         };
         // A runbook repeats a failed command for a minute.
         let lasts = self.rollout() + 60_000;
-        let strike = Strike { fault: Runbook::new(commands).into(), story: String::new(), down: None, lasts };
-        Ok(vec![(Target::Data, strike)])
+        let injection =
+            Injection { fault: Runbook::new(commands).into(), description: String::new(), down: None, lasts };
+        Ok(vec![(Target::Data, injection)])
     }
 
     fn grace(&self, _: &Target) -> u64 {

@@ -21,7 +21,7 @@ pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
 /// The reason why a deployment does not get a drill, in words for the user.
 pub(crate) type Reason = &'static str;
 
-/// The target of a fault, with its name in a story.
+/// The target of a fault, with its name in a description.
 #[derive(Clone)]
 pub(crate) struct Victim {
     pub target: Target,
@@ -29,10 +29,10 @@ pub(crate) struct Victim {
 }
 
 /// One failure or one action of an operator, as a platform carries it out.
-pub(crate) struct Strike {
+pub(crate) struct Injection {
     /// The drill sets its start.
     pub fault: Fault,
-    pub story: String,
+    pub description: String,
     /// The time until the victim is back. It is `None` if the platform replaces the victim at its own pace.
     pub down: Option<u64>,
     /// The time until the deployment should work again.
@@ -60,10 +60,10 @@ pub(crate) trait Platform {
     fn setting(&self) -> Setting<'_>;
 
     /// Kills the victim's process. An operator starts it again if the platform does not.
-    fn kill(&self, victim: &Victim) -> Strike;
+    fn kill(&self, victim: &Victim) -> Injection;
 
     /// Kills the victim's process while no operator is there.
-    fn kill_unattended(&self, victim: &Victim) -> Strike {
+    fn kill_unattended(&self, victim: &Victim) -> Injection {
         self.kill(victim)
     }
 
@@ -71,61 +71,62 @@ pub(crate) trait Platform {
     fn restarter(&self) -> &'static str;
 
     /// Restarts the victim as an operator would, with time to shut down.
-    fn stop(&self, victim: &Victim) -> Strike;
+    fn stop(&self, victim: &Victim) -> Injection;
 
     /// Replaces the victim's disk with an empty one.
-    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
-        let story = format!(
+    fn wipe(&self, victim: &Victim) -> Result<Injection, Reason> {
+        let description = format!(
             "The process of {} is killed and loses its data. It is back with a new disk {} later.",
             victim.words,
             in_words(RESTART_MS)
         );
         let crash = Crash { data: Keeps::VolumeLost, ..fault::crash(&victim.target, RESTART_MS) };
-        Ok(self.setting().brief(crash, story))
+        Ok(self.setting().brief(crash, description))
     }
 
     /// Cuts the power of the victim's machine for longer than a failover takes.
-    fn power_off(&self, victim: &Victim) -> Strike {
+    fn power_off(&self, victim: &Victim) -> Injection {
         let down = self.outage();
-        let story = format!("The {} loses power for {}.", self.part_of(victim, "machine"), in_words(down));
-        Strike::lasting(down, fault::host_crash(&victim.target, down), story)
+        let description =
+            format!("The {} loses power for {}.", self.part_of(victim, "machine"), in_words(down));
+        Injection::lasting(down, fault::host_crash(&victim.target, down), description)
     }
 
     /// Cuts the power of the victim's machine in a drill that has no other fault, and can therefore afford a longer absence.
-    fn lose_machine(&self, victim: &Victim) -> Strike {
+    fn lose_machine(&self, victim: &Victim) -> Injection {
         self.power_off(victim)
     }
 
     /// Cuts the power of all machines in the victim's zone.
-    fn lose_zone(&self, _: &Victim) -> Result<Strike, Reason> {
+    fn lose_zone(&self, _: &Victim) -> Result<Injection, Reason> {
         Err("the deployment has no zones")
     }
 
     /// Cuts the power of all machines for a moment.
-    fn power_cycle_all(&self) -> Strike {
+    fn power_cycle_all(&self) -> Injection {
         let topology = self.setting().topology;
         let mut all = vec![Target::Data];
         all.extend((!topology.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters));
         for role in [NodeRole::Proxy, NodeRole::Service] {
             all.extend(topology.names(role).into_iter().map(Target::named));
         }
-        let story = format!(
+        let description = format!(
             "All machines lose power at the same time, and start again {} later.",
             in_words(RESTART_MS)
         );
-        self.setting().brief(fault::host_crash(&Target::Several(all), RESTART_MS), story)
+        self.setting().brief(fault::host_crash(&Target::Several(all), RESTART_MS), description)
     }
 
     /// Cuts the victim and one client off for longer than a failover takes.
-    fn isolate(&self, victim: &Victim) -> Strike {
-        Strike::isolation(victim, self.outage())
+    fn isolate(&self, victim: &Victim) -> Injection {
+        Injection::isolation(victim, self.outage())
     }
 
     /// Records a new release in the `system` of the scenarios, and returns the members that get it one by one.
     fn add_release(&self, system: &mut Value, release: &str) -> Result<Vec<String>, Error>;
 
-    /// Replaces the other members first, then the replicas, and last the primary. Each strike comes with its target.
-    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Strike)>, Reason> {
+    /// Replaces the other members first, then the replicas, and last the primary. Each injection comes with its target.
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Injection)>, Reason> {
         let all_data = self.setting().topology.names(NodeRole::Data);
         let (data, others): (Vec<&str>, Vec<&str>) =
             upgrade.members.iter().map(String::as_str).partition(|name| all_data.contains(name));
@@ -143,8 +144,8 @@ pub(crate) trait Platform {
         let replace = |target: Target| {
             let grace = Span::millis(self.grace(&target));
             let upgrade = faults::Upgrade::new(target.to_string(), grace, rollout == Rollout::Back);
-            let strike = Strike { fault: upgrade.into(), ..self.stop(&target.clone().into()) };
-            (target, strike)
+            let injection = Injection { fault: upgrade.into(), ..self.stop(&target.clone().into()) };
+            (target, injection)
         };
         Ok(targets.into_iter().map(replace).collect())
     }
@@ -177,7 +178,7 @@ pub(crate) trait Platform {
         format!("{part} of {}", victim.words)
     }
 
-    /// The time that the platform may add until a deployment is whole.
+    /// The time that the platform may add until a deployment has recovered.
     fn comeback(&self) -> u64 {
         0
     }
@@ -187,7 +188,7 @@ pub(crate) trait Platform {
         false
     }
 
-    /// Returns the target that strikes a member without the other members of its machine.
+    /// Returns the target that affects a member without the other members of its machine.
     fn alone(&self, name: &str) -> Target {
         Target::named(name)
     }
@@ -207,9 +208,14 @@ impl<'a> Setting<'a> {
         }
     }
 
-    /// Returns a strike whose victim is back at once, although a failover may follow.
-    pub fn brief(self, fault: impl Into<Fault>, story: String) -> Strike {
-        Strike { fault: fault.into(), story, down: Some(RESTART_MS), lasts: self.recovery.max(RESTART_MS) }
+    /// Returns an injection whose victim is back at once, although a failover may follow.
+    pub fn brief(self, fault: impl Into<Fault>, description: String) -> Injection {
+        Injection {
+            fault: fault.into(),
+            description,
+            down: Some(RESTART_MS),
+            lasts: self.recovery.max(RESTART_MS),
+        }
     }
 }
 
@@ -246,16 +252,16 @@ impl From<Target> for Victim {
     }
 }
 
-impl Strike {
-    /// Returns a strike at whose end the deployment should work.
-    pub fn lasting(lasts: u64, fault: impl Into<Fault>, story: String) -> Strike {
-        Strike { fault: fault.into(), story, down: Some(lasts), lasts }
+impl Injection {
+    /// Returns an injection at whose end the deployment should work.
+    pub fn lasting(lasts: u64, fault: impl Into<Fault>, description: String) -> Injection {
+        Injection { fault: fault.into(), description, down: Some(lasts), lasts }
     }
 
-    fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Strike {
-        let story =
+    fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Injection {
+        let description =
             format!("A cut separates {words} and one client from everything else for {}.", in_words(lasts));
-        Strike::lasting(lasts, fault::cut_with_client(target, lasts), story)
+        Injection::lasting(lasts, fault::cut_with_client(target, lasts), description)
     }
 }
 

@@ -1,6 +1,6 @@
-//! Strikes the processes of a description, which a supervisor such as systemd runs.
+//! Injects faults into the processes of a description, which a supervisor such as systemd runs.
 
-use super::{Platform, Setting, Strike, Victim, refused_upgrade, with_release};
+use super::{Injection, Platform, Setting, Victim, refused_upgrade, with_release};
 use crate::fault::{self, Target};
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::programs::Config;
@@ -16,19 +16,19 @@ impl Platform for Programs<'_> {
         self.0
     }
 
-    fn kill(&self, Victim { target, words }: &Victim) -> Strike {
-        let story = format!(
+    fn kill(&self, Victim { target, words }: &Victim) -> Injection {
+        let description = format!(
             "The process of {words} is killed, and its supervisor starts it again {} later.",
             in_words(RESTART_MS)
         );
-        self.0.brief(fault::crash(target, RESTART_MS), story)
+        self.0.brief(fault::crash(target, RESTART_MS), description)
     }
 
     fn restarter(&self) -> &'static str {
         "its supervisor"
     }
 
-    fn stop(&self, Victim { target, words }: &Victim) -> Strike {
+    fn stop(&self, Victim { target, words }: &Victim) -> Injection {
         let restart = fault::terminate(target, GRACE_MS, RESTART_MS);
         self.0.brief(restart, format!("An operator restarts {words}, as `systemctl restart` does it."))
     }

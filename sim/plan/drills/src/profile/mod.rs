@@ -29,7 +29,7 @@ pub struct Profile {
     pub rejoins: Span,
     /// The time from the start of a run to the earliest fault.
     pub settles: Span,
-    /// The period of the server's checks. Each seed strikes at another moment of one period.
+    /// The period of the server's checks. Each seed injects its fault at another moment of one period.
     pub round: Span,
     /// Whether the server acknowledges writes that no replica has yet. The default objectives then allow a small loss.
     pub asynchronous: bool,
@@ -57,7 +57,7 @@ pub struct Profile {
     pub(crate) usual_switchover: Option<Switchover>,
     /// The program that runs beside the database, and fails it over.
     pub(crate) manager: Option<String>,
-    /// The time for which a drill waits until the deployment is whole again. The default follows from the other times.
+    /// The time for which a drill waits until the deployment has recovered. The default follows from the other times.
     pub whole_within: Option<Span>,
     /// The time by which a copy is meant to be behind the primary.
     pub lag: Option<Span>,

@@ -1,7 +1,7 @@
 //! Defines certificate faults: an expired certificate (a forgotten renewal), a wrong host name (a wrong template), and
 //! the steps of a rotation (a change of certificate authority that may stop halfway).
 
-use super::{FaultKind, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, CertificateChange, CertificateHarm, RotationStep};
 use rand_chacha::ChaCha8Rng;
@@ -62,7 +62,7 @@ impl Become {
     }
 }
 
-impl FaultKind for Certificates {
+impl Injectable for Certificates {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

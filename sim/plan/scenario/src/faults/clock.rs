@@ -1,6 +1,6 @@
 //! Defines clock faults, such as a bad oscillator, a step by the time service, or an operator's `date -s`.
 
-use super::{FaultKind, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use crate::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, ClockFault};
@@ -26,7 +26,7 @@ fault! {
     }
 }
 
-impl FaultKind for Clock {
+impl Injectable for Clock {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

@@ -1,6 +1,6 @@
 //! Defines operator commands, such as a planned switchover, a forced takeover or a change of settings.
 
-use super::{FaultKind, Plan, named};
+use super::{Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_checkers::record::Sentence;
 use firedrill_protocols::contract::{Duration, Failure};
@@ -76,7 +76,7 @@ impl Command {
     }
 }
 
-impl FaultKind for Command {
+impl Injectable for Command {
     fn planned(&self) -> bool {
         !self.unplanned
     }

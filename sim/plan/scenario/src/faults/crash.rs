@@ -1,6 +1,6 @@
 //! Defines crashes: a process is killed (by the OOM killer, a segmentation fault or SIGKILL), or a machine loses power.
 
-use super::{Away, FaultKind, Keeps, Plan, named};
+use super::{Away, Injectable, Keeps, Plan, named};
 use crate::units::{Length, Span};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_simulator::view::View;
@@ -35,7 +35,7 @@ fault! {
     }
 }
 
-impl FaultKind for Crash {
+impl Injectable for Crash {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }
@@ -99,7 +99,7 @@ fault! {
     }
 }
 
-impl FaultKind for HostCrash {
+impl Injectable for HostCrash {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

@@ -1,7 +1,7 @@
 //! Defines network partitions (cuts), which silently drop packets between some hosts, as a dead switch or a wrong
 //! firewall rule does.
 
-use super::{FaultKind, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, HostIndex, Pair};
 use rand_chacha::ChaCha8Rng;
@@ -83,7 +83,7 @@ impl Cut {
     }
 }
 
-impl FaultKind for Cut {
+impl Injectable for Cut {
     fn names(&self) -> Vec<(&'static str, &str)> {
         let from = self.from.as_deref().map(|from| ("from", from));
         std::iter::once(("target", self.target.as_str())).chain(from).collect()

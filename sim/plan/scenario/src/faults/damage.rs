@@ -1,6 +1,6 @@
 //! Defines the fault that damages a file, as a failing disk or a broken copy does.
 
-use super::{FaultKind, Plan, named};
+use super::{Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_protocols::contract::Random;
 use firedrill_simulator::view::View;
@@ -24,7 +24,7 @@ fault! {
     }
 }
 
-impl FaultKind for Damage {
+impl Injectable for Damage {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

@@ -1,6 +1,6 @@
 //! Defines disk faults, which make a disk slow, stuck, failing or full.
 
-use super::{Fault, FaultKind, Plan, Timing, named};
+use super::{Fault, Injectable, Plan, Timing, named};
 use crate::units::{Bytes, Span};
 use firedrill_checkers::record::{NodeIndex, Sentence};
 use firedrill_simulator::view::View;
@@ -57,7 +57,7 @@ pub enum DiskHarm {
     Full,
 }
 
-impl FaultKind for Disk {
+impl Injectable for Disk {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }
@@ -110,7 +110,7 @@ impl From<DiskSpace> for Fault {
     }
 }
 
-impl FaultKind for DiskSpace {
+impl Injectable for DiskSpace {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

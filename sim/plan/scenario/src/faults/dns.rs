@@ -1,6 +1,6 @@
 //! Defines faults of DNS lookups.
 
-use super::{FaultKind, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use crate::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, LookUpTrouble};
@@ -35,7 +35,7 @@ pub enum DnsHarm {
     OwnNameMissing,
 }
 
-impl FaultKind for Dns {
+impl Injectable for Dns {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

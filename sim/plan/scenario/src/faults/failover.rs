@@ -1,6 +1,6 @@
 //! Defines the failover of a managed database, whose name moves to a standby.
 
-use super::{FaultKind, Plan, named};
+use super::{Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::Action;
@@ -35,7 +35,7 @@ pub enum OldPrimary {
     ReadOnly,
 }
 
-impl FaultKind for Failover {
+impl Injectable for Failover {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target), ("to", &self.to)]
     }

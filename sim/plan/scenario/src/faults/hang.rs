@@ -1,6 +1,6 @@
 //! Defines the hang of one program among the processes of a node, such as a deadlock of Patroni beside its PostgreSQL.
 
-use super::{FaultKind, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use firedrill_simulator::view::View;
 use rand_chacha::ChaCha8Rng;
 use schemars::JsonSchema;
@@ -30,7 +30,7 @@ impl Hang {
     }
 }
 
-impl FaultKind for Hang {
+impl Injectable for Hang {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

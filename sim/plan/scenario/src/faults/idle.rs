@@ -1,7 +1,7 @@
 //! Defines the silent loss of idle connections.
 
 use super::cut::split;
-use super::{Direction, FaultKind, Plan, Timing, named};
+use super::{Direction, Injectable, Plan, Timing, named};
 use crate::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::Action;
@@ -23,7 +23,7 @@ fault! {
     }
 }
 
-impl FaultKind for Idle {
+impl Injectable for Idle {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target), ("from", &self.from)]
     }

@@ -85,7 +85,7 @@ macro_rules! kinds {
         })*)*
 
         impl Fault {
-            fn strike(&self) -> &dyn FaultKind {
+            fn injectable(&self) -> &dyn Injectable {
                 match self {
                     $($(Fault::$kind(fault) => fault,)*)*
                     Fault::DiskSpace(fault) => fault,
@@ -148,7 +148,7 @@ impl JsonSchema for Fault {
     }
 }
 
-/// What a fault does once it strikes.
+/// What a fault does once it is injected.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     /// One line for people.
@@ -156,9 +156,9 @@ pub struct Plan {
     pub targets: Vec<NodeIndex>,
     /// What is done at once.
     pub actions: Vec<Action>,
-    /// What is done later, counted from the strike.
+    /// What is done later, counted from the injection.
     pub later: Vec<(Span, Action)>,
-    /// When it heals, counted from the strike; `None`: at the end of all faults.
+    /// When it heals, counted from the injection; `None`: at the end of all faults.
     pub heal_after: Option<Span>,
     /// How long its targets may take to end, if they are asked to.
     pub grace: Option<Span>,
@@ -174,11 +174,11 @@ pub struct Plan {
     #[doc(hidden)]
     pub healing_commands: Vec<(NodeIndex, String)>,
     /// The steps that follow one another after the actions. The fault ends with the last one.
-    pub steps: Vec<Step>,
+    pub steps: Vec<RunbookStep>,
 }
 
-/// What each kind says for itself.
-trait FaultKind: Timing {
+/// The behaviour of one kind of fault.
+trait Injectable: Timing {
     /// Whether it is an operator's planned action and not a failure.
     fn planned(&self) -> bool {
         false
@@ -215,63 +215,63 @@ trait FaultKind: Timing {
 
 impl Fault {
     pub fn at(&self) -> &At {
-        self.strike().at()
+        self.injectable().at()
     }
 
     /// How often it begins, and how long after each other.
     pub fn repeats(&self) -> (u32, Option<Span>) {
-        self.strike().repeats()
+        self.injectable().repeats()
     }
 
     /// How long after it begins it is over at the latest; `None`: when all faults heal.
     pub fn over_after(&self) -> Option<Span> {
-        self.strike().over_after()
+        self.injectable().over_after()
     }
 
     /// How long it lasts, if the scenario says so.
     pub fn lasts(&self) -> Option<Length> {
-        self.strike().lasts()
+        self.injectable().lasts()
     }
 
     /// Whether something stays as it left it, even when all faults heal.
     pub fn stays(&self) -> bool {
-        self.strike().stays()
+        self.injectable().stays()
     }
 
     /// Why it could never have an effect as it is written, and what to write.
     pub fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
-        self.strike().is_nothing()
+        self.injectable().is_nothing()
     }
 
     /// Whether it is an operator's planned action.
     pub fn planned(&self) -> bool {
-        self.strike().planned()
+        self.injectable().planned()
     }
 
     /// The fields that name its targets, with what they say.
     pub fn names(&self) -> Vec<(&'static str, &str)> {
-        self.strike().names()
+        self.injectable().names()
     }
 
     /// What it does, given who is who at this moment. Without a target the plan has no actions and the fault no
     /// effect, so that the run is inert.
     pub fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
-        self.strike().plan(view, random)
+        self.injectable().plan(view, random)
     }
 
     /// Whether machines come back with another address.
     pub fn readdresses(&self) -> bool {
-        self.strike().readdresses()
+        self.injectable().readdresses()
     }
 
     /// The field that says nothing where nobody looks host names up.
     pub fn needs_names(&self) -> Option<&'static str> {
-        self.strike().needs_names()
+        self.injectable().needs_names()
     }
 
     /// How many clients it takes along to the cut side.
     pub fn cut_side_clients(&self) -> usize {
-        self.strike().cut_side_clients()
+        self.injectable().cut_side_clients()
     }
 }
 

@@ -1,7 +1,7 @@
 //! Defines pauses: a process stops running (SIGSTOP, a long garbage collection, CPU starvation), or a virtual machine
 //! is frozen (live migration, a snapshot).
 
-use super::{FaultKind, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::Action;
 use rand_chacha::ChaCha8Rng;
@@ -21,7 +21,7 @@ fault! {
     }
 }
 
-impl FaultKind for Pause {
+impl Injectable for Pause {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }
@@ -46,7 +46,7 @@ fault! {
     }
 }
 
-impl FaultKind for Suspend {
+impl Injectable for Suspend {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }

@@ -1,6 +1,6 @@
 //! Defines changes of DNS records, as when a pod is rescheduled with a new address or a name is withdrawn.
 
-use super::{FaultKind, Plan};
+use super::{Injectable, Plan};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Resolution};
 use rand_chacha::ChaCha8Rng;
@@ -24,7 +24,7 @@ fault! {
 /// Stands for all zones.
 pub const EVERYWHERE: &str = "everywhere";
 
-impl FaultKind for Rename {
+impl Injectable for Rename {
     fn planned(&self) -> bool {
         true
     }

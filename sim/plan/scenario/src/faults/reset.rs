@@ -1,7 +1,7 @@
 //! Defines the reset of connections, as a firewall or a load balancer causes it when it drops its sessions.
 
 use super::cut::split;
-use super::{Direction, FaultKind, Plan, named};
+use super::{Direction, Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::Action;
@@ -25,7 +25,7 @@ fault! {
     }
 }
 
-impl FaultKind for Reset {
+impl Injectable for Reset {
     fn names(&self) -> Vec<(&'static str, &str)> {
         [("target", self.target.as_str())]
             .into_iter()

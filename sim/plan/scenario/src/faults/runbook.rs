@@ -1,7 +1,7 @@
 //! Defines the faults in which an operator works through several commands: a runbook, and the restore of a backup.
 
 use super::cut::split;
-use super::{Direction, FaultKind, Plan, named};
+use super::{Direction, Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_checkers::record::NodeIndex;
 use firedrill_simulator::view::View;
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 /// One step of a runbook. It begins when the one before has succeeded.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
-pub enum Step {
+pub enum RunbookStep {
     Act(Action),
     /// A shell command, which is repeated for a while if it fails, because its server may still be starting.
     Run(NodeIndex, String),
@@ -21,6 +21,9 @@ pub enum Step {
     RunWhileDown(NodeIndex, String),
     Wait(Span),
 }
+
+/// The older name of [`RunbookStep`].
+pub use RunbookStep as Step;
 
 fault! {
     /// An operator runs shell commands, one after another. A command that fails is repeated for a minute, and then breaks
@@ -87,7 +90,7 @@ fn resolved(lines: &[String], view: &View, random: &mut ChaCha8Rng) -> Option<Ve
     Some(all)
 }
 
-impl FaultKind for Runbook {
+impl Injectable for Runbook {
     fn names(&self) -> Vec<(&'static str, &str)> {
         names_in("commands", &self.commands).collect()
     }
@@ -100,14 +103,14 @@ impl FaultKind for Runbook {
         targets.dedup();
         Plan {
             label: format!("operator runs the commands for {}", named(view, &targets)),
-            steps: commands.into_iter().map(|(node, words)| Step::Run(node, words)).collect(),
+            steps: commands.into_iter().map(|(node, words)| RunbookStep::Run(node, words)).collect(),
             targets,
             ..Plan::default()
         }
     }
 }
 
-impl FaultKind for Restore {
+impl Injectable for Restore {
     fn names(&self) -> Vec<(&'static str, &str)> {
         names_in("before_start", &self.before_start).chain(names_in("commands", &self.commands)).collect()
     }
@@ -129,10 +132,10 @@ impl FaultKind for Restore {
         let mut actions = vec![Action::Block(split(&clients, &others, Direction::Both))];
         let mut steps = Vec::new();
         if let Some(words) = &self.destroy {
-            steps.extend(targets.iter().map(|node| Step::Run(*node, words.clone())));
-            steps.extend(self.delay.map(Step::Wait));
+            steps.extend(targets.iter().map(|node| RunbookStep::Run(*node, words.clone())));
+            steps.extend(self.delay.map(RunbookStep::Wait));
         } else {
-            steps.extend(self.delay.map(Step::Wait));
+            steps.extend(self.delay.map(RunbookStep::Wait));
             let is_filled = |node: &NodeIndex| before.iter().any(|(own, _)| own == node);
             actions.extend(targets.iter().map(|node| Action::Kill(*node)));
             actions.extend(targets.iter().copied().map(Action::Wipe));
@@ -141,11 +144,17 @@ impl FaultKind for Restore {
                 data: if is_filled(node) { Data::Kept } else { Data::VolumeLost },
             };
             let run = |(node, words): (NodeIndex, String)| {
-                if targets.contains(&node) { Step::RunWhileDown(node, words) } else { Step::Run(node, words) }
+                if targets.contains(&node) {
+                    RunbookStep::RunWhileDown(node, words)
+                } else {
+                    RunbookStep::Run(node, words)
+                }
             };
-            steps.extend(before.iter().cloned().map(run).chain(targets.iter().map(start).map(Step::Act)));
+            steps.extend(
+                before.iter().cloned().map(run).chain(targets.iter().map(start).map(RunbookStep::Act)),
+            );
         }
-        steps.extend(after.into_iter().map(|(node, words)| Step::Run(node, words)));
+        steps.extend(after.into_iter().map(|(node, words)| RunbookStep::Run(node, words)));
         Plan {
             label: format!("{} destroyed, and restored from a backup", named(view, &targets)),
             actions,

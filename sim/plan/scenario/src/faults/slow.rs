@@ -1,7 +1,7 @@
 //! Defines slow, narrow and lossy links, such as a saturated uplink, a bad cable or an overloaded overlay network.
 
 use super::cut::split;
-use super::{Direction, FaultKind, Plan, Timing, named};
+use super::{Direction, Injectable, Plan, Timing, named};
 use crate::units::{Bytes, Chance, Span};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Degradation};
@@ -41,7 +41,7 @@ fault! {
     }
 }
 
-impl FaultKind for Slow {
+impl Injectable for Slow {
     fn names(&self) -> Vec<(&'static str, &str)> {
         let from = self.from.as_deref().map(|from| ("from", from));
         std::iter::once(("target", self.target.as_str())).chain(from).collect()

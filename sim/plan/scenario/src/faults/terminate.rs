@@ -1,6 +1,6 @@
 //! Defines a graceful stop as Kubernetes and systemd perform it: SIGTERM, followed by SIGKILL after a grace period.
 
-use super::{Away, FaultKind, Keeps, Plan, named};
+use super::{Away, Injectable, Keeps, Plan, named};
 use crate::units::{Length, Span};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::Action;
@@ -38,7 +38,7 @@ pub(super) fn grace() -> Span {
     Span::secs(30)
 }
 
-impl FaultKind for Terminate {
+impl Injectable for Terminate {
     fn planned(&self) -> bool {
         true
     }

@@ -1,6 +1,6 @@
 //! Defines the fault that replaces the release of one member.
 
-use super::{FaultKind, Plan, named};
+use super::{Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Data};
@@ -26,7 +26,7 @@ fault! {
     }
 }
 
-impl FaultKind for Upgrade {
+impl Injectable for Upgrade {
     fn planned(&self) -> bool {
         true
     }

@@ -7,19 +7,19 @@ pub(super) use origin::traced;
 use std::borrow::Cow;
 
 /// A step from a value to one inside it.
-enum Step<'a> {
+enum PathSegment<'a> {
     Key(Cow<'a, str>),
     Index(usize),
 }
 
 /// The steps of a path such as `faults[1].crash.at` or `files["client.py"]`.
-fn steps(mut path: &str) -> Vec<Step<'_>> {
+fn steps(mut path: &str) -> Vec<PathSegment<'_>> {
     let mut steps = Vec::new();
     while !path.is_empty() {
         if let Some(quoted) = path.strip_prefix('[').filter(|rest| rest.starts_with('"')) {
             let mut keys = serde_json::Deserializer::from_str(quoted).into_iter::<String>();
             if let Some(Ok(key)) = keys.next() {
-                steps.push(Step::Key(key.into()));
+                steps.push(PathSegment::Key(key.into()));
                 path = quoted[keys.byte_offset()..].trim_start_matches(']');
                 continue;
             }
@@ -27,7 +27,9 @@ fn steps(mut path: &str) -> Vec<Step<'_>> {
         let rest = path.strip_prefix(['.', '[']).unwrap_or(path);
         let (part, after) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
         let index = part.strip_suffix(']').and_then(|index| index.parse().ok());
-        steps.extend((!part.is_empty()).then(|| index.map_or(Step::Key(part.into()), Step::Index)));
+        steps.extend(
+            (!part.is_empty()).then(|| index.map_or(PathSegment::Key(part.into()), PathSegment::Index)),
+        );
         path = after;
     }
     steps
@@ -81,21 +83,21 @@ impl Json<'_> {
     }
 
     /// The value that a step leads to from the object or array at `at`. Inner `None`: there is none.
-    fn enter(&self, at: usize, step: &Step<'_>) -> Option<Option<Place>> {
+    fn enter(&self, at: usize, step: &PathSegment<'_>) -> Option<Option<Place>> {
         let object = match (self.byte(at)?, step) {
-            (b'{', Step::Key(_)) => true,
-            (b'[', Step::Index(_)) => false,
+            (b'{', PathSegment::Key(_)) => true,
+            (b'[', PathSegment::Index(_)) => false,
             _ => return Some(None),
         };
         let mut at = self.space(at + 1);
         let mut index = 0;
         while !matches!(self.byte(at)?, b'}' | b']') {
             let begins = at;
-            let mut found = matches!(step, Step::Index(wanted) if *wanted == index);
+            let mut found = matches!(step, PathSegment::Index(wanted) if *wanted == index);
             if object {
                 let end = self.skip(at)?;
                 let key = serde_json::from_slice::<String>(self.0.get(at..end)?).ok();
-                found = matches!(step, Step::Key(wanted) if key.as_deref() == Some(wanted));
+                found = matches!(step, PathSegment::Key(wanted) if key.as_deref() == Some(wanted));
                 let colon = self.space(end);
                 if self.byte(colon)? != b':' {
                     return None;

@@ -5,7 +5,7 @@
 mod pods;
 mod rollout;
 
-use super::{Platform, Reason, Setting, Strike, Victim, refused_upgrade_of_model};
+use super::{Injection, Platform, Reason, Setting, Victim, refused_upgrade_of_model};
 use crate::fault::{self, Fault, Target, at};
 use crate::model::{ModelFacts, ModelKind, NEW_POD_MS};
 use crate::standard::{RESTART_MS, in_words};
@@ -37,7 +37,7 @@ pub(crate) struct Models<'a> {
 
 /// Several faults with their own times, which together are one action of an operator.
 pub(crate) struct Procedure {
-    pub story: String,
+    pub description: String,
     pub faults: Vec<Fault>,
     /// The time until the deployment should work again.
     pub lasts: u64,
@@ -55,7 +55,7 @@ impl Models<'_> {
     }
 
     /// Adds to the faults of a drill what Docker or Kubernetes would add to them.
-    pub fn add_side_effects(&self, faults: &mut [Fault], story: &mut String) {
+    pub fn add_side_effects(&self, faults: &mut [Fault], description: &mut String) {
         let facts = self.facts;
         // Where each server begins as a replica of itself, the address of its pod changes nothing.
         let moves_with_machine = facts.pods_move() && !facts.restarts_following_itself;
@@ -90,7 +90,7 @@ impl Models<'_> {
             }
         }
         if loses_data {
-            *story += " What a pod had stored is lost with it.";
+            *description += " What a pod had stored is lost with it.";
         }
     }
 }
@@ -100,22 +100,23 @@ impl Platform for Models<'_> {
         self.setting
     }
 
-    fn kill(&self, victim: &Victim) -> Strike {
+    fn kill(&self, victim: &Victim) -> Injection {
         let killed = format!("The {} is killed", victim.own("process"));
         let unseen = self.facts.unseen_ms();
         if unseen > 0 {
-            let story = format!(
+            let description = format!(
                 "{killed}. Kubernetes starts it again, and the Service leads clients there when it is ready."
             );
             let crash = fault::crash(&victim.target, RESTART_MS + unseen);
-            Strike::lasting(self.setting.recovery.max(unseen), crash, story)
+            Injection::lasting(self.setting.recovery.max(unseen), crash, description)
         } else if self.facts.killed_primary_stays_down() {
             let down = self.long();
-            let story = format!("{killed}, and somebody starts it again {} later.", in_words(down));
-            Strike::lasting(down, fault::crash(&victim.target, down), story)
+            let description = format!("{killed}, and somebody starts it again {} later.", in_words(down));
+            Injection::lasting(down, fault::crash(&victim.target, down), description)
         } else {
-            let story = format!("{killed}, and {} starts it again two seconds later.", self.restarter());
-            self.setting.brief(fault::crash(&victim.target, RESTART_MS), story)
+            let description =
+                format!("{killed}, and {} starts it again two seconds later.", self.restarter());
+            self.setting.brief(fault::crash(&victim.target, RESTART_MS), description)
         }
     }
 
@@ -123,48 +124,49 @@ impl Platform for Models<'_> {
         "its supervisor"
     }
 
-    fn stop(&self, victim: &Victim) -> Strike {
+    fn stop(&self, victim: &Victim) -> Injection {
         if let Some(pods) = self.facts.pods {
             return self.delete_pod(pods, victim);
         }
-        let story = format!("{} is restarted, as `systemctl restart` does it.", victim.as_subject());
-        self.setting.brief(fault::terminate(&victim.target, GRACE_MS, RESTART_MS), story)
+        let description = format!("{} is restarted, as `systemctl restart` does it.", victim.as_subject());
+        self.setting.brief(fault::terminate(&victim.target, GRACE_MS, RESTART_MS), description)
     }
 
-    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
+    fn wipe(&self, victim: &Victim) -> Result<Injection, Reason> {
         let back = self.quick_return();
-        let story = format!(
+        let description = format!(
             "{} is killed and loses its data, as when a volume is deleted. It is back, empty, {} later.",
             victim.as_subject(),
             in_words(back)
         );
         let crash = Crash { data: Keeps::VolumeLost, ..fault::crash(&victim.target, back) };
-        Ok(Strike::lasting(self.setting.recovery, crash, story))
+        Ok(Injection::lasting(self.setting.recovery, crash, description))
     }
 
-    fn lose_machine(&self, victim: &Victim) -> Strike {
+    fn lose_machine(&self, victim: &Victim) -> Injection {
         let down = self.gone();
-        let story = format!("The {} loses power for {}.", victim.own("machine"), in_words(down));
-        Strike::lasting(down, fault::host_crash(&victim.target, down), story)
+        let description = format!("The {} loses power for {}.", victim.own("machine"), in_words(down));
+        Injection::lasting(down, fault::host_crash(&victim.target, down), description)
     }
 
     /// The first primary of a model is in the first zone.
-    fn lose_zone(&self, victim: &Victim) -> Result<Strike, Reason> {
+    fn lose_zone(&self, victim: &Victim) -> Result<Injection, Reason> {
         // Memgraph's new MAIN answers with errors until its SYNC replica is back, so a short absence would pass for the recovery time.
         let down = if self.facts.is_memgraph() { self.gone() } else { self.long() };
-        let story = format!("All machines of the {} lose power for {}.", victim.own("zone"), in_words(down));
+        let description =
+            format!("All machines of the {} lose power for {}.", victim.own("zone"), in_words(down));
         let zone = Target::ZoneOf(Target::named("zone-1").into());
-        Ok(Strike::lasting(down, fault::host_crash(&zone, down), story))
+        Ok(Injection::lasting(down, fault::host_crash(&zone, down), description))
     }
 
-    fn isolate(&self, victim: &Victim) -> Strike {
+    fn isolate(&self, victim: &Victim) -> Injection {
         let lasts = self.long();
-        let story = format!(
+        let description = format!(
             "{} and one client are cut off from everything else for {}.",
             victim.as_subject(),
             in_words(lasts)
         );
-        Strike::lasting(lasts, fault::cut_with_client(&victim.target, lasts), story)
+        Injection::lasting(lasts, fault::cut_with_client(&victim.target, lasts), description)
     }
 
     fn add_release(&self, _: &mut Value, _: &str) -> Result<Vec<String>, Error> {

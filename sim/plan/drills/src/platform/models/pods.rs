@@ -3,7 +3,7 @@
 use super::{EARLIEST_START_MS, GRACE_MS, Models, Procedure, SENTINEL_FAILOVER};
 use crate::fault::{self, Fault, Target, Timed, at};
 use crate::model::{HookFailover, Pods};
-use crate::platform::{Strike, Victim};
+use crate::platform::{Injection, Victim};
 use crate::standard::RESTART_MS;
 use firedrill_scenario::At;
 use firedrill_scenario::faults::{Crash, Terminate};
@@ -40,21 +40,25 @@ impl Turn {
 
 impl Models<'_> {
     /// Deletes a primary's pod whose end moves no role.
-    pub(super) fn delete_pod(&self, pods: Pods, victim: &Victim) -> Strike {
+    pub(super) fn delete_pod(&self, pods: Pods, victim: &Victim) -> Injection {
         let back = pods.primary_back_ms + pods.unseen_ms();
         let ready = if pods.by_service { " Clients reach that when it is ready." } else { "" };
-        let story = format!(
+        let description = format!(
             "The {} is deleted, as `kubectl drain` does it, and another one takes its place.{ready}",
             victim.own("pod")
         );
-        Strike::lasting(self.setting.recovery.max(back), pods.replace(&victim.target, GRACE_MS, back), story)
+        Injection::lasting(
+            self.setting.recovery.max(back),
+            pods.replace(&victim.target, GRACE_MS, back),
+            description,
+        )
     }
 
     /// Evicts the primary's pod, if it has a sentinel that its hook may ask for a failover.
     pub fn eviction(&self) -> Option<Procedure> {
         let pods = self.facts.pods?;
         self.facts.has_sentinels().then(|| Procedure {
-            story: format!(
+            description: format!(
                 "The primary's pod is evicted, as `kubectl drain` does it, and another one takes its place: {}",
                 pods.fate_of_primary()
             ),

@@ -39,14 +39,18 @@ impl Models<'_> {
             turn = Turn::AfterReady(pods.ready_after_ms);
         }
         faults.extend(pods.replace_primary(turn));
-        let story = format!(
+        let description = format!(
             "`helm upgrade`: each pod is replaced once, the highest number first, and the next one when that is ready. \
              The primary is in the last one: {}",
             pods.fate_of_primary()
         );
         let each = pods.ready_after_ms + pods.back_ms + POD_SLACK_MS;
         let all = u64::from(self.facts.data_nodes) * each + pods.primary_back_ms - pods.back_ms;
-        Procedure { story, faults, lasts: all + pods.follows_itself_ms.unwrap_or(pods.repaired_after_ms) }
+        Procedure {
+            description,
+            faults,
+            lasts: all + pods.follows_itself_ms.unwrap_or(pods.repaired_after_ms),
+        }
     }
 
     /// Replaces the pods of a StatefulSet without sentinels, at fixed times.
@@ -62,17 +66,18 @@ impl Models<'_> {
             pods.replace(&Target::Named(facts.data_node(pod)), SHORT_GRACE_MS, back).starting(at::time(time))
         };
         let mut faults: Vec<Fault> = (1..=facts.data_nodes).rev().map(replace).collect();
-        let mut story = "`helm upgrade`: each pod is replaced once, the highest number first.".to_owned();
+        let mut description =
+            "`helm upgrade`: each pod is replaced once, the highest number first.".to_owned();
         if is_cluster && facts.loses_volumes {
             // The first pod comes last, and finds no `nodes.conf`.
             faults.extend(self.create_cluster(time_of(1) + 15_000));
-            story += " The first pod then creates a new cluster of all.";
+            description += " The first pod then creates a new cluster of all.";
         } else if pods.primary_apart {
-            story += " The primary's is replaced together with the first replica's.";
+            description += " The primary's is replaced together with the first replica's.";
         } else if is_cluster {
-            story += " Nothing moves a primary's role before its turn.";
+            description += " Nothing moves a primary's role before its turn.";
         }
-        Procedure { story, faults, lasts: u64::from(facts.data_nodes) * turn + pods.unseen_ms() }
+        Procedure { description, faults, lasts: u64::from(facts.data_nodes) * turn + pods.unseen_ms() }
     }
 
     /// Returns the commands of `redis-cli --cluster create`, for nodes that have each lost their data and their id once.
@@ -102,11 +107,11 @@ impl Models<'_> {
 
     /// Each of Memgraph's pods is a StatefulSet of its own, so none waits for another.
     fn pods_together(&self) -> Procedure {
-        let story = "`helm upgrade` with the chart's `updateStrategy: RollingUpdate` replaces all pods at the same time. \
+        let description = "`helm upgrade` with the chart's `updateStrategy: RollingUpdate` replaces all pods at the same time. \
                      Set it to OnDelete to go pod by pod.";
         let restart = fault::terminate(&Target::all(&self.facts.servers()), GRACE_MS, 8_000);
         let faults = vec![restart.starting(at::between(EARLIEST_START_MS, LATEST_START_MS))];
-        Procedure { story: story.to_owned(), faults, lasts: 20_000 }
+        Procedure { description: description.to_owned(), faults, lasts: 20_000 }
     }
 
     /// An operator restarts the replicas first, and moves the role of a primary before its turn.
@@ -144,11 +149,11 @@ impl Models<'_> {
             ModelKind::Memgraph if facts.coordinators > 0 => faults.push(restart("leader", time)),
             ModelKind::Memgraph => {}
         }
-        let story = if facts.fails_over() && !facts.is_memgraph() {
+        let description = if facts.fails_over() && !facts.is_memgraph() {
             "The replicas restart one by one. An operator then orders a failover and restarts the old primary."
         } else {
             "Each process is restarted once, replicas first."
         };
-        Procedure { story: story.to_owned(), faults, lasts: time + TURN_MS - LATEST_START_MS }
+        Procedure { description: description.to_owned(), faults, lasts: time + TURN_MS - LATEST_START_MS }
     }
 }

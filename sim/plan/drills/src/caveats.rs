@@ -8,7 +8,7 @@ use firedrill_input::secrets::Secrets;
 use firedrill_scenario::reservations::{RESERVATIONS, Reservations};
 use std::collections::BTreeSet;
 
-/// Adds the reservations to the deployment's file. `unread` are the warnings about input that is not understood. They
+/// Adds the caveats to the deployment's file. `unread` are the warnings about input that is not understood. They
 /// name files by their paths, and `not_simulated` says the same without depending on the working folder.
 pub(crate) fn add(
     files: &mut Files,
@@ -17,19 +17,19 @@ pub(crate) fn add(
     secrets: &Secrets,
 ) -> Result<(), Error> {
     let mut seen: BTreeSet<&String> = unread.iter().collect();
-    let mut reservations = Reservations::default();
+    let mut caveats = Reservations::default();
     for (list, texts) in [
-        (&mut reservations.warnings, [&deployment.warnings[..], &[]]),
-        (&mut reservations.assumed, [&deployment.assumed[..], &[]]),
+        (&mut caveats.warnings, [&deployment.warnings[..], &[]]),
+        (&mut caveats.assumed, [&deployment.assumed[..], &[]]),
         // The user may accept an entry of `not_simulated` by deleting it, which does not make it simulated.
-        (&mut reservations.left_out, [&deployment.cannot[..], &deployment.not_simulated[..]]),
+        (&mut caveats.left_out, [&deployment.cannot[..], &deployment.not_simulated[..]]),
     ] {
         list.extend(
             texts.into_iter().flatten().filter(|text| seen.insert(text)).map(|text| secrets.hide(text)),
         );
     }
-    reservations.waived = waived(&deployment.profile).iter().map(|text| secrets.hide(text)).collect();
-    reservations.without_drill.clone_from(&deployment.untested);
+    caveats.waived = waived(&deployment.profile).iter().map(|text| secrets.hide(text)).collect();
+    caveats.without_drill.clone_from(&deployment.untested);
     let drills = Vec::from_iter(
         files.iter().filter_map(|(file, it)| Some((file.strip_suffix(".json")?, it["name"].as_str()?))),
     );
@@ -37,9 +37,9 @@ pub(crate) fn add(
         if let Some((_, name)) = drills.iter().find(|(own, _)| own == drill) {
             let mut risk = risk.clone();
             risk.reason = secrets.hide(&risk.reason);
-            reservations.accepted.insert((*name).to_owned(), risk);
+            caveats.accepted.insert((*name).to_owned(), risk);
         } else if deployment.omitted.iter().any(|it| it.drill == *drill) {
-            reservations
+            caveats
                 .waived
                 .push(format!("{drill} has an accepted risk, but the deployment does not get that drill."));
         } else {
@@ -50,7 +50,7 @@ pub(crate) fn add(
         }
     }
     if let Some((_, file)) = files.first_mut() {
-        file[RESERVATIONS] = serde_json::json!(reservations);
+        file[RESERVATIONS] = serde_json::json!(caveats);
     }
     Ok(())
 }
