@@ -45,13 +45,14 @@ pub fn check_hints(hints: &Value, place: &str) -> Result<(), Error> {
 fn profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profile, Error> {
     let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
     for (drill, risk) in fields["accept"].as_object().into_iter().flatten() {
-        Profile::of_value(json!({ "accept": { drill: risk } })).map_err(|why| {
+        Profile::of_fields(json!({ "accept": { drill: risk } })).map_err(|why| {
             Error::BadInput(format!(
                 "{hints}.accept.{drill}: {why}\n  help: `firedrill manual risks` has the fields"
             ))
         })?;
     }
-    let profile = Profile::of_value(fields.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
+    let profile =
+        Profile::of_fields(fields.clone()).map_err(|why| refusal(&why.to_string(), crate::profile::HELP))?;
     let written = json!([
         profile.switchover,
         profile.rejoin,

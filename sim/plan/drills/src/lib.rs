@@ -52,6 +52,8 @@ pub use profile::Profile;
 #[doc(hidden)]
 pub use promises::Promises;
 pub use quorum::tolerates_no_loss;
+#[doc(hidden)]
+pub use read_profile::InvalidProfile;
 pub use report::{Report, entry_for};
 pub use request::Request;
 pub use servers::Server;

@@ -1,10 +1,10 @@
 //! Reads a profile, and checks its times and its names of drills.
 
 use crate::catalog::{is_reserved, is_standard};
-use crate::profile::disasters::{Restore, Sites};
+
 use crate::profile::{HELP, Profile};
 use firedrill_input::{Error, Ledger, Place, yaml};
-use firedrill_scenario::risks::Risk;
+use firedrill_scenario::risks::{InvalidRisk, Risk};
 use firedrill_servers::{Catalog, Product};
 use serde_json::{Map, Value};
 use std::path::Path;
@@ -12,6 +12,27 @@ use std::time::Duration;
 
 /// A drill lasts longer than each time, and a real run takes about as long as the time that it simulates.
 const TIME_MAX: Duration = Duration::from_secs(3_600);
+
+#[derive(Debug, thiserror::Error)]
+#[doc(hidden)]
+pub enum InvalidProfile {
+    /// A field is unknown or has the wrong form. The text is that of the parser.
+    #[error("{0}")]
+    Field(String),
+    #[error("this time must be between 1ms and 1h")]
+    Time,
+    #[error(transparent)]
+    Risk(#[from] InvalidRisk),
+    /// The fields of `restore` or of `sites` do not fit together.
+    #[error("{0}")]
+    Disaster(&'static str),
+    #[error("the changes must be fields of a scenario, and a `name` must be a plain word")]
+    Patch,
+    #[error("another file has the name `{0}` already")]
+    NameTaken(String),
+    #[error("`{0}` is not a standard drill")]
+    UnknownDrill(String),
+}
 
 impl Profile {
     /// Reads a `server.yaml`, whose fields replace those in `usual`.
@@ -23,14 +44,14 @@ impl Profile {
         };
         // Each key is read alone first, so that an error has its line.
         for (key, value) in document.cursor().fields() {
-            Profile::of_value(serde_json::json!({ key: value.peek_json() }))
-                .map_err(|why| value.error(&why, HELP))?;
+            Profile::of_fields(serde_json::json!({ key: value.peek_json() }))
+                .map_err(|why| value.error(&why.to_string(), HELP))?;
         }
         let Value::Object(own) = document.cursor().peek_json() else {
             return Err(place.error("expected fields, as in `recovery: 30s`", HELP));
         };
         usual.extend(own);
-        Profile::of_value(usual.into()).map_err(|why| place.error(&why, HELP))
+        Profile::of_fields(usual.into()).map_err(|why| place.error(&why.to_string(), HELP))
     }
 
     /// Checks the fields that follow from a `product.yaml`.
@@ -39,57 +60,74 @@ impl Profile {
     /// A field has the wrong form, or names a drill that is not a standard one.
     pub fn of_product(product: &Product, fields: Map<String, Value>) -> Result<Profile, Error> {
         for (name, part) in &product.drills {
-            Profile::of_value(serde_json::json!({ *name: part.value }))
+            Profile::of_fields(serde_json::json!({ *name: part.value }))
                 .map_err(|why| Error::BadInput(format!("{}: {name}: {why}\n  help: {HELP}", part.place)))?;
         }
-        Profile::of_value(fields.into())
-            .map_err(|why| Place::of(&product.folder.join(firedrill_gallery::PRODUCT)).error(&why, HELP))
+        Profile::of_fields(fields.into()).map_err(|why| {
+            Place::of(&product.folder.join(firedrill_gallery::PRODUCT)).error(&why.to_string(), HELP)
+        })
     }
 
+    /// Reads the fields of a `server.yaml`.
+    ///
+    /// # Errors
+    /// A field is invalid.
     pub fn of_value(value: Value) -> Result<Profile, String> {
-        let profile: Profile =
-            firedrill_deployments::read_unquoted(value).map_err(|error| error.inner().to_string())?;
-        profile.check().map(|()| profile)
+        Profile::of_fields(value).map_err(|why| why.to_string())
     }
 
-    fn check(&self) -> Result<(), String> {
-        let times = [self.detection, self.recovery, self.pause, self.rejoins, self.settles, self.round];
-        if times
-            .iter()
-            .chain(&self.whole_within)
-            .chain(&self.lag)
-            .chain(&[
-                self.unsynced,
-                self.failover_takes,
-                self.away_for,
-                self.old_answer_for,
-                self.idle_timeout,
-                self.application_within,
-            ])
-            .any(|time| !(Duration::from_millis(1)..=TIME_MAX).contains(&time.0))
-        {
-            return Err("this time must be between 1ms and 1h".to_owned());
+    #[doc(hidden)]
+    pub fn of_fields(fields: Value) -> Result<Profile, InvalidProfile> {
+        let profile: Profile = firedrill_deployments::read_unquoted(fields)
+            .map_err(|error| InvalidProfile::Field(error.inner().to_string()))?;
+        profile.check_times()?;
+        profile.accept.values().try_for_each(Risk::validate)?;
+        if let Some(restore) = &profile.restore {
+            restore.check().map_err(InvalidProfile::Disaster)?;
         }
-        self.accept.values().try_for_each(Risk::check)?;
-        self.restore.iter().try_for_each(Restore::check)?;
-        self.sites.iter().try_for_each(Sites::check)?;
-        let risk = self.unsafe_settings.as_ref();
-        if !self.drills.values().chain(risk.map(|risk| &risk.changes)).all(is_patch) {
-            return Err(
-                "the changes must be fields of a scenario, and a `name` must be a plain word".to_owned()
-            );
+        if let Some(sites) = &profile.sites {
+            sites.check().map_err(InvalidProfile::Disaster)?;
         }
-        let mut names: Vec<&str> = vec!["deployment", "unsafe-settings"];
-        for (drill, name) in
-            self.drills.iter().filter_map(|(drill, changes)| Some((drill, changes["name"].as_str()?)))
-        {
-            if names.contains(&name) || name != drill && is_reserved(name) {
-                return Err(format!("another file has the name `{name}` already"));
+        profile.check_changes()?;
+        Ok(profile)
+    }
+
+    fn check_times(&self) -> Result<(), InvalidProfile> {
+        let required = [
+            self.detection,
+            self.recovery,
+            self.pause,
+            self.rejoins,
+            self.settles,
+            self.round,
+            self.unsynced,
+            self.failover_takes,
+            self.away_for,
+            self.old_answer_for,
+            self.idle_timeout,
+            self.application_within,
+        ];
+        let mut times = required.into_iter().chain(self.whole_within).chain(self.lag);
+        let allowed = Duration::from_millis(1)..=TIME_MAX;
+        if times.all(|time| allowed.contains(&time.0)) { Ok(()) } else { Err(InvalidProfile::Time) }
+    }
+
+    /// Checks the changes of drills, and the names by which the profile refers to drills or renames them.
+    fn check_changes(&self) -> Result<(), InvalidProfile> {
+        let of_control = self.unsafe_settings.as_ref().map(|settings| &settings.changes);
+        if !self.drills.values().chain(of_control).all(is_patch) {
+            return Err(InvalidProfile::Patch);
+        }
+        let mut taken = vec!["deployment", "unsafe-settings"];
+        for (drill, changes) in &self.drills {
+            let Some(name) = changes["name"].as_str() else { continue };
+            if taken.contains(&name) || name != drill && is_reserved(name) {
+                return Err(InvalidProfile::NameTaken(name.to_owned()));
             }
-            names.push(name);
+            taken.push(name);
         }
         match self.changed_drills().chain(self.without.keys()).find(|name| !is_standard(name)) {
-            Some(name) => Err(format!("`{name}` is not a standard drill")),
+            Some(name) => Err(InvalidProfile::UnknownDrill(name.clone())),
             None => Ok(()),
         }
     }

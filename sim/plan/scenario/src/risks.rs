@@ -48,22 +48,38 @@ pub fn read(path: &Path) -> Result<Risks, Error> {
         .ok_or_else(|| place.error("expected lines such as `volume-lost: {reason: TEXT}`", HELP))?;
     let entry = |(drill, fields): (&str, yaml::Cursor<'_>)| {
         let risk = Risk::deserialize(fields.peek_json()).map_err(|why| why.to_string());
-        let risk = risk.and_then(|risk| risk.check().map(|()| risk));
+        let risk = risk.and_then(|risk| risk.validate().map(|()| risk).map_err(|why| why.to_string()));
         Ok((drill.to_owned(), risk.map_err(|why| fields.error(&why, HELP))?))
     };
     all.fields().map(entry).collect()
 }
 
+#[derive(Debug, thiserror::Error)]
+pub enum InvalidRisk {
+    #[error("`until` is `{0}`: write a day such as 2027-03-31")]
+    Until(String),
+    #[error("an accepted risk needs a `reason`")]
+    NoReason,
+}
+
 impl Risk {
+    /// Does the same as [`Risk::validate`], and returns the error's text.
+    ///
+    /// # Errors
+    /// The risk is invalid.
+    pub fn check(&self) -> Result<(), String> {
+        self.validate().map_err(|why| why.to_string())
+    }
+
     /// # Errors
     /// The reason is empty, or `until` is no day.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn validate(&self) -> Result<(), InvalidRisk> {
         // Days are compared as texts, so they need their leading zeros.
         let is_day =
             |text: &&String| text.parse::<chrono::NaiveDate>().is_ok_and(|day| day.to_string() == **text);
         match self.until.as_ref().filter(|text| !is_day(text)) {
-            Some(text) => Err(format!("`until` is `{text}`: write a day such as 2027-03-31")),
-            None if self.reason.trim().is_empty() => Err("an accepted risk needs a `reason`".to_owned()),
+            Some(text) => Err(InvalidRisk::Until(text.clone())),
+            None if self.reason.trim().is_empty() => Err(InvalidRisk::NoReason),
             None => Ok(()),
         }
     }

@@ -28,16 +28,28 @@ pub fn product_in(command: &str) -> Option<&'static str> {
     known().find(|(program, ..)| named(program)).map(|(_, product, _)| product)
 }
 
+/// One of the user's folders of servers is invalid.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct InvalidFolder(Box<dyn std::error::Error + Send + Sync>);
+
 /// Returns the built-in servers, and for containers also those in the user's folders.
 ///
 /// # Errors
 /// One of the user's folders is invalid.
+pub fn read_catalog(system: &SystemConfig) -> Result<Catalog, InvalidFolder> {
+    match system.containers().and_then(|containers| containers.files().first()) {
+        Some(file) => Catalog::beside(Path::new(file)).map_err(|why| InvalidFolder(why.into())),
+        None => Ok(Catalog::built_in().clone()),
+    }
+}
+
+/// Does the same as [`read_catalog`], and returns the error's text.
+///
+/// # Errors
+/// One of the user's folders is invalid.
 pub fn catalog(system: &SystemConfig) -> Result<Catalog, String> {
-    let first = system.containers().and_then(|containers| containers.files().first());
-    first.map_or_else(
-        || Ok(Catalog::built_in().clone()),
-        |file| Catalog::beside(Path::new(file)).map_err(|it| it.to_string()),
-    )
+    read_catalog(system).map_err(|why| why.to_string())
 }
 
 /// Returns the servers of a system without a model that hold its data or decide on its failovers.
@@ -77,7 +89,7 @@ pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Prod
 /// Returns the changes that the folders of those servers suggest.
 pub fn advice(system: &SystemConfig) -> Vec<Advice> {
     // A run reports a folder that cannot be read.
-    let catalog = catalog(system).unwrap_or_default();
+    let catalog = read_catalog(system).unwrap_or_default();
     let own = products(system, &catalog).into_iter().flat_map(|it| catalog.advice_for(it));
     let application = tested_application(system);
     let libraries = application.iter().flat_map(|it| &it.libraries).filter_map(|name| catalog.by_name(name));
@@ -113,7 +125,7 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
 /// Returns what the folders of the servers know about the clues of a run.
 #[doc(hidden)]
 pub fn knowledge(system: &SystemConfig) -> Knowledge {
-    let catalog = catalog(system).unwrap_or_default();
+    let catalog = read_catalog(system).unwrap_or_default();
     let mut known = Knowledge::default();
     known.needs_majority = products(system, &catalog).iter().any(|it| it.needs_majority);
     // A container may run several servers, so the signs of all folders apply.

@@ -83,6 +83,6 @@ impl Deployment {
             // A time of more than a day is an error, and promises nothing.
             _ = timing.add_promises(&[(product, settings.clone())]);
         }
-        Promises::of(&Profile::of_value(timing.fields.into()).unwrap_or_default())
+        Promises::of(&Profile::of_fields(timing.fields.into()).unwrap_or_default())
     }
 }
