@@ -152,37 +152,39 @@ impl Draft {
 
     /// Says what the drills of restores and sites assume, and fails if the profile leaves no drill.
     pub(crate) fn describe_disasters(&mut self, objectives: Objectives) -> Result<(), Error> {
-        let zones = self.topology.pods().map(|pods| &pods.zones);
-        if let Some(sites) = &mut self.profile.sites {
-            if zones.is_some() && !sites.members.is_empty() {
-                return Err(Error::BadInput(
-                    "in Kubernetes, the sites are the zones\n  help: leave `members` of `sites` out"
-                        .to_owned(),
-                ));
-            }
-            zones.into_iter().for_each(|zones| {
-                sites.members = zones.clone();
-                sites.are_zones = true;
-            });
-            sites.check_members().map_err(|why| Error::BadInput(why.to_owned()))?;
-        }
+        self.place_sites()?;
         let unknown = self.profile.only.iter().find(|start| !catalog::offers(&self.fit(objectives), start));
         if let Some(start) = unknown {
             return Err(Error::BadInput(format!(
                 "`only` has `{start}`, and the name of no drill begins with that"
             )));
-        } else if let Some(node) =
-            self.profile.sites.as_ref().and_then(|it| it.data_node_without_site(&self.topology))
-        {
-            return Err(Error::BadInput(format!(
-                "the data node {node} is in no site\n  help: add it to `members` of `sites`"
-            )));
         }
-        let warnings =
-            Vec::from_iter(self.profile.sites.iter().flat_map(|sites| sites.warnings(&self.topology)));
-        self.warnings.extend(warnings);
+        if let Some(sites) = &self.profile.sites {
+            if let Some(node) = sites.data_node_without_site(&self.topology) {
+                return Err(Error::BadInput(format!(
+                    "the data node {node} is in no site\n  help: add it to `members` of `sites`"
+                )));
+            }
+            self.warnings.extend(sites.warnings(&self.topology));
+        }
         self.assumed.extend(self.profile.restore.as_ref().map(|it| it.assumed()));
         Ok(())
+    }
+
+    /// In Kubernetes, takes the zones for the sites.
+    fn place_sites(&mut self) -> Result<(), Error> {
+        let Some(sites) = &mut self.profile.sites else { return Ok(()) };
+        if let Some(pods) = self.topology.pods() {
+            if !sites.members.is_empty() {
+                return Err(Error::BadInput(
+                    "in Kubernetes, the sites are the zones\n  help: leave `members` of `sites` out"
+                        .to_owned(),
+                ));
+            }
+            sites.members = pods.zones.clone();
+            sites.are_zones = true;
+        }
+        sites.check_members().map_err(|why| Error::BadInput(why.to_owned()))
     }
 
     /// Shows a user who has only checks how to measure lost writes too.

@@ -62,12 +62,16 @@ struct Content {
 }
 
 /// Turns what may matter among the input that is not understood into warnings, and into entries that keep the scenarios from passing.
-pub(crate) fn add_not_understood(account: &Account, deployment: &mut Draft) {
+/// Returns those warnings.
+pub(crate) fn add_not_understood(account: &Account, deployment: &mut Draft) -> Vec<String> {
+    let mut warnings = Vec::new();
     for item in account.not_understood.iter().filter(|item| item.may_matter) {
-        deployment.warnings.push(format!("{NOT_UNDERSTOOD}: {}", describe(item)));
+        warnings.push(format!("{NOT_UNDERSTOOD}: {}", describe(item)));
         deployment.not_simulated.push(entry_for(item));
     }
     deployment.not_simulated.dedup();
+    deployment.warnings.extend_from_slice(&warnings);
+    warnings
 }
 
 /// Returns the entry of `not_simulated` for input that is not understood. It does not depend on the working folder.

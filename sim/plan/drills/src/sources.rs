@@ -52,42 +52,59 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
     else {
         return Ok(None);
     };
-    let draft = read(&ledger, &request);
-    let now = digests(&ledger, folder);
-    let is_new = |digest: &String| record.sources.values().all(|old| old != digest);
-    let new = now.iter().filter(|(name, digest)| {
-        record.sources.get(*name).map_or_else(|| is_new(digest), |old| old != *digest)
-    });
-    let mut changed = Vec::from_iter(new.map(|(name, _)| name));
+    match changed_sources(&ledger, folder, &request, &record, read) {
+        Ok(changed) if changed.is_empty() => Ok(None),
+        Ok(changed) => Err(outdated(folder, &changed)),
+        Err(why) => unknown(why),
+    }
+}
+
+/// Reads the files again, and returns the names of those that differ from the record. It fails if that cannot be told.
+fn changed_sources(
+    ledger: &Ledger,
+    folder: &Path,
+    request: &Request,
+    record: &Record,
+    read: Reader,
+) -> Result<Vec<String>, Error> {
+    let draft = read(ledger, request);
+    let now = digests(ledger, folder);
+    let has_changed = |name: &String| match record.sources.get(name) {
+        Some(old) => *old != now[name],
+        // A file may only have got another name.
+        None => record.sources.values().all(|old| *old != now[name]),
+    };
+    let changed = Vec::from_iter(now.keys().filter(|name| has_changed(name)).cloned());
+    if record.sources.is_empty() {
+        return Ok(if contradicts(&draft?, record, ledger) { changed } else { Vec::new() });
+    }
+    let recorded = record.sources.keys().cloned();
+    // If all files are gone, the drills have probably been copied to another place.
+    let only_some_are_gone =
+        request.from.iter().any(|it| it.exists()) && !request.from.iter().all(|it| it.exists());
     match draft {
-        Ok(draft) if record.sources.is_empty() => changed.retain(|_| contradicts(&draft, &record, &ledger)),
         Ok(_) if changed.is_empty() && now.len() < record.sources.len() => {
-            changed.extend(record.sources.keys().filter(|name| !now.contains_key(*name)));
+            Ok(recorded.filter(|name| !now.contains_key(name)).collect())
         }
-        // If all files are gone, the drills have probably been copied to another place.
-        Err(Error::Missing(_))
-            if !request.from.iter().all(|it| it.exists())
-                && request.from.iter().any(|it| it.exists())
-                && !record.sources.is_empty() =>
-        {
-            changed = Vec::from_iter(record.sources.keys().filter(|name| !folder.join(name).exists()));
+        Err(Error::Missing(_)) if only_some_are_gone => {
+            Ok(recorded.filter(|name| !folder.join(name).exists()).collect())
         }
-        Err(why) if record.sources.is_empty() || changed.is_empty() => return unknown(why),
-        _ => {}
+        Err(why) if changed.is_empty() => Err(why),
+        _ => Ok(changed),
     }
-    if changed.is_empty() {
-        return Ok(None);
-    }
+}
+
+fn outdated(folder: &Path, changed: &[String]) -> Error {
     let names =
         Vec::from_iter(changed.iter().map(|name| normalized(&folder.join(name)).display().to_string()));
     let folder = folder.display().to_string();
-    Err(Error::BadInput(format!(
+    Error::BadInput(format!(
         "the drills in {folder} were written before a change of {}, so they would test the old settings\n  \
          help: run `firedrill new --update --out {}`, which keeps your edits, or give `firedrill run` the files themselves\n  \
          help: to keep these drills as they are, delete their {RECORD}",
         listed(&names),
         shell_word(&folder)
-    )))
+    ))
 }
 
 /// Whether the files now give other settings than a record without digests has. Its release may have written fewer settings, or other

@@ -83,35 +83,22 @@ impl Changes {
         let mut merged = Files::new();
         for (name, fresh) in files {
             let base = record.and_then(|record| record.generated.get(name));
-            let value = match (read(&folder.join(name))?, base) {
-                (None, Some(_)) if name != DEPLOYMENT => {
+            let value = match read(&folder.join(name))? {
+                None if base.is_some() && name != DEPLOYMENT => {
                     changes.notes.push(format!("{name} stays deleted"));
                     continue;
                 }
-                (Some(_), None) if record.is_some() => {
+                None => {
+                    changes.write.push((name.clone(), text(name, fresh)));
+                    fresh.clone()
+                }
+                Some(_) if base.is_none() && record.is_some() => {
                     changes
                         .notes
                         .push(format!("{name} is your own scenario, so the generated one is left out"));
                     continue;
                 }
-                (Some((old, edited)), base) => {
-                    let base = base.cloned().unwrap_or_else(|| guessed_base(name, &edited, fresh));
-                    let value = changes.merge(name, [&base, &edited, fresh], replaced_metrics);
-                    if value != edited && record.is_none() {
-                        changes.notes.push(format!(
-                            "the folder has no {RECORD}, so the old {name} is kept as {name}.bak"
-                        ));
-                        changes.write.push((format!("{name}.bak"), old));
-                    }
-                    if value != edited {
-                        changes.write.push((name.clone(), text(name, &value)));
-                    }
-                    value
-                }
-                (None, _) => {
-                    changes.write.push((name.clone(), text(name, fresh)));
-                    fresh.clone()
-                }
+                Some(present) => changes.update_file(name, base, present, fresh, replaced_metrics),
             };
             merged.push((name.clone(), value));
         }
@@ -119,22 +106,51 @@ impl Changes {
         changes.renew_copies(folder, copies, record)?;
         changes.not_simulated = not_simulated(&merged);
         changes.names = merged.into_iter().map(|(name, _)| name).collect();
-        let earlier = record.into_iter().flat_map(|record| &record.generated);
-        for (name, base) in earlier.filter(|(name, _)| files.iter().all(|(fresh, _)| fresh != *name)) {
-            match read(&folder.join(name))? {
-                Some((_, edited)) if edited == *base => {
-                    changes
-                        .notes
-                        .push(format!("{name} was removed, because its fault cannot occur with the new settings; to keep it, restore it under another name"));
-                    changes.remove.push(name.clone());
-                }
-                Some(_) => changes
-                    .notes
-                    .push(format!("{name} is no longer generated, and stays because you edited it")),
-                None => {}
-            }
+        if let Some(record) = record {
+            changes.remove_obsolete(folder, files, record)?;
         }
         Ok(changes)
+    }
+
+    /// Merges the fresh content of a file with the user's edits, and returns the result. `base` is the content that was last
+    /// generated, which a folder without a record lacks.
+    fn update_file(
+        &mut self,
+        name: &str,
+        base: Option<&Value>,
+        (old_text, edited): (String, Value),
+        fresh: &Value,
+        replaced_metrics: &[&str],
+    ) -> Value {
+        let has_record = base.is_some();
+        let base = base.cloned().unwrap_or_else(|| guessed_base(name, &edited, fresh));
+        let value = self.merge(name, [&base, &edited, fresh], replaced_metrics);
+        if value != edited {
+            if !has_record {
+                self.notes
+                    .push(format!("the folder has no {RECORD}, so the old {name} is kept as {name}.bak"));
+                self.write.push((format!("{name}.bak"), old_text));
+            }
+            self.write.push((name.to_owned(), text(name, &value)));
+        }
+        value
+    }
+
+    /// Removes the drills that are no longer generated, unless the user has edited them.
+    fn remove_obsolete(&mut self, folder: &Path, files: &Files, record: &Record) -> Result<(), Error> {
+        let is_obsolete = |name: &String| files.iter().all(|(fresh, _)| fresh != name);
+        for (name, base) in record.generated.iter().filter(|(name, _)| is_obsolete(name)) {
+            let Some((_, edited)) = read(&folder.join(name))? else { continue };
+            if edited == *base {
+                self.notes.push(format!(
+"{name} was removed, because its fault cannot occur with the new settings; to keep it, restore it under another name"
+));
+                self.remove.push(name.clone());
+            } else {
+                self.notes.push(format!("{name} is no longer generated, and stays because you edited it"));
+            }
+        }
+        Ok(())
     }
 
     fn merge(&mut self, name: &str, sides: [&Value; 3], replaced_metrics: &[&str]) -> Value {
