@@ -1,5 +1,6 @@
 //! Writes the manual's page about the standard drills.
 
+use super::needs::Form;
 use super::{Entry, Evidence, GROUPS, Need};
 
 const INTRODUCTION: &str = "\
@@ -42,8 +43,8 @@ two probes, which is usually at most 250 ms:
 If no setting fences an isolated primary, its loss may be as long as a failover takes. You can [accept](risks.md) a failure that you cannot fix.
 ";
 
-/// The kinds of deployment, in the order of [`Need::platforms`].
-const PLATFORMS: [&str; 3] = ["Compose", "Kubernetes", "descriptions"];
+const FORMS: [(Form, &str); 3] =
+    [(Form::Compose, "Compose"), (Form::Manifests, "Kubernetes"), (Form::Description, "descriptions")];
 
 fn in_words(needs: &[Need]) -> String {
     Vec::from_iter(needs.iter().filter_map(|need| need.in_words())).join(", and ")
@@ -62,9 +63,9 @@ fn fact(evidence: &Evidence) -> &'static str {
 }
 
 fn row(entry: Entry) -> String {
-    let possible = (0..PLATFORMS.len()).filter(|at| entry.all_needs().all(|need| need.platforms()[*at]));
-    let platforms: Vec<&str> = possible.map(|at| PLATFORMS[at]).collect();
-    let platforms = if platforms == PLATFORMS { "all".to_owned() } else { platforms.join(", ") };
+    let possible = FORMS.iter().filter(|(form, _)| entry.all_needs().all(|need| need.is_possible_in(*form)));
+    let names = Vec::from_iter(possible.map(|(_, name)| *name));
+    let platforms = if names.len() == FORMS.len() { "all".to_owned() } else { names.join(", ") };
     let drill = entry.drill;
     format!(
         "| `{}` | **{}.** {} | {} | {} | {platforms} |\n",

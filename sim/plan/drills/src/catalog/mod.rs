@@ -65,7 +65,7 @@ struct Drill {
     /// Its place among the drills that deployments and applications have failed most often, from 0. A campaign runs those first.
     /// The order is a judgement, and changes no result.
     failure_rank: Option<usize>,
-    /// The description of the failure in the manual.
+    /// The description of the failure. The manual has those of real programs.
     about: &'static str,
     /// What real programs must have for it.
     needs: &'static [Need],

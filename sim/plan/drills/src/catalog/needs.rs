@@ -40,6 +40,14 @@ pub(super) enum Need {
     UnsafeSettings,
 }
 
+/// The form in which a user gives real programs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    Compose,
+    Manifests,
+    Description,
+}
+
 pub(super) fn require(holds: bool, otherwise: Reason) -> Result<(), Reason> {
     if holds { Ok(()) } else { Err(otherwise) }
 }
@@ -96,15 +104,15 @@ impl Need {
         )
     }
 
-    /// Whether a Compose project, manifests and a description can meet it.
-    pub fn platforms(self) -> [bool; 3] {
+    /// Whether a deployment of this form can meet it.
+    pub fn is_possible_in(self, form: Form) -> bool {
         match self {
-            Need::Kubernetes => [false, true, false],
-            Need::NoKubernetes => [true, false, true],
-            Need::NoContainers => [false, false, true],
-            Need::Renewal | Need::Standby => [true, true, false],
-            Need::ManagedDatabase | Need::DockerNames => [true, false, false],
-            _ => [true; 3],
+            Need::Kubernetes => form == Form::Manifests,
+            Need::NoKubernetes => form != Form::Manifests,
+            Need::NoContainers => form == Form::Description,
+            Need::Renewal | Need::Standby => form != Form::Description,
+            Need::ManagedDatabase | Need::DockerNames => form == Form::Compose,
+            _ => true,
         }
     }
 

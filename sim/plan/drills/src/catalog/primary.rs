@@ -254,7 +254,7 @@ const VOLUME_LOST: Drill = Drill {
         if is_command && repair.is_some() {
             injections.truncate(1);
         }
-        // The primary of a model is back before a failover, so only the copying of its empty data set can lose a write.
+        // A model's primary is back before a failover, and the drill tests whether its replicas then copy its empty data set.
         let loss = if fit.model.is_some() { Loss::None } else { Loss::Failures(1) };
         Ok(fit.in_turn("data node", injections, repair, &[Recovery, fit.lost(loss)]))
     }),

@@ -29,7 +29,7 @@ pub(crate) fn to_json(fault: &Fault) -> Value {
     let fields = written[fault.kind()].as_object_mut().expect("a fault is an object below its kind");
     fields.retain(|name, value| !is_default(name, value));
     spell_times(fields);
-    // These fields repeat the user's own settings or show a choice, so they appear even with their default.
+    // Stored drills have these fields even with their default, and the interval of backups as a `Span` writes it.
     match fault {
         Fault::Upgrade(upgrade) => {
             fields.insert("back".to_owned(), json!(upgrade.back));

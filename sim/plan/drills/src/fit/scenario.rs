@@ -69,7 +69,9 @@ impl Fit<'_> {
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
             let waits = plan.waits();
             heal += START_WITHIN_MS + waits * (self.healthy_within() + 2_000);
-            (load["until_whole"], tail) = self.until_healthy(waits);
+            let (terms, longest_wait) = self.until_healthy(waits);
+            load["until_whole"] = terms;
+            tail = longest_wait;
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
         let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);

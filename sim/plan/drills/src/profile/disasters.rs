@@ -58,23 +58,17 @@ impl Restore {
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         let is_pair =
             |size: Option<Bytes>, rate: Option<Bytes>| size.is_some() == rate.is_some_and(|it| it.0 > 0);
-        match () {
-            () if !(1_000..=CYCLE_MAX_MS).contains(&millis(self.every)) => {
-                Err("`restore` needs `every`, between 1s and 24h")
-            }
-            () if self.before_start.is_empty() && self.commands.is_empty() => {
-                Err("`restore` needs `before_start` or `commands`")
-            }
-            () if self.archive.is_some() && !self.backup.is_empty() => {
-                Err("`archive` has no effect beside `backup`: let a job of the deployment make the backups")
-            }
-            () if !is_pair(self.size, self.copy_rate)
-                || !is_pair(self.log_size, self.replay_rate)
-                || self.log_size.is_some() && self.size.is_none() =>
-            {
-                Err("`size` needs `copy_rate`, and `log_size` needs `replay_rate` and `size`")
-            }
-            () => Ok(()),
+        let has_rates = is_pair(self.size, self.copy_rate) && is_pair(self.log_size, self.replay_rate);
+        if !(1_000..=CYCLE_MAX_MS).contains(&millis(self.every)) {
+            Err("`restore` needs `every`, between 1s and 24h")
+        } else if self.before_start.is_empty() && self.commands.is_empty() {
+            Err("`restore` needs `before_start` or `commands`")
+        } else if self.archive.is_some() && !self.backup.is_empty() {
+            Err("`archive` has no effect beside `backup`: let a job of the deployment make the backups")
+        } else if !has_rates || self.log_size.is_some() && self.size.is_none() {
+            Err("`size` needs `copy_rate`, and `log_size` needs `replay_rate` and `size`")
+        } else {
+            Ok(())
         }
     }
 
@@ -120,15 +114,14 @@ impl Restore {
 impl Sites {
     /// Checks all that does not depend on the members, which Kubernetes supplies later.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
-        match () {
-            () if self.failover.is_empty() && millis(self.reaction) > 0 => {
-                Err("`reaction` needs the commands of `failover`")
-            }
-            () if self.bandwidth.is_some_and(|it| it.0 == 0 || self.latency.is_none()) => {
-                Err("`bandwidth` must be above 0, and needs `latency`")
-            }
-            () if self.members.is_empty() => Ok(()),
-            () => self.check_members(),
+        if self.failover.is_empty() && millis(self.reaction) > 0 {
+            Err("`reaction` needs the commands of `failover`")
+        } else if self.bandwidth.is_some_and(|it| it.0 == 0 || self.latency.is_none()) {
+            Err("`bandwidth` must be above 0, and needs `latency`")
+        } else if self.members.is_empty() {
+            Ok(())
+        } else {
+            self.check_members()
         }
     }
 
@@ -137,24 +130,20 @@ impl Sites {
         let is_word = |name: &String| {
             !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '-')
         };
-        match () {
-            () if self.are_zones && self.members.len() < 2 => Err("`sites` needs at least two `zones`"),
-            () if self.members.len() < 2
-                || !self.are_zones && self.members.values().any(Vec::is_empty)
-                || !self.members.keys().all(is_word) =>
-            {
-                Err("`sites` needs `members` with at least two sites, as in `{east: [db-1], west: [db-2]}`")
-            }
-            () if all.iter().enumerate().any(|(at, name)| all[..at].contains(name)) => {
-                Err("a node can be in only one site")
-            }
-            () if self.failover.keys().any(|site| !self.members.contains_key(site)) => {
-                Err(match self.are_zones {
-                    true => "`failover` names a site that is no zone; the zones are zone-1, zone-2 and so on",
-                    false => "`failover` names a site that `members` lacks",
-                })
-            }
-            () => Ok(()),
+        let has_empty_site = !self.are_zones && self.members.values().any(Vec::is_empty);
+        let fails_over_unknown_site = self.failover.keys().any(|site| !self.members.contains_key(site));
+        if self.are_zones && self.members.len() < 2 {
+            Err("`sites` needs at least two `zones`")
+        } else if self.members.len() < 2 || has_empty_site || !self.members.keys().all(is_word) {
+            Err("`sites` needs `members` with at least two sites, as in `{east: [db-1], west: [db-2]}`")
+        } else if all.iter().enumerate().any(|(at, name)| all[..at].contains(name)) {
+            Err("a node can be in only one site")
+        } else if fails_over_unknown_site && self.are_zones {
+            Err("`failover` names a site that is no zone; the zones are zone-1, zone-2 and so on")
+        } else if fails_over_unknown_site {
+            Err("`failover` names a site that `members` lacks")
+        } else {
+            Ok(())
         }
     }
 
