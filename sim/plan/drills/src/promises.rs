@@ -1,8 +1,8 @@
 //! Derives the default limits on lost writes from the promises of a server's settings. All times are in ms.
 
 use crate::expect::{Expect, Loss, Objectives};
-use crate::platform::BEYOND_RECOVERY_MS;
 use crate::profile::{Profile, millis};
+use crate::standard::BEYOND_RECOVERY_MS;
 
 /// The promises of a deployment with asynchronous replication.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,6 @@
 //! Defines the times and words that all drills share.
 //!
-//! [`Standard`] and [`when_whole`] serve a caller that writes the drills of its own [`Model`](crate::Model). The catalogue does not use them.
+//! [`Standard`] and [`when_whole`] serve a caller that writes the drills of its own `Model`. The catalogue does not use them.
 
 use serde_json::{Value, json};
 
@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 pub const SHORT_MS: u64 = 2_500;
 /// A supervisor starts a process again after this time.
 pub const RESTART_MS: u64 = 2_000;
+/// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
+pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
 
 /// A failure that every deployment should survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

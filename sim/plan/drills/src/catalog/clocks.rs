@@ -7,9 +7,9 @@ use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::model::ModelFacts;
-use crate::platform::{BEYOND_RECOVERY_MS, Injection, Victim};
+use crate::platform::{Injection, Victim};
 use crate::profile::millis;
-use crate::standard::in_words;
+use crate::standard::{BEYOND_RECOVERY_MS, in_words};
 
 /// chrony corrects a clock by up to 8.3 %, so a protocol that uses leases must allow for a few per cent.
 const DRIFT_PPM: i64 = 40_000;

@@ -1,6 +1,5 @@
 //! Writes a fault as a person would write it in a scenario. Users have stored their drills, so an update must spell them as before.
 
-use crate::profile::millis;
 use crate::standard::ms;
 use firedrill_scenario::Span;
 use firedrill_scenario::faults::{Direction, Fault, Keeps, Shape};
@@ -67,7 +66,7 @@ fn spell_times(fields: &mut Map<String, Value>) {
 }
 
 fn in_seconds(time: &str) -> String {
-    time.parse::<Span>().map_or_else(|_| time.to_owned(), |span| ms(millis(span)))
+    time.parse::<Span>().map_or_else(|_| time.to_owned(), |span| ms(span.0.as_millis() as u64))
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! Injects faults into pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
 
-use super::{BEYOND_RECOVERY_MS, Injection, Platform, Reason, Rollout, Setting, Victim, refused_upgrade};
+use super::{Injection, Platform, Reason, Rollout, Setting, Victim, refused_upgrade};
 use crate::fault::{self, Target};
 use crate::profile::{Upgrade, millis};
-use crate::standard::{RESTART_MS, in_words, ms};
+use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words, ms};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
 use firedrill_input::Error;

@@ -7,16 +7,13 @@ mod programs;
 
 use crate::fault::{self, Fault, Target};
 use crate::profile::Upgrade;
-use crate::standard::{RESTART_MS, in_words};
+use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{PlatformKind, Topology};
 use firedrill_input::Error;
 use firedrill_scenario::faults::{self as faults, Crash, Keeps};
 use firedrill_scenario::{At, Span};
 use serde_json::Value;
-
-/// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
-pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
 
 /// The reason why a deployment does not get a drill, in words for the user.
 pub(crate) type Reason = &'static str;
