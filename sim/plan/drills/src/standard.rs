@@ -1,4 +1,6 @@
-//! Defines the standard drills of the models, and the times and words that they share with the catalogue for real programs.
+//! Defines the times and words that all drills share.
+//!
+//! [`Standard`] and [`when_whole`] serve a caller that writes the drills of its own `Model`. The catalogue does not use them.
 
 use serde_json::{Value, json};
 
@@ -6,6 +8,8 @@ use serde_json::{Value, json};
 pub const SHORT_MS: u64 = 2_500;
 /// A supervisor starts a process again after this time.
 pub const RESTART_MS: u64 = 2_000;
+/// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
+pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
 
 /// A failure that every deployment should survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +76,7 @@ impl Standard {
     }
 }
 
-/// Lets a fault begin when the deployment is whole again after the fault before.
+/// Lets a fault begin when the deployment has recovered from the fault before.
 pub fn when_whole(fault: &mut Value) {
     for fields in fault.as_object_mut().into_iter().flat_map(|kinds| kinds.values_mut()) {
         fields["at"] = json!({ "on": "whole", "plus": "1s" });
@@ -84,7 +88,7 @@ pub fn ms(span: u64) -> String {
     if span.is_multiple_of(1_000) { format!("{}s", span / 1_000) } else { format!("{span}ms") }
 }
 
-/// Returns a length for a story.
+/// Returns a length for a description.
 pub fn in_words(span: u64) -> String {
     match span {
         120_000.. if span.is_multiple_of(60_000) => format!("{} minutes", span / 60_000),

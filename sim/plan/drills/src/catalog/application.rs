@@ -1,17 +1,18 @@
 //! Lists the drills that test an application: the failures between any database and its users, and those of a managed database.
 
 use super::Planner::One;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
-use crate::fault::{Action, Fault, Restart, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::faults::{DnsHarm, OldPrimary};
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::{DnsHarm, Failover, Idle, OldPrimary, Reset, Terminate};
 use serde_json::json;
 
 /// This client meets each fault of the application's network too. The fault then has an effect even on an application that is immune.
@@ -42,8 +43,8 @@ pub(super) const OF_MANAGED_DATABASE: Group = Group {
 };
 
 /// Plans a drill that may have this loss. Every drill of an application also gets the expectations about its checks.
-fn plan(fit: &Fit<'_>, story: &str, faults: Vec<Fault>, lasts: u64, loss: Loss) -> Plan {
-    let mut plan = fit.plan(story, faults, lasts, &[Expect::Recovery, fit.lost(loss)]);
+fn plan(fit: &Fit<'_>, description: &str, faults: Vec<Fault>, lasts: u64, loss: Loss) -> Plan {
+    let mut plan = fit.plan(description, faults, lasts, &[Expect::Recovery, fit.lost(loss)]);
     if fit.topology.managed.is_some() {
         // The state of a managed database is its provider's concern.
         plan.expect.retain(|expect| matches!(expect, Expect::Loses(_)));
@@ -68,18 +69,17 @@ fn database(fit: &Fit<'_>) -> Result<Target, Reason> {
 }
 
 /// Returns the stop of the database, with its grace period.
-fn stop(fit: &Fit<'_>, down: u64) -> Result<(Action, u64), Reason> {
+fn stop(fit: &Fit<'_>, down: u64) -> Result<(Terminate, u64), Reason> {
     let target = database(fit)?;
     let grace = fit.platform.grace(&target);
-    Ok((Action::Terminate { target, grace, down }, grace))
+    Ok((fault::terminate(&target, grace, down), grace))
 }
 
 /// Returns the failover of the database, with its length.
-fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Action, u64), Reason> {
+fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Failover, u64), Reason> {
     let takes = millis(fit.profile.failover_takes);
     let (primary, standby) = fit.standby()?;
-    let target = Target::named(primary);
-    Ok((Action::Failover { target, to: standby.to_owned(), old_primary, takes }, takes))
+    Ok((Failover::new(primary.to_owned(), standby.to_owned(), old_primary, Span::millis(takes)), takes))
 }
 
 /// Gives a drill of manifests the standby, which their other drills lack.
@@ -102,19 +102,21 @@ const IDLE_DROPPED: Drill = Drill {
     failure_rank: None,
     about: "No request comes for a while, and the gateway tells neither side. Keepalives prevent that.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let after = millis(fit.profile.idle_timeout);
         let lasts = after + QUIET_BEYOND_MS;
         let servers = [fit.names(NodeRole::Data), fit.names(NodeRole::Arbiter), fit.proxies()].concat();
         let from = Target::Several(servers.into_iter().map(|name| fit.platform.alone(name)).collect());
-        let story = format!(
+        let description = format!(
             "No request comes for {}, and a gateway silently drops the connections that are idle for {}.",
             in_words(lasts),
             in_words(after)
         );
-        let gateway = Action::Idle { target: users(fit)?, from, after, lasts };
-        Ok(plan(fit, &story, vec![gateway.at(fit.start())], lasts, Loss::None))
+        let gateway =
+            Idle::new(users(fit)?.to_string(), from.to_string(), Span::millis(after), fault::length(lasts));
+        Ok(plan(fit, &description, vec![gateway.starting(fit.start())], lasts, Loss::None))
     }),
 };
 
@@ -125,19 +127,20 @@ const NAME_SERVER_DOWN: Drill = Drill {
     failure_rank: None,
     about: "Look-ups fail for a minute, and the application's connections are reset.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let target = users_and_witness(fit)?;
         let lasts = millis(fit.profile.away_for);
         let faults = vec![
-            Action::Dns { target: target.clone(), harm: DnsHarm::Failing, lasts }.at(fit.after(0)),
-            Action::Reset(target).at(fit.after(1_000)),
+            fault::dns(&target, DnsHarm::Failing, lasts).starting(fit.after(0)),
+            Reset::new(target.to_string()).starting(fit.after(1_000)),
         ];
-        let story = format!(
+        let description = format!(
             "The application's name server fails for {}, and its connections are reset meanwhile.",
             in_words(lasts)
         );
-        Ok(plan(fit, &story, faults, lasts, Loss::None))
+        Ok(plan(fit, &description, faults, lasts, Loss::None))
     }),
 };
 
@@ -148,10 +151,17 @@ const CONNECTIONS_RESET: Drill = Drill {
     failure_rank: None,
     about: "The address stays, as when a proxy fails over.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let story = "All connections to the database are reset, as when a proxy fails over.";
-        Ok(plan(fit, story, vec![Action::Reset(database(fit)?).at(fit.start())], 1_000, Loss::None))
+        let description = "All connections to the database are reset, as when a proxy fails over.";
+        Ok(plan(
+            fit,
+            description,
+            vec![Reset::new(database(fit)?.to_string()).starting(fit.start())],
+            1_000,
+            Loss::None,
+        ))
     }),
 };
 
@@ -162,11 +172,12 @@ const DATABASE_RESTART: Drill = Drill {
     failure_rank: None,
     about: "It is stopped for 2 s.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
-        let story = "The database restarts, as for a minor upgrade.";
-        Ok(plan(fit, story, vec![stop.at(fit.start())], grace + RESTART_MS, Loss::None))
+        let description = "The database restarts, as for a minor upgrade.";
+        Ok(plan(fit, description, vec![stop.starting(fit.start())], grace + RESTART_MS, Loss::None))
     }),
 };
 
@@ -177,12 +188,13 @@ const DATABASE_AWAY: Drill = Drill {
     failure_rank: None,
     about: "It is stopped for a minute.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
-        let story = format!("The database is stopped for {}.", in_words(away));
-        Ok(plan(fit, &story, vec![stop.at(fit.start())], grace.max(away), Loss::None))
+        let description = format!("The database is stopped for {}.", in_words(away));
+        Ok(plan(fit, &description, vec![stop.starting(fit.start())], grace.max(away), Loss::None))
     }),
 };
 
@@ -193,16 +205,17 @@ const START_WHILE_AWAY: Drill = Drill {
     failure_rank: None,
     about: "The database is stopped for a minute, and the application is restarted meanwhile.",
     needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
-        let restart = Action::Crash(users(fit)?, Restart::After(1_000)).at(fit.after(away / 4));
-        let story = format!(
+        let restart = fault::crash(&users(fit)?, 1_000).starting(fit.after(away / 4));
+        let description = format!(
             "The database is stopped for {}, and the application is restarted meanwhile.",
             in_words(away)
         );
-        Ok(plan(fit, &story, vec![stop.at(fit.after(0)), restart], grace.max(away), Loss::None))
+        Ok(plan(fit, &description, vec![stop.starting(fit.after(0)), restart], grace.max(away), Loss::None))
     }),
 };
 
@@ -213,15 +226,19 @@ const PRIMARY_SILENT: Drill = Drill {
     failure_rank: Some(9),
     about: "Its address never answers again, and the name moves to the standby.",
     needs: &[Need::Standby],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::Silent)?;
-        let story = format!(
+        let description = format!(
             "The primary falls silent for good, and its name moves to the standby {} later.",
             in_words(takes)
         );
         // The standby may lack the last writes, for which the application is not to blame.
-        Ok(with_standby(fit, plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::Failures(1))))
+        Ok(with_standby(
+            fit,
+            plan(fit, &description, vec![failover.starting(fit.start())], takes, Loss::Failures(1)),
+        ))
     }),
 };
 
@@ -232,14 +249,18 @@ const PRIMARY_READ_ONLY: Drill = Drill {
     failure_rank: Some(8),
     about: "It keeps its connections but refuses writes, and the name moves to the standby.",
     needs: &[Need::Standby],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
-        let story = format!(
+        let description = format!(
             "The primary stays up but turns read-only, and its name moves to the standby {} later.",
             in_words(takes)
         );
-        Ok(with_standby(fit, plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::None)))
+        Ok(with_standby(
+            fit,
+            plan(fit, &description, vec![failover.starting(fit.start())], takes, Loss::None),
+        ))
     }),
 };
 
@@ -250,20 +271,21 @@ const OLD_ANSWER: Drill = Drill {
     failure_rank: None,
     about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
     needs: &[Need::ManagedDatabase, Need::Standby],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
         let stale = millis(fit.profile.old_answer_for);
         let lasts = takes + stale;
         let faults = vec![
-            failover.at(fit.after(0)),
-            Action::Dns { target: users_and_witness(fit)?, harm: DnsHarm::Stale, lasts }.at(fit.after(0)),
-            Action::Reset(database(fit)?).at(fit.after(takes + stale / 10)),
+            failover.starting(fit.after(0)),
+            fault::dns(&users_and_witness(fit)?, DnsHarm::Stale, lasts).starting(fit.after(0)),
+            Reset::new(database(fit)?.to_string()).starting(fit.after(takes + stale / 10)),
         ];
-        let story = format!(
+        let description = format!(
             "After a failover, the old primary returns read-only, and the name server keeps its address for {}.",
             in_words(stale)
         );
-        Ok(plan(fit, &story, faults, lasts, Loss::None))
+        Ok(plan(fit, &description, faults, lasts, Loss::None))
     }),
 };

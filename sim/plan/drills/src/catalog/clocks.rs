@@ -1,14 +1,15 @@
 //! Lists the drills in which the clocks of machines disagree.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::Recovery;
 use crate::expect::Loss;
-use crate::fault::{Action, At, Skew, Target};
-use crate::fit::Fit;
-use crate::platform::{BEYOND_RECOVERY_MS, Strike, Victim};
+use crate::fault::{self, Target, Timed, at};
+use crate::fit::{Fit, Plan};
+use crate::model::ModelFacts;
+use crate::platform::{Injection, Victim};
 use crate::profile::millis;
-use crate::standard::in_words;
+use crate::standard::{BEYOND_RECOVERY_MS, in_words};
 
 /// chrony corrects a clock by up to 8.3 %, so a protocol that uses leases must allow for a few per cent.
 const DRIFT_PPM: i64 = 40_000;
@@ -25,6 +26,29 @@ fn jump(fit: &Fit<'_>) -> u64 {
     (millis(fit.profile.recovery) + BEYOND_RECOVERY_MS).max(30_000)
 }
 
+fn ahead_and_behind(fit: &Fit<'_>, Victim { target, words }: Victim) -> Plan {
+    let jump = jump(fit);
+    let lasts = fit.long();
+    let description = format!(
+        "The clock of {words} is {} ahead for {}, and later as far behind.",
+        in_words(jump),
+        in_words(lasts)
+    );
+    let step = |clock| fit.step(Injection::lasting(lasts, clock, String::new()), None);
+    let steps =
+        vec![step(fault::clock_ahead(&target, jump, lasts)), step(fault::clock_behind(&target, jump, lasts))];
+    fit.sequence(&description, steps, &[Recovery, fit.lost(Loss::None)])
+}
+
+fn ahead_and_back(fit: &Fit<'_>, Victim { target, words }: Victim) -> Plan {
+    let jump = fit.long();
+    let description =
+        format!("The clock of {words} is {0} ahead for {0}, and then jumps back.", in_words(jump));
+    let ahead = fault::clock_ahead(&target, jump, jump).starting(fit.start());
+    // Timers may wait until the clock has reached its former time again.
+    fit.plan(&description, vec![ahead], 2 * jump, &[Recovery, fit.lost(Loss::None)])
+}
+
 const CLOCK_JUMP: Drill = Drill {
     name: "clock-jump",
     title: "A clock jumps",
@@ -32,28 +56,24 @@ const CLOCK_JUMP: Drill = Drill {
     failure_rank: None,
     about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` strike the other roles.",
     needs: &[],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
     plan: Variants(|fit| {
-        let jump = jump(fit);
-        let lasts = fit.long();
-        let plan = |variant: Option<&str>, Victim { target, words }: Victim| {
-            let step = |skew| {
-                let action = Action::Clock { target: target.clone(), skew, lasts };
-                fit.step(Strike::lasting(lasts, action, String::new()), None)
-            };
-            let story = format!(
-                "The clock of {words} is {} ahead for {}, and later as far behind.",
-                in_words(jump),
-                in_words(lasts)
-            );
-            let steps = vec![step(Skew::Ahead(jump)), step(Skew::Behind(jump))];
-            fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]).named(variant)
+        let (has_replica, arbiter) = match fit.model {
+            // The model of Memgraph's replica never reads its clock.
+            Some(model) => (
+                !model.is_memgraph(),
+                model.has_arbiters().then(|| Victim::new(Target::Arbiter, "an arbiter")),
+            ),
+            None => (Need::Failover.check(fit).is_ok(), fit.separate_arbiter().map(Victim::member)),
         };
-        let replica = Need::Failover
-            .check(fit)
-            .map(|()| plan(Some("replica"), Victim::new(Target::Replica, "a replica")));
-        let arbiter = fit.separate_arbiter().map(|name| plan(Some("arbiter"), Victim::member(name)));
-        Ok([plan(None, fit.primary())].into_iter().chain(replica).chain(arbiter).collect())
+        let plan = if fit.model.is_some() { ahead_and_back } else { ahead_and_behind };
+        let mut plans = vec![plan(fit, fit.primary())];
+        if has_replica {
+            plans.push(plan(fit, Victim::new(Target::Replica, "a replica")).named(Some("replica")));
+        }
+        plans.extend(arbiter.map(|arbiter| plan(fit, arbiter).named(Some("arbiter"))));
+        Ok(plans)
     }),
 };
 
@@ -64,18 +84,22 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let strike = fit.platform.power_off(&Victim::primary());
+        let injection = fit.platform.power_off(&Victim::primary());
         let delay = fit.objectives.first_detection_ms / 2;
         let target = Target::Several(
             [Target::Data].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
         );
-        let clock = Action::Clock { target, skew: Skew::Ahead(jump(fit)), lasts: fit.long() };
-        let story =
-            format!("{} During the failover, other clocks jump {} ahead.", strike.story, in_words(jump(fit)));
-        let faults = vec![strike.action.at(fit.start()), clock.at(At::AfterStart(delay))];
-        Ok(fit.plan(&story, faults, strike.lasts + delay, &[Recovery, fit.lost(Loss::Failures(1))]))
+        let clock = fault::clock_ahead(&target, jump(fit), fit.long());
+        let description = format!(
+            "{} During the failover, other clocks jump {} ahead.",
+            injection.description,
+            in_words(jump(fit))
+        );
+        let faults = vec![injection.fault.starting(fit.start()), clock.starting(at::after_start(delay))];
+        Ok(fit.plan(&description, faults, injection.lasts + delay, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -86,19 +110,28 @@ const CLOCK_DRIFT: Drill = Drill {
     failure_rank: None,
     about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then cut off, as in `long-cut`.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Writer],
     plan: One(|fit| {
-        let strike = fit.isolation(&Victim::primary());
+        let victim = if fit.model.is_some() { Target::Same.into() } else { Victim::primary() };
+        let isolation = fit.isolation(&victim);
         let lead = millis(fit.profile.round) + 2_000;
-        let lasts = lead + strike.lasts;
-        // Drifts add up, and the primary is among the servers.
-        let faults = vec![
-            Action::Clock { target: fit.servers(), skew: Skew::Drift(DRIFT_PPM), lasts }.at(fit.start()),
-            Action::Clock { target: Target::Primary, skew: Skew::Drift(-2 * DRIFT_PPM), lasts }
-                .at(At::AfterStart(0)),
-            strike.action.at(At::AfterStart(lead)),
-        ];
-        let story = format!("The primary's clock runs 8 % slower than the others. {}", strike.story);
-        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
+        let lasts = lead + isolation.lasts;
+        let slow = fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts);
+        let (mut faults, description) = if fit.model.is_some() {
+            let description = format!(
+                "The primary's clock runs 8 % slow, and it is cut off with one client for {}.",
+                in_words(isolation.lasts)
+            );
+            (vec![slow.starting(fit.start())], description)
+        } else {
+            // Drifts add up, and the primary is among the servers.
+            let fast = fault::clock_drift(&fit.servers(), DRIFT_PPM, lasts);
+            let description =
+                format!("The primary's clock runs 8 % slower than the others. {}", isolation.description);
+            (vec![fast.starting(fit.start()), slow.starting(at::after_start(0))], description)
+        };
+        faults.push(isolation.fault.starting(at::after_start(lead)));
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
     }),
 };

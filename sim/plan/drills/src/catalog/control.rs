@@ -1,7 +1,7 @@
 //! Defines the drill which shows that the others could find a loss.
 
 use super::Planner::One;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::fit::{Fit, Plan};
 use serde_json::json;
 
@@ -21,11 +21,12 @@ const UNSAFE_SETTINGS: Drill = Drill {
     failure_rank: None,
     about: "Another drill runs with unsafe settings, and must lose writes.",
     needs: &[Need::UnsafeSettings],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let risk = fit.unsafe_settings()?;
-        // Such a deployment may never be whole again, so nothing can wait for that.
-        let once = Fit { strikes_once: true, ..Fit::new(fit.topology, fit.profile, fit.objectives) };
+        // Such a deployment may never recover, so nothing can wait for that.
+        let once = Fit { has_one_victim: true, ..Fit::new(fit.topology, fit.profile, fit.objectives) };
         let plans = super::find(&risk.drill).and_then(|entry| entry.plans(&once).ok()).unwrap_or_default();
         let own = plans.into_iter().find(|(name, _)| *name == risk.drill);
         let (_, mut plan) = own.ok_or("the drill that `unsafe_settings` changes does not apply")?;

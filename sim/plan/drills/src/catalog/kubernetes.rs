@@ -1,14 +1,14 @@
-//! Lists the drills that only Kubernetes has.
+//! Lists the drills that, among real programs, only Kubernetes has.
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, Fault, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::Fit;
-use crate::platform::kubernetes::{DELETE, NOTICED_MS, TOLERATED_MS};
-use crate::platform::{BEYOND_RECOVERY_MS, Reason, Strike};
+use crate::platform::kubernetes::DELETE;
+use crate::platform::{Injection, Reason};
 use crate::standard::in_words;
 use firedrill_scenario::faults::DnsHarm;
 
@@ -29,13 +29,13 @@ pub(super) const GROUP: Group = Group {
 
 /// Returns the first fault of a drill, in which `$POD` and `$NODE` refer to the primary.
 fn command(fit: &Fit<'_>, words: &str) -> Fault {
-    Action::Command { target: fit.primary().target, words: words.to_owned() }.at(fit.start())
+    fault::command(&fit.primary().target, words).starting(fit.start())
 }
 
 /// Deletes the primary's pod, and leaves time for a failover as well.
-fn deletion(fit: &Fit<'_>) -> Result<Strike, Reason> {
+fn deletion(fit: &Fit<'_>) -> Result<Injection, Reason> {
     let cluster = fit.cluster()?;
-    Ok(Strike {
+    Ok(Injection {
         lasts: fit.recovery + cluster.stopping() + cluster.start(),
         ..fit.platform.stop(&fit.primary())
     })
@@ -48,6 +48,7 @@ const POD_DELETED: Drill = Drill {
     failure_rank: None,
     about: "The pod ends with its hooks and its grace period.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[Recovery, fit.lost(Loss::None)]))
@@ -61,16 +62,16 @@ const POD_FORCE_DELETED: Drill = Drill {
     failure_rank: None,
     about: "The successor starts at once, while the old pod has about 2 s to end.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let story = format!(
+        let description = format!(
             "The {} is deleted by force, so its successor starts without waiting for its end.",
             fit.primary().own("pod")
         );
-        let action =
-            Action::Command { target: fit.primary().target, words: format!("{DELETE} pod $POD --force") };
-        let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), action, story);
-        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
+        let delete = fault::command(&fit.primary().target, &format!("{DELETE} pod $POD --force"));
+        let injection = Injection::lasting(fit.recovery + fit.cluster()?.start(), delete, description);
+        Ok(fit.once(injection, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -81,6 +82,7 @@ const NODE_DRAINED: Drill = Drill {
     failure_rank: None,
     about: "`kubectl drain` evicts its pods. If a disruption budget blocks that, the drill is inconclusive.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // A drain can take longer than the operator waits for a command.
@@ -88,13 +90,13 @@ const NODE_DRAINED: Drill = Drill {
                      kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force > drain.log 2>&1 &";
         let back = "kubectl uncordon --selector kubernetes.io/os; tail -n 1 drain.log; grep -q ' drained$' drain.log";
         // The node takes pods again only after the time for a failover, because a local volume keeps the pod from moving.
-        let back = Action::FollowUp(back.to_owned()).at(fit.after(fit.recovery + fit.cluster()?.stopping()));
-        let story = format!(
+        let back = fault::follow_up(back).starting(fit.after(fit.recovery + fit.cluster()?.stopping()));
+        let description = format!(
             "The {} is drained within the disruption budgets, and later accepts pods again.",
             fit.primary().own("node")
         );
         Ok(fit.plan(
-            &story,
+            &description,
             vec![command(fit, drain), back],
             deletion(fit)?.lasts,
             &[Recovery, fit.lost(Loss::None)],
@@ -109,22 +111,10 @@ const ZONE_LOST: Drill = Drill {
     failure_rank: None,
     about: "The zone loses power for six minutes, so that its pods are evicted.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
-        let victim = fit.primary();
-        let down = fit.platform.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
-        let story = format!(
-            "The {} loses power for {}, so that Kubernetes evicts its pods.",
-            victim.own("zone"),
-            in_words(down)
-        );
-        let fault = Action::HostCrash { target: Target::ZoneOf(victim.target.into()), down }.at(fit.start());
-        Ok(fit.plan(
-            &story,
-            vec![fault],
-            down + fit.cluster()?.start(),
-            &[Recovery, fit.lost(Loss::Failures(1))],
-        ))
+        Ok(fit.once(fit.platform.lose_zone(&fit.primary())?, None, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -135,6 +125,7 @@ const ROLLING_UPDATE: Drill = Drill {
     failure_rank: None,
     about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let workloads = fit.cluster()?.workloads()?;
@@ -142,7 +133,7 @@ const ROLLING_UPDATE: Drill = Drill {
         let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
         let faults = vec![
             command(fit, &rollout("restart")),
-            Action::FollowUp(rollout("status --timeout 10s")).at(fit.after(lasts)),
+            fault::follow_up(&rollout("status --timeout 10s")).starting(fit.after(lasts)),
         ];
         Ok(fit.plan(
             "A rolling update replaces each pod of the data nodes.",
@@ -160,16 +151,17 @@ const API_SERVER_DOWN: Drill = Drill {
     failure_rank: None,
     about: "It answers no request for a long time. No failover may follow.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let lasts = fit.platform.outage();
-        let story = format!(
+        let description = format!(
             "The API server answers no request for {}. Clients should not notice it.",
             in_words(lasts)
         );
-        let fault = Action::Pause { target: Target::named("kube-apiserver"), lasts }.at(fit.start());
+        let fault = fault::pause(&Target::named("kube-apiserver"), lasts).starting(fit.start());
         Ok(fit.plan(
-            &story,
+            &description,
             vec![fault],
             lasts,
             &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
@@ -184,13 +176,14 @@ const DNS_DOWN: Drill = Drill {
     failure_rank: None,
     about: "The primary's pod is deleted while all look-ups of pods fail.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let cluster = fit.cluster()?;
-        let Strike { action, lasts, .. } = deletion(fit)?;
+        let Injection { fault: delete, lasts, .. } = deletion(fit)?;
         require(cluster.pods.uses_dns, "no pod has looked a name up")?;
-        let outage = Action::Dns { target: Target::all(&cluster.pods.nodes), harm: DnsHarm::Failing, lasts };
-        let story = format!(
+        let outage = fault::dns(&Target::all(&cluster.pods.nodes), DnsHarm::Failing, lasts);
+        let description = format!(
             "The {} is deleted while the look-ups of all pods fail for {}.",
             fit.primary().own("pod"),
             in_words(lasts)
@@ -198,8 +191,8 @@ const DNS_DOWN: Drill = Drill {
         // A start script that has failed meanwhile is in its back-off.
         let lasts = lasts + fit.recovery + cluster.start();
         Ok(fit.plan(
-            &story,
-            vec![outage.at(fit.start()), action.at(fit.start())],
+            &description,
+            vec![outage.starting(fit.start()), delete.starting(fit.start())],
             lasts,
             &[Recovery, fit.lost(Loss::None)],
         ))

@@ -1,15 +1,17 @@
-//! Lists the drills that strike other members than the primary, or all members at once.
+//! Lists the drills that affect other members than the primary, or all members at once.
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
+use crate::expect::Expect::{NoFailover, OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, At, Restart, Target};
+use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
-use crate::platform::{Reason, Strike, Victim};
+use crate::model::{DiskTest, ModelFacts};
+use crate::platform::{Injection, Reason, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Reset;
 
 pub(super) const GROUP: Group = Group {
     title: "The other members",
@@ -59,22 +61,36 @@ pub(super) fn kinds_of_replicas<'a>(fit: &Fit<'a>) -> Vec<(Option<&'a str>, Vict
 }
 
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
-    let story = fit.platform.power_off(victim).story;
-    fit.sequence(&story, vec![fit.power_loss(victim)], &[Recovery, fit.lost(Loss::Failures(1))])
+    let description = fit.platform.power_off(victim).description;
+    fit.sequence(&description, vec![fit.power_loss(victim)], &[Recovery, fit.lost(Loss::Failures(1))])
 }
 
-const REPLICA_LOST: Drill = Drill {
+/// Plans the loss of a replica of Memgraph, for which its primary may wait.
+fn unnoticed_loss(fit: &Fit<'_>) -> Plan {
+    let description = "The machine of a replica loses power. Clients should not notice it.";
+    let down = 30_000;
+    let lost = fault::host_crash(&Target::named("data-2"), down).starting(fit.start());
+    fit.plan(description, vec![lost], down, &[RecoveryWithin(1_000), NoFailover, fit.lost(Loss::None)])
+}
+
+pub(super) const REPLICA_LOST: Drill = Drill {
     name: "replica-lost",
     title: "A replica's machine fails",
     topic: Topic::Crashes,
     failure_rank: None,
     about: "The machine of a replica loses power for a long time.",
     needs: &[Need::Failover],
+    on_models: OnModels::If(|model| model.has_spare_replica() || model.disk_test() == DiskTest::ReplicaLost),
     evidence: &[],
     plan: One(|fit| {
-        let victim = match groups(fit, NodeRole::Data).len() {
-            1 => Victim::new(Target::Replica, "a replica"),
-            _ => Victim::member(usual(fit, NodeRole::Data)?),
+        if fit.model.is_some_and(ModelFacts::is_memgraph) {
+            return Ok(unnoticed_loss(fit));
+        }
+        let are_alike = fit.model.is_some() || groups(fit, NodeRole::Data).len() == 1;
+        let victim = if are_alike {
+            Victim::new(Target::Replica, "a replica")
+        } else {
+            Victim::member(usual(fit, NodeRole::Data)?)
         };
         Ok(loses_power(fit, &victim))
     }),
@@ -87,6 +103,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
     failure_rank: None,
     about: "It restarts with a new disk, as in `volume-lost`. Each replica that differs from the others gets a variant.",
     needs: &[Need::Failover],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone],
     plan: Variants(|fit| {
         require(!fit.profile.without.contains_key("volume-lost"), "`volume-lost` is left out")?;
@@ -114,8 +131,12 @@ const ARBITER_LOST: Drill = Drill {
     failure_rank: None,
     about: "The machine of one arbiter loses power for a long time.",
     needs: &[Need::Arbiter],
+    on_models: OnModels::If(ModelFacts::has_sentinels),
     evidence: &[],
     plan: One(|fit| {
+        if fit.model.is_some() {
+            return Ok(loses_power(fit, &Victim::new(Target::Arbiter, "a sentinel")));
+        }
         let arbiter = usual(fit, NodeRole::Arbiter)?;
         require(
             !fit.topology.is_in_data_pod(arbiter),
@@ -132,6 +153,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
     failure_rank: None,
     about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: Variants(|fit| {
         let data = if Need::Failover.check(fit).is_ok() { groups(fit, NodeRole::Data) } else { Vec::new() };
@@ -156,16 +178,17 @@ const COORDINATOR_DOWN: Drill = Drill {
     failure_rank: None,
     about: "The arbiters are down for a long time. The system `patroni` and an imported `patroni.yml` call it `store-down`.",
     needs: &[Need::Coordinator],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let target = fit.profile.coordinator.as_deref().map_or(Target::Arbiters, Target::named);
-        let story = format!(
+        let description = format!(
             "All processes that decide on failovers are down for {}. Clients should not notice it.",
             in_words(fit.long())
         );
-        let strike = Strike::lasting(fit.long(), Action::Crash(target, Restart::After(fit.long())), story);
+        let injection = Injection::lasting(fit.long(), fault::crash(&target, fit.long()), description);
         Ok(fit.once(
-            strike,
+            injection,
             fit.repair("coordinator-down"),
             &[RecoveryWithin(fit.pause()), fit.lost(Loss::None)],
         ))
@@ -179,6 +202,7 @@ const PROXY_LOST: Drill = Drill {
     failure_rank: None,
     about: "The machine of each proxy in turn loses power for a long time. Two machines must never hold the same address.",
     needs: &[Need::Proxy],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // With keepalived's `nopreempt`, any proxy may hold the address at the start.
@@ -190,8 +214,13 @@ const PROXY_LOST: Drill = Drill {
             true => [Recovery, fit.lost(Loss::Failures(1)), OneHolder],
             false => [Recovery, fit.lost(Loss::None), OneHolder],
         };
-        let strike = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
-        Ok(fit.in_turn("proxy", proxies.into_iter().map(strike).collect(), fit.repair("proxy-lost"), &expect))
+        let injection = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
+        Ok(fit.in_turn(
+            "proxy",
+            proxies.into_iter().map(injection).collect(),
+            fit.repair("proxy-lost"),
+            &expect,
+        ))
     }),
 };
 
@@ -202,21 +231,22 @@ const PROXY_KILLED: Drill = Drill {
     failure_rank: None,
     about: "The process of each proxy in turn is down for a long time, while its machine runs on.",
     needs: &[Need::Proxy, Need::NoContainers],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
-        let story = format!(
+        let description = format!(
             "The process of a proxy is killed and stays down for {}, while its machine runs on.",
             in_words(fit.long())
         );
-        let strike = |name| {
-            Strike::lasting(
+        let injection = |name| {
+            Injection::lasting(
                 fit.long(),
-                Action::Crash(Target::named(name), Restart::After(fit.long())),
-                story.clone(),
+                fault::crash(&Target::named(name), fit.long()),
+                description.clone(),
             )
         };
-        let strikes = fit.proxies().into_iter().map(strike).collect();
-        Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(Loss::None)]))
+        let injections = fit.proxies().into_iter().map(injection).collect();
+        Ok(fit.in_turn("proxy", injections, fit.repair("proxy-killed"), &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -227,6 +257,7 @@ const ALL_RESTART: Drill = Drill {
     failure_rank: Some(4),
     about: "All machines lose power at once, and restart after 2 s.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         Ok(fit.once(
@@ -244,21 +275,22 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
     failure_rank: None,
     about: "The first [certificate](tls.md) expires, and an operator renews it 30 s later.",
     needs: &[Need::Renewal],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         const RENEWED_AFTER_MS: u64 = 30_000;
         let (words, expired) = fit.renewal()?;
         // Open connections outlive their certificate, so they are reset after it has expired.
         let faults = vec![
-            Action::Reset(Target::all(&fit.members())).at(At::Time(expired)),
-            Action::FollowUpOnEach(Target::Same, words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
+            Reset::new(Target::all(&fit.members()).to_string()).starting(at::time(expired)),
+            fault::follow_up_on_each(&Target::Same, words).starting(at::time(expired + RENEWED_AFTER_MS)),
         ];
-        let story = format!(
+        let description = format!(
             "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",
             in_words(RENEWED_AFTER_MS)
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
-        let plan = fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
+        let plan = fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
         Ok(Plan { tags: &["certificate-expires"], ..plan })
     }),
 };

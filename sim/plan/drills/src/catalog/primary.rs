@@ -1,17 +1,19 @@
-//! Lists the drills that strike the primary.
+//! Lists the drills that affect the primary.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic, disks};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
-use crate::fault::{Action, At, Link, Target};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
-use crate::platform::{Strike, Victim};
+use crate::model::ModelFacts;
+use crate::platform::models::SENTINEL_FAILOVER;
+use crate::platform::{Injection, Victim};
 use crate::profile::{Switchover, millis};
 use crate::standard::{SHORT_MS, in_words};
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::DiskHarm;
+
+use firedrill_scenario::faults::{Cut, Hang};
 
 pub(super) const GROUP: Group = Group {
     title: "The primary",
@@ -28,17 +30,17 @@ pub(super) const GROUP: Group = Group {
         SWITCHOVER,
         PLANNED_RESTART,
         VOLUME_LOST,
-        SLOW_DISK,
-        DISK_FULL,
-        DISK_HANGS,
+        disks::SLOW_DISK,
+        disks::DISK_FULL,
+        disks::DISK_HANGS,
         MANAGER_HANGS,
     ],
 };
 
-/// Strikes the primary, which must then rejoin its cluster.
-fn take_out(fit: &Fit<'_>, drill: &str, strike: &dyn Fn(&Victim) -> Strike, expect: &[Expect]) -> Plan {
-    let strikes = fit.possible_primaries().iter().map(strike).collect();
-    fit.in_turn("data node", strikes, fit.rejoin(drill), expect)
+/// Takes the primary out, which must then rejoin its cluster.
+fn take_out(fit: &Fit<'_>, drill: &str, inject: &dyn Fn(&Victim) -> Injection, expect: &[Expect]) -> Plan {
+    let injections = fit.possible_primaries().iter().map(inject).collect();
+    fit.in_turn("data node", injections, fit.rejoin(drill), expect)
 }
 
 const PROCESS_KILLED: Drill = Drill {
@@ -48,14 +50,12 @@ const PROCESS_KILLED: Drill = Drill {
     failure_rank: Some(1),
     about: "Its process is killed. Docker's restart policy, the kubelet or a supervisor starts it again.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
-        Ok(take_out(
-            fit,
-            "process-killed",
-            &|victim| fit.platform.kill(victim),
-            &[Recovery, fit.lost(Loss::None)],
-        ))
+        let is_replaced = fit.model.is_some_and(ModelFacts::killed_primary_stays_down);
+        let loss = if is_replaced { Loss::Failures(1) } else { Loss::None };
+        Ok(take_out(fit, "process-killed", &|victim| fit.platform.kill(victim), &[Recovery, fit.lost(loss)]))
     }),
 };
 
@@ -66,12 +66,13 @@ const MACHINE_LOST: Drill = Drill {
     failure_rank: Some(2),
     about: "The machine loses power for a long time.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
         Ok(take_out(
             fit,
             "machine-lost",
-            &|victim| fit.platform.power_off(victim),
+            &|victim| fit.platform.lose_machine(victim),
             &[Recovery, fit.lost(Loss::Failures(1))],
         ))
     }),
@@ -84,15 +85,16 @@ const LONG_OUTAGE: Drill = Drill {
     failure_rank: None,
     about: "Its machine has no power for so long that replicas may give up. MySQL and MariaDB get this drill.",
     needs: &[Need::Failover, Need::LongOutage],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let down = millis(fit.profile.long_outage);
-        let story = format!("The primary's machine loses power for {}.", in_words(down));
-        let strike = Strike::lasting(down, Action::HostCrash { target: Target::Primary, down }, story);
+        let description = format!("The primary's machine loses power for {}.", in_words(down));
+        let injection = Injection::lasting(down, fault::host_crash(&Target::Primary, down), description);
         let repair = fit.repair("long-outage").or(fit.rejoin("machine-lost"));
         Ok(Plan {
             load: Load::Sparse(1_000),
-            ..fit.once(strike, repair, &[Recovery, fit.lost(Loss::Failures(1))])
+            ..fit.once(injection, repair, &[Recovery, fit.lost(Loss::Failures(1))])
         })
     }),
 };
@@ -104,15 +106,17 @@ const FROZEN: Drill = Drill {
     failure_rank: Some(5),
     about: "Its process stops for a long time.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
         let lasts = fit.long();
-        let freeze = |Victim { target, words }: &Victim| {
-            let story = format!(
-                "The process of {words} freezes for {}, which is longer than a failover takes.",
+        let freeze = |victim: &Victim| {
+            let description = format!(
+                "The {} freezes for {}, which is longer than a failover takes.",
+                fit.platform.part_of(victim, "process"),
                 in_words(lasts)
             );
-            Strike::lasting(lasts, Action::Pause { target: target.clone(), lasts }, story)
+            Injection::lasting(lasts, fault::pause(&victim.target, lasts), description)
         };
         Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
@@ -126,10 +130,11 @@ const LONG_CUT: Drill = Drill {
     about: "The primary and one client are cut off for a long time. A proxy or your application keeps its way to the primary, so that \
             writes still arrive. The variant `-machine` then cuts that way too.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[Evidence::Writer],
     plan: Variants(|fit| {
-        let cut = |strike: &dyn Fn(&Victim) -> Strike| {
-            take_out(fit, "long-cut", strike, &[Recovery, fit.lost(Loss::Isolation)])
+        let cut = |inject: &dyn Fn(&Victim) -> Injection| {
+            take_out(fit, "long-cut", inject, &[Recovery, fit.lost(Loss::Isolation)])
         };
         // Without a replica, there is no successor beside which a writer could do harm.
         let usual =
@@ -148,19 +153,23 @@ const SHORT_CUT: Drill = Drill {
     failure_rank: None,
     about: "The primary and one client are cut off for half the detection time, and at most 2.5 s. No failover may follow.",
     needs: &[],
+    on_models: OnModels::All,
     evidence: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
-        let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, SHORT_MS);
-        let story = format!(
+        let longest = if fit.model.is_some() { 2 * SHORT_MS } else { SHORT_MS };
+        let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, longest);
+        // A model has no profile with a pause. TCP doubles its timeouts, so it may send again only as long after the cut as that lasted.
+        let outage = if fit.model.is_some() { 2 * lasts + 1_500 } else { fit.pause() };
+        let description = format!(
             "The network around {words} and one client fails for {}. No failover should follow.",
             in_words(lasts)
         );
-        let strike = Strike::lasting(lasts, Action::Cut { target, lasts, with_client: true }, story);
+        let injection = Injection::lasting(lasts, fault::cut_with_client(&target, lasts), description);
         Ok(fit.once(
-            strike,
+            injection,
             fit.repair("short-cut"),
-            &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
+            &[RecoveryWithin(outage), NoFailover, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -172,23 +181,26 @@ const SWITCHOVER: Drill = Drill {
     failure_rank: Some(7),
     about: "An operator hands the primary's role to a replica.",
     needs: &[Need::Switchover],
+    on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels()),
     evidence: &[],
     plan: One(|fit| {
         let (target, words, loss) = match (&fit.profile.switchover, &fit.profile.usual_switchover) {
+            _ if fit.model.is_some() => (Target::named("sentinel-1"), SENTINEL_FAILOVER, Loss::Isolation),
             (None, Some(Switchover::Primary(words))) => (Target::Primary, &**words, Loss::None),
             (None, Some(Switchover::Arbiter(words))) => {
                 (Target::named(fit.last_arbiter()?), &**words, Loss::Isolation)
             }
             _ => (fit.primary().target, fit.switchover()?, Loss::None),
         };
-        let strike = Strike {
-            action: Action::Command { target, words: words.to_owned() },
-            story: "An operator hands the primary's role to a replica.".to_owned(),
+        let injection = Injection {
+            fault: fault::command(&target, words).into(),
+            description: "An operator hands the primary's role to a replica.".to_owned(),
             down: Some(0),
-            lasts: millis(fit.profile.round),
+            // A run of a model has a fixed length, and does not wait until the deployment has recovered.
+            lasts: if fit.model.is_some() { fit.recovery } else { millis(fit.profile.round) },
         };
         Ok(fit.once(
-            strike,
+            injection,
             fit.repair("switchover"),
             &[
                 if matches!(loss, Loss::None) { RecoveryWithin(fit.pause()) } else { Recovery },
@@ -206,14 +218,16 @@ const PLANNED_RESTART: Drill = Drill {
     failure_rank: Some(6),
     about: "Its process gets SIGTERM, and restarts.",
     needs: &[Need::NoKubernetes],
+    on_models: OnModels::All,
     evidence: &[],
     // One node is enough even if no primary is known, because `rolling-restart` restarts each.
     plan: One(|fit| {
-        Ok(fit.once(
-            fit.platform.stop(&fit.primary()),
-            fit.rejoin("planned-restart"),
-            &[Recovery, fit.lost(Loss::None)],
-        ))
+        let outage = if fit.model.is_some() { RecoveryWithin(10_000) } else { Recovery };
+        let expect = [outage, fit.lost(Loss::None)];
+        Ok(match fit.models().ok().and_then(|models| models.eviction()) {
+            Some(eviction) => fit.procedure(eviction, &expect),
+            None => fit.once(fit.platform.stop(&fit.primary()), fit.rejoin("planned-restart"), &expect),
+        })
     }),
 };
 
@@ -224,78 +238,25 @@ const VOLUME_LOST: Drill = Drill {
     failure_rank: Some(3),
     about: "It restarts with a new disk, which has only what `set_up` has put there. A pod is deleted with its claims.",
     needs: &[],
+    on_models: OnModels::If(|model| {
+        // An empty node of a cluster has another id, and Memgraph's coordinators do not let it accept writes. Pods get `pod-lost`.
+        let keeps_role = model.has_sentinels() || model.is_memgraph() && model.coordinators == 0;
+        keeps_role && model.replicas > 0 && model.pods.is_none() && !model.loses_volumes
+    }),
     evidence: &[Evidence::DataGone],
     plan: One(|fit| {
         let victims = fit.possible_primaries();
         let repair = fit.rejoin("volume-lost");
-        let mut strikes =
+        let mut injections =
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
-        let is_command = matches!(strikes[0].action, Action::Command { .. });
+        let is_command = matches!(injections[0].fault, Fault::Command(_));
         // Only the first fault has a known time, which the repair of a deleted pod needs.
         if is_command && repair.is_some() {
-            strikes.truncate(1);
+            injections.truncate(1);
         }
-        Ok(fit.in_turn("data node", strikes, repair, &[Recovery, fit.lost(Loss::Failures(1))]))
-    }),
-};
-
-const SLOW_DISK: Drill = Drill {
-    name: "slow-disk",
-    title: "The primary's disk is slow",
-    topic: Topic::Disks,
-    failure_rank: None,
-    about: "Each sync takes 200 ms longer. No failover may follow.",
-    needs: &[],
-    evidence: &[],
-    plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
-        let lasts = fit.long();
-        let story = format!(
-            "Each sync of the disk of {words} takes 200 ms longer for {}. No failover should follow.",
-            in_words(lasts)
-        );
-        let action = Action::Disk { target, harm: DiskHarm::Slow(Span::millis(200)), lasts };
-        let expect = [RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)];
-        Ok(fit.once(Strike::lasting(lasts, action, story), fit.repair("slow-disk"), &expect))
-    }),
-};
-
-const DISK_FULL: Drill = Drill {
-    name: "disk-full",
-    title: "The primary's disk is full",
-    topic: Topic::Disks,
-    failure_rank: None,
-    about: "The disk has no free space for a long time. etcd, MariaDB, MySQL, PostgreSQL, Redis and Valkey get this drill.",
-    needs: &[Need::GrowingFiles],
-    evidence: &[],
-    plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
-        let lasts = fit.long();
-        let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
-        let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Full, lasts }, story);
-        // A server may refuse only the writes that need a new block, so the first refusal can come late.
-        let mut plan = fit.once(strike, fit.repair("disk-full"), &[Recovery, fit.lost(Loss::Failures(1))]);
-        if let Some(words) = &fit.profile.burst {
-            plan.faults.insert(1, Action::FollowUp(words.clone()).at(fit.after(500)));
-        }
-        Ok(Plan { load: Load::LargeValues, ..plan })
-    }),
-};
-
-const DISK_HANGS: Drill = Drill {
-    name: "disk-hangs",
-    title: "The primary's disk hangs",
-    topic: Topic::Disks,
-    failure_rank: None,
-    about: "The disk answers nothing for a long time, while the process runs on.",
-    needs: &[Need::Peer, Need::Syncs],
-    evidence: &[],
-    plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
-        let lasts = fit.long();
-        let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
-        let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Stuck, lasts }, story);
-        Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
+        // A model's primary is back before a failover, and the drill tests whether its replicas then copy its empty data set.
+        let loss = if fit.model.is_some() { Loss::None } else { Loss::Failures(1) };
+        Ok(fit.in_turn("data node", injections, repair, &[Recovery, fit.lost(loss)]))
     }),
 };
 
@@ -307,19 +268,21 @@ const MANAGER_HANGS: Drill = Drill {
     about: "A manager such as Patroni stops for a long time, while its database runs on. Without a proxy, one client loses its way to \
             that database, and tries any second primary.",
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let program = fit.manager()?.to_owned();
         let lasts = fit.long();
-        let mut story =
+        let mut description =
             format!("On the primary, {program} hangs for {}, while the database runs on.", in_words(lasts));
-        let mut faults = vec![Action::Hang { target: Target::Primary, program, lasts }.at(fit.start())];
+        let hang = Hang::new(Target::Primary.to_string(), program, fault::length(lasts));
+        let mut faults = vec![hang.starting(fit.start())];
         if fit.topology.route == Route::Direct {
-            let link = Link { with_client: true, ..fit.link(Target::Client, Target::Primary, lasts) };
-            faults.push(Action::CutLink(link).at(At::AfterStart(0)));
-            story += " One client looks for another primary.";
+            let link = Cut { with_clients: 1, ..fit.link(Target::Client, Target::Primary, lasts) };
+            faults.push(link.starting(at::after_start(0)));
+            description += " One client looks for another primary.";
         }
         // A replica gets all writes until its promotion, so only the time with two primaries can lose more than a failure does.
-        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]))
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };

@@ -2,14 +2,15 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect;
-use crate::fault::{Action, At, Fault, Restart, Target};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
-use firedrill_scenario::faults::DiskHarm;
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::{DiskHarm, Restore, Runbook};
 
 /// A drill leaves the commands of a restore this many ms.
 const COMMANDS_WITHIN_MS: u64 = 1_000_000;
@@ -29,37 +30,35 @@ fn cycle(fit: &Fit<'_>) -> Result<u64, Reason> {
 }
 
 /// Plans the restore of the latest state, or of the state at the time `point`.
-fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
+fn plan(fit: &Fit<'_>, description: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
     let restore = fit.restore()?;
     let cycle = cycle(fit)?;
     // A job that has stopped after its first backup must have missed two, and each seed meets another moment of the cycle.
     let rounds = 3
         + (2 * restore.backup_ms.unwrap_or(0)) / cycle
         + earlier.as_ref().map_or(0, |(_, lasts)| lasts.div_ceil(cycle));
-    let [from, until] = [cycle / 10, cycle * 9 / 10].map(|phase| fit.latest_start() + rounds * cycle + phase);
-    let (at, back, loss) = match point {
+    let last_cycle = fit.latest_start() + rounds * cycle;
+    let from = last_cycle + cycle / 10;
+    let until = last_cycle + cycle * 9 / 10;
+    let (start, back, loss) = match point {
         // The mistake is archived by then, so a restore of the latest state would bring it back.
-        Some(point) => (At::Time(point + cycle + 10_000), Some(cycle + 10_000), 5_000 + restore.pause_ms()),
-        None => (At::Between(from, until), None, restore.usual_loss_ms()),
+        Some(point) => (at::time(point + cycle + 10_000), Some(cycle + 10_000), 5_000 + restore.pause_ms()),
+        None => (at::between(from, until), None, restore.usual_loss_ms()),
     };
     let mut faults = Vec::new();
     if !restore.backup.is_empty() {
-        let commands = restore.backup.clone();
-        faults.push(
-            Action::RepeatedRunbook { commands, times: rounds + 1, every: restore.every }.at(fit.after(0)),
-        );
+        let mut backups = Runbook::new(restore.backup.clone());
+        backups.times = rounds as u32 + 1;
+        backups.every = Some(restore.every);
+        faults.push(backups.starting(fit.after(0)));
     }
     faults.extend(earlier.map(|(fault, _)| fault));
-    let disaster = Action::Restore {
-        cycle: restore.every,
-        before_start: restore.before_start.clone(),
-        commands: restore.commands.clone(),
-        calculated: restore.calculated_ms().or(restore.backup_ms.map(|_| 0)),
-        destroy: fit.platform.destroy_command(),
-        back,
-        delay: None,
-    };
-    faults.push(disaster.at(at));
+    let mut disaster = Restore::new(restore.commands.clone(), restore.every);
+    disaster.before_start.clone_from(&restore.before_start);
+    disaster.calculated = restore.calculated_ms().or(restore.backup_ms.map(|_| 0)).map(Span::millis);
+    disaster.destroy = fit.platform.destroy_command();
+    disaster.back = back.map(Span::millis);
+    faults.push(disaster.starting(start));
     let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
     if fit.objectives.rto_ms.is_some() {
         let has_size = restore.calculated_ms().or(restore.backup_ms).is_some();
@@ -69,7 +68,7 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
     Ok(Plan {
         load: Load::Sparse(restore.pause_ms()),
         ..fit.plan(
-            story,
+            description,
             faults,
             until + COMMANDS_WITHIN_MS + fit.rebuild() + fit.topology.size.restore_time().as_millis() as u64,
             &expect,
@@ -78,11 +77,11 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
 }
 
 /// Plans a restore after a failure of this length, which begins in the middle of the first cycle.
-fn after(fit: &Fit<'_>, what: &str, failure: Option<(Action, u64)>) -> Result<Plan, Reason> {
-    let story =
+fn after(fit: &Fit<'_>, what: &str, failure: Option<(Fault, u64)>) -> Result<Plan, Reason> {
+    let description =
         format!("After {what}, all data nodes lose their volumes, and an operator restores the backup.");
-    let at = fit.after(cycle(fit)? / 2);
-    plan(fit, &story, failure.map(|(action, lasts)| (action.at(at), lasts)), None)
+    let start = fit.after(cycle(fit)? / 2);
+    plan(fit, &description, failure.map(|(fault, lasts)| (fault.starting(start), lasts)), None)
 }
 
 const RESTORE: Drill = Drill {
@@ -92,6 +91,7 @@ const RESTORE: Drill = Drill {
     failure_rank: None,
     about: "The clients first write until at least three backups have been due.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| after(fit, "several backups", None)),
 };
@@ -104,19 +104,19 @@ const LATE: Drill = Drill {
     about: "The operator begins ten backup intervals after the loss, and at most a day. Meanwhile the failing job must not destroy the \
             backups. Only the restored data is judged, and not the time.",
     needs: &[Need::BackupJob],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         require(fit.platform.destroy_command().is_none(), "Kubernetes starts new data nodes at once")?;
         let wait = (10 * cycle(fit)?).min(86_400_000);
-        let story = format!(
+        let description = format!(
             "All data nodes lose their volumes, and an operator restores the backup only after {}.",
             in_words(wait)
         );
-        let mut plan = plan(fit, &story, None, None)?;
-        if let Some(Fault { action: Action::Restore { delay, calculated, .. }, .. }) = plan.faults.last_mut()
-        {
-            *delay = Some(wait);
-            *calculated = None;
+        let mut plan = plan(fit, &description, None, None)?;
+        if let Some(Fault::Restore(disaster)) = plan.faults.last_mut() {
+            disaster.delay = Some(Span::millis(wait));
+            disaster.calculated = None;
         }
         plan.expect.retain(|it| !matches!(it, Expect::RestoreTime | Expect::LeastRestoreTime));
         Ok(Plan { lasts: plan.lasts + wait, ..plan })
@@ -130,10 +130,11 @@ const AFTER_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary first loses power.",
     needs: &[Need::Failover, Need::BackupJob],
+    on_models: OnModels::Never,
     evidence: &[Evidence::Failover, Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let down = fit.long();
-        after(fit, "a failover", Some((Action::HostCrash { target: Target::Primary, down }, down)))
+        after(fit, "a failover", Some((fault::host_crash(&Target::Primary, down).into(), down)))
     }),
 };
 
@@ -144,15 +145,12 @@ const AFTER_OUTAGE: Drill = Drill {
     failure_rank: None,
     about: "The archive is first cut off for two backup intervals.",
     needs: &[Need::Archive],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
         let lasts = 2 * cycle(fit)?;
-        after(
-            fit,
-            "the archive was unreachable",
-            Some((Action::Cut { target, lasts, with_client: false }, lasts)),
-        )
+        after(fit, "the archive was unreachable", Some((fault::cut(&target, lasts).into(), lasts)))
     }),
 };
 
@@ -163,15 +161,12 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
     failure_rank: None,
     about: "The archive's disk is first full for two backup intervals.",
     needs: &[Need::Archive],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
         let lasts = 2 * cycle(fit)?;
-        after(
-            fit,
-            "the archive was full",
-            Some((Action::Disk { target, harm: DiskHarm::Full, lasts }, lasts)),
-        )
+        after(fit, "the archive was full", Some((fault::disk(&target, DiskHarm::Full, lasts).into(), lasts)))
     }),
 };
 
@@ -183,14 +178,20 @@ const AFTER_CRASH: Drill = Drill {
     about: "The archive is first killed when it next sends something, as in a backup, and restarts. What it leaves behind, such as a lock, must not stop the \
             later backups.",
     needs: &[Need::Archive, Need::BackupJob],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         // Two cycles hold a transfer even if the job's own work lengthens its period.
         let from = fit.latest_start();
         let lasts = 2 * cycle(fit)?;
-        let crash = Action::Crash(Target::named(fit.archive()?), Restart::After(RESTART_MS));
-        let story = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
-        plan(fit, story, Some((crash.at(At::FirstSend(from, from + lasts)), lasts)), None)
+        let crash = fault::crash(&Target::named(fit.archive()?), RESTART_MS);
+        let description = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
+        plan(
+            fit,
+            description,
+            Some((crash.starting(at::first_send(fit.archive()?, from, from + lasts)), lasts)),
+            None,
+        )
     }),
 };
 
@@ -201,11 +202,13 @@ const TO_POINT: Drill = Drill {
     failure_rank: None,
     about: "The commands of `mistake` delete data, and the next backup includes that. The moment before is restored.",
     needs: &[Need::Mistake],
+    on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let point = fit.latest_start() + 2 * cycle(fit)?;
-        let mistake = Action::Runbook(fit.restore()?.mistake.clone()).at(At::Time(point + 1_000));
-        let story = "Data is deleted by mistake, and an operator later restores the moment before that.";
-        plan(fit, story, Some((mistake, 10_000)), Some(point))
+        let mistake = Runbook::new(fit.restore()?.mistake.clone()).starting(at::time(point + 1_000));
+        let description =
+            "Data is deleted by mistake, and an operator later restores the moment before that.";
+        plan(fit, description, Some((mistake, 10_000)), Some(point))
     }),
 };

@@ -2,11 +2,12 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
-use crate::fault::{Action, At, Restart, Target};
-use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
+use crate::fault::{self, Target, Timed, at};
+use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, SequenceStep};
+use crate::model::ModelFacts;
 use crate::platform::Victim;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
@@ -35,11 +36,11 @@ pub(super) const GROUP: Group = Group {
     ],
 };
 
-fn after_failover(fit: &Fit<'_>, then: &str, step: Step, loss: Loss) -> Plan {
-    let story = format!(
+fn after_failover(fit: &Fit<'_>, then: &str, step: SequenceStep, loss: Loss) -> Plan {
+    let description = format!(
         "The primary loses power, and returns after the failover. When the deployment is whole, {then}."
     );
-    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
+    fit.sequence(&description, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
 }
 
 const ROLLING_RESTART: Drill = Drill {
@@ -49,10 +50,11 @@ const ROLLING_RESTART: Drill = Drill {
     failure_rank: None,
     about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let mut members = fit.members();
-        let story = if let Ok(cluster) = fit.cluster() {
+        let description = if let Ok(cluster) = fit.cluster() {
             members.retain(|name| match fit.names(NodeRole::Data).contains(name) {
                 true => cluster.workloads().is_err(),
                 false => !fit.topology.is_in_data_pod(name),
@@ -64,7 +66,7 @@ const ROLLING_RESTART: Drill = Drill {
             "An operator restarts each member in turn, and waits each time until the deployment is whole."
         };
         let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
-        Ok(fit.sequence(story, steps, &[Recovery, fit.lost(Loss::None)]))
+        Ok(fit.sequence(description, steps, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -75,6 +77,7 @@ const ROLLING_KILL: Drill = Drill {
     failure_rank: None,
     about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // In a Compose file, this drill alone tests the restart policies.
@@ -82,13 +85,16 @@ const ROLLING_KILL: Drill = Drill {
             && !matches!(fit.topology.platform, PlatformKind::Compose);
         require(!is_left_out, "`process-killed` is left out")?;
         let repair = fit.repair("rolling-kill").or(fit.rejoin("process-killed"));
-        let kill = |name| fit.step(fit.platform.kill_unattended(&Victim::member(name)), repair);
+        let kill = |name| {
+            let victim = Victim::member(name);
+            fit.step_of(&victim.target, fit.platform.kill_unattended(&victim), repair)
+        };
         let steps = fit.members().into_iter().map(kill).collect();
-        let story = format!(
+        let description = format!(
             "The process of each member is killed in turn. Only {} starts it again.",
             fit.platform.restarter()
         );
-        Ok(fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]))
+        Ok(fit.sequence(&description, steps, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -99,6 +105,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     failure_rank: None,
     about: "One arbiter is killed, and the primary 10 s later. Both stay down for a long time.",
     needs: &[Need::Failover, Need::Arbiter],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         // The arbiters may need an election of their own before they can decide on a failover.
@@ -106,19 +113,23 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
         let long = fit.long();
         let gap = 10_000;
         let lasts = gap + long + REPAIR_AFTER_MS;
-        // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are struck.
+        // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are killed.
         let mut faults = vec![
-            Action::Crash(Target::named(arbiter), Restart::After(long + gap)).at(fit.start()),
-            Action::Crash(Target::Primary, Restart::After(long)).at(fit.after(gap)),
+            fault::crash(&Target::named(arbiter), long + gap).starting(fit.start()),
+            fault::crash(&Target::Primary, long).starting(fit.after(gap)),
         ];
         faults.extend(
-            fit.rejoin("machine-lost").map(|words| Action::FollowUp(words.to_owned()).at(fit.after(lasts))),
+            fit.rejoin("machine-lost").map(|words| fault::follow_up(words).starting(fit.after(lasts))),
         );
-        let story = format!(
+        let description = format!(
             "While {arbiter} is down, the process of the primary is killed, and stays down for {}.",
             in_words(long)
         );
-        Ok(fit.sequence(&story, vec![Step { faults, lasts }], &[Recovery, fit.lost(Loss::Failures(1))]))
+        Ok(fit.sequence(
+            &description,
+            vec![SequenceStep { faults, lasts }],
+            &[Recovery, fit.lost(Loss::Failures(1))],
+        ))
     }),
 };
 
@@ -129,6 +140,7 @@ const SECOND_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then that of the new primary, in each shard.",
     needs: &[Need::Failover],
+    on_models: OnModels::If(|model| model.fails_over() && model.has_spare_replica()),
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let shards = fit.topology.shards;
@@ -141,9 +153,9 @@ const SECOND_FAILOVER: Drill = Drill {
             ));
         }
         let steps = (0..2 * shards).map(|turn| fit.power_loss(&Target::PrimaryOfShard(turn % shards).into()));
-        let story = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
+        let description = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
                      the deployment is whole.";
-        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2))]))
+        Ok(fit.sequence(description, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };
 
@@ -154,16 +166,20 @@ const ARBITERS_RESTART: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then all arbiters are restarted together.",
     needs: &[Need::Failover, Need::Arbiter],
+    on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels() && model.pods.is_none()),
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
-        let step = if fit.topology.is_in_data_pod(fit.names(NodeRole::Arbiter)[0]) {
+        let are_in_data_pods =
+            fit.names(NodeRole::Arbiter).first().is_some_and(|name| fit.topology.is_in_data_pod(name));
+        let step = if are_in_data_pods {
             // The deletion of their pods would restart the data nodes too.
-            let kill = Action::Crash(Target::Arbiters, Restart::After(RESTART_MS));
-            Step { faults: vec![kill.at(fit.start())], lasts: RESTART_MS }
+            let kill = fault::crash(&Target::Arbiters, RESTART_MS);
+            SequenceStep { faults: vec![kill.starting(fit.start())], lasts: RESTART_MS }
         } else {
             fit.restart(&Target::Arbiters.into())
         };
-        Ok(after_failover(fit, "all arbiters are restarted together", step, Loss::Failures(1)))
+        let arbiters = if fit.model.is_some() { "sentinels" } else { "arbiters" };
+        Ok(after_failover(fit, &format!("all {arbiters} are restarted together"), step, Loss::Failures(1)))
     }),
 };
 
@@ -175,16 +191,17 @@ const PROXIES_RESTART: Drill = Drill {
     about: "A replica's process is killed, and stays down for a long time. All proxies are killed 2 s later, and must start although its \
             name does not resolve.",
     needs: &[Need::Failover, Need::Proxy, Need::DockerNames, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: One(|fit| {
         let down = fit.long() + 2 * RESTART_MS;
         let faults = vec![
-            Action::Crash(Target::Replica, Restart::After(down)).at(fit.start()),
-            Action::Crash(Target::all(&fit.proxies()), Restart::After(RESTART_MS))
-                .at(At::AfterStart(RESTART_MS)),
+            fault::crash(&Target::Replica, down).starting(fit.start()),
+            fault::crash(&Target::all(&fit.proxies()), RESTART_MS).starting(at::after_start(RESTART_MS)),
         ];
-        let story = format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
-        Ok(fit.plan(&story, faults, down, &[Recovery, fit.lost(Loss::None)]))
+        let description =
+            format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
+        Ok(fit.plan(&description, faults, down, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -195,10 +212,11 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then all machines lose power at once.",
     needs: &[Need::Failover, Need::UnattendedStart],
+    on_models: OnModels::Never,
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
-        let strike = fit.platform.power_cycle_all();
-        let step = fit.step(fit.platform.setting().brief(strike.action, strike.story), None);
+        let injection = fit.platform.power_cycle_all();
+        let step = fit.step(fit.platform.setting().brief(injection.fault, injection.description), None);
         Ok(after_failover(fit, "all machines lose power for a moment", step, Loss::Failures(2)))
     }),
 };
@@ -211,19 +229,25 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. \
             Asynchronous replication loses the writes of the stall, and so misses a shorter RPO. Without `--rto`, the limit includes the stall.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Lag],
     plan: One(|fit| {
         // A manager must have had the time to notice the lag.
         let lag = millis(fit.profile.round) + 2_000;
-        let strike = fit.platform.power_off(&Target::Same.into());
-        let stall = Action::CutLink(fit.link(Target::Primary, Target::Replicas, lag + 500));
-        let story = format!(
+        let injection = fit.platform.power_off(&Target::Same.into());
+        let stall = fit.link(Target::Primary, Target::Replicas, lag + 500);
+        let description = format!(
             "The replicas get nothing for {}, and the primary then loses power for {}.",
             in_words(lag),
             in_words(fit.platform.outage())
         );
-        let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
-        Ok(fit.plan(&story, faults, lag + strike.lasts, &[RecoveryAfterLag(lag), fit.lost(Loss::Lag(lag))]))
+        let faults = vec![stall.starting(fit.start()), injection.fault.starting(at::after_start(lag))];
+        Ok(fit.plan(
+            &description,
+            faults,
+            lag + injection.lasts,
+            &[RecoveryAfterLag(lag), fit.lost(Loss::Lag(lag))],
+        ))
     }),
 };
 
@@ -235,23 +259,24 @@ const STALE_REPLICA: Drill = Drill {
     about: "One of several replicas gets nothing for 10 s more than the RPO, and the primary's machine is then lost. The writes that another \
             replica has must survive. Where the first primary is fixed, each replica that differs from the others gets a variant.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
     evidence: &[Evidence::Lag],
     plan: Variants(|fit| {
         require(fit.topology.replicas() > 1, "there is no choice between replicas")?;
         let lag = fit.objectives.rpo_ms.unwrap_or(0).min(LAG_MAX_MS) + 10_000;
         let plan = |(variant, Victim { target, words })| {
-            let strike = fit.platform.power_off(&Target::Same.into());
-            let stall = Action::CutLink(fit.link(Target::Primary, target, lag + 500));
-            let story = format!(
+            let injection = fit.platform.power_off(&Target::Same.into());
+            let stall = fit.link(Target::Primary, target, lag + 500);
+            let description = format!(
                 "For {}, {words} gets nothing. The primary then loses power for {}.",
                 in_words(lag),
                 in_words(fit.platform.outage())
             );
-            let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
+            let faults = vec![stall.starting(fit.start()), injection.fault.starting(at::after_start(lag))];
             fit.plan(
-                &story,
+                &description,
                 faults,
-                lag + strike.lasts,
+                lag + injection.lasts,
                 &[RecoveryAfterLag(lag), fit.lost(Loss::Failures(1))],
             )
             .named(variant)
@@ -271,20 +296,24 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long.",
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
+    on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let first = fit.platform.outage();
         let away = 2 * fit.platform.outage();
         let faults = vec![
-            Action::HostCrash { target: Target::Primary, down: first + RESTART_MS }.at(fit.start()),
-            Action::HostCrash { target: Target::Primary, down: away }.at(At::AfterStart(first)),
+            fault::host_crash(&Target::Primary, first + RESTART_MS).starting(fit.start()),
+            fault::host_crash(&Target::Primary, away).starting(at::after_start(first)),
         ];
-        let story = format!(
-            "The primary loses power for {}. Just before it returns, its successor loses power for {}.",
-            in_words(first + RESTART_MS),
+        let length = match fit.model {
+            Some(_) => String::new(),
+            None => format!(" for {}", in_words(first + RESTART_MS)),
+        };
+        let description = format!(
+            "The primary loses power{length}. Just before it returns, its successor loses power for {}.",
             in_words(away)
         );
         let lasts = fit.platform.power_off(&Victim::primary()).lasts + away;
-        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(2))]))
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };

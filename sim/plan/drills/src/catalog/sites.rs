@@ -1,16 +1,17 @@
-//! Lists the drills that strike a whole site.
+//! Lists the drills that affect a whole site.
 
 use super::Planner::Variants;
-use super::{Drill, Group, Need, Topic};
+use super::{Drill, Group, Need, OnModels, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
-use crate::fault::{Action, Target};
+use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
 use crate::profile::disasters::Sites;
 use crate::profile::millis;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Runbook;
 
 pub(super) const GROUP: Group = Group {
     title: "Sites",
@@ -21,7 +22,7 @@ pub(super) const GROUP: Group = Group {
 
 fn site_of_primary<'a>(fit: &Fit<'_>, sites: &'a Sites) -> Option<&'a String> {
     // A site that needs a runbook to be left has the primary.
-    let manual = sites.failover.keys().next().filter(|_| sites.failover.len() == 1);
+    let manual = if sites.failover.len() == 1 { sites.failover.keys().next() } else { None };
     let primary = fit.topology.first_primary.as_ref().or_else(|| sites.members.get(manual?)?.first());
     let primary = primary.map(String::as_str).or(fit.names(NodeRole::Data).first().copied());
     let own = sites.members.iter().find(|(_, members)| members.iter().any(|name| Some(&**name) == primary));
@@ -33,7 +34,7 @@ fn of_each_site(
     fit: &Fit<'_>,
     what: &str,
     loss: Loss,
-    failure: fn(Target, u64) -> Action,
+    failure: fn(&Target, u64) -> Fault,
 ) -> Result<Vec<Plan>, Reason> {
     let sites = fit.sites()?;
     let plan = |site: &String| {
@@ -42,17 +43,17 @@ fn of_each_site(
         let reaction = commands.map_or(0, |_| millis(sites.reaction));
         let down = fit.platform.outage() + reaction;
         let lasts = fit.platform.power_off(&target.clone().into()).lasts + reaction;
-        let mut story = format!("The site {site} {what} for {}, and then returns.", in_words(down));
-        let mut faults = vec![failure(target, down).at(fit.after(0))];
+        let mut description = format!("The site {site} {what} for {}, and then returns.", in_words(down));
+        let mut faults = vec![failure(&target, down).starting(fit.after(0))];
         let mut expect =
             vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(loss)];
         if let Some(commands) = commands {
-            story += &format!(" An operator fails over after {}.", in_words(reaction));
-            faults.push(Action::Runbook(commands.clone()).at(fit.after(reaction.max(1))));
+            description += &format!(" An operator fails over after {}.", in_words(reaction));
+            faults.push(Runbook::new(commands.clone()).starting(fit.after(reaction.max(1))));
             expect.extend([Expect::RunbookSucceeds, Expect::OnePrimary]);
         }
         let variant = (site_of_primary(fit, sites) != Some(site)).then(|| site.clone());
-        Plan { variant, ..fit.plan(&story, faults, lasts, &expect) }
+        Plan { variant, ..fit.plan(&description, faults, lasts, &expect) }
     };
     Ok(sites.members.iter().filter(|(_, members)| !members.is_empty()).map(|(site, _)| plan(site)).collect())
 }
@@ -64,9 +65,12 @@ const SITE_LOST: Drill = Drill {
     failure_rank: None,
     about: "The site loses power, and returns after the failover.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: Variants(|fit| {
-        of_each_site(fit, "loses power", Loss::Failures(1), |target, down| Action::HostCrash { target, down })
+        of_each_site(fit, "loses power", Loss::Failures(1), |target, down| {
+            fault::host_crash(target, down).into()
+        })
     }),
 };
 
@@ -77,9 +81,10 @@ const SITE_CUT: Drill = Drill {
     failure_rank: None,
     about: "The site is cut off together with one client, and returns after the failover.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[],
     plan: Variants(|fit| {
-        let cut = |target, lasts| Action::Cut { target, lasts, with_client: true };
+        let cut = |target: &Target, lasts| fault::cut_with_client(target, lasts).into();
         of_each_site(fit, "is cut off with one client", Loss::Isolation, cut)
     }),
 };

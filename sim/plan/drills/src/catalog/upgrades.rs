@@ -1,13 +1,14 @@
 //! Lists the drills that replace the members' release, fail over in between, and go back.
 
 use super::Planner::One;
-use super::{Drill, Evidence, Group, Need, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::{Recovery, RunbookSucceeds};
 use crate::expect::Loss;
-use crate::fault::{Action, Target};
-use crate::fit::{Fit, Plan, Step};
+use crate::fault::{self, Fault, Target, Timed};
+use crate::fit::{Fit, Plan, SequenceStep};
 use crate::platform::{Reason, Rollout, Victim};
 use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Runbook;
 
 pub(super) const GROUP: Group = Group {
     title: "Upgrades",
@@ -17,37 +18,38 @@ pub(super) const GROUP: Group = Group {
 };
 
 /// Returns a step in which an operator gives commands.
-fn operator(fit: &Fit<'_>, action: Action) -> Step {
-    Step { faults: vec![action.at(fit.start())], lasts: fit.recovery }
+fn operator(fit: &Fit<'_>, commands: impl Into<Fault>) -> SequenceStep {
+    SequenceStep { faults: vec![commands.starting(fit.start())], lasts: fit.recovery }
 }
 
 /// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
-fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
+fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<SequenceStep>, Reason> {
     let upgrade = fit.upgrade()?;
     let data = fit.names(NodeRole::Data);
-    let strikes = fit.platform.upgrade(upgrade, rollout)?.into_iter();
-    let mut steps: Vec<Step> =
-        strikes.map(|strike| fit.step(strike, fit.rejoin("planned-restart"))).collect();
+    let injections = fit.platform.upgrade(upgrade, rollout)?.into_iter();
+    let mut steps: Vec<SequenceStep> = injections
+        .map(|(target, injection)| fit.step_of(&target, injection, fit.rejoin("planned-restart")))
+        .collect();
     if let Ok(words) = Need::Failover.check(fit).and(fit.switchover())
         && rollout != Rollout::AllButPrimary
         && fit.topology.shards < 2
         && upgrade.members.iter().filter(|name| data.contains(&name.as_str())).count() > 1
     {
-        let switchover = Action::Command { target: Target::Primary, words: words.to_owned() };
+        let switchover = fault::command(&Target::Primary, words);
         steps.insert(steps.len() - 1, operator(fit, switchover));
     }
     Ok(steps)
 }
 
-/// Plans an upgrade whose story ends with `then`, and which may have this loss.
-fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, loss: Loss) -> Result<Plan, Reason> {
+/// Plans an upgrade whose description ends with `then`, and which may have this loss.
+fn plan(fit: &Fit<'_>, then: &str, steps: Vec<SequenceStep>, loss: Loss) -> Result<Plan, Reason> {
     let release = fit.upgrade()?.to.rsplit('/').next().unwrap_or_default();
     let mut expect = vec![Recovery, fit.lost(loss)];
-    if steps.iter().any(|step| matches!(step.faults[0].action, Action::Runbook(_))) {
+    if steps.iter().any(|step| matches!(step.faults[0], Fault::Runbook(_))) {
         expect.push(RunbookSucceeds);
     }
-    let story = format!("An operator upgrades the members to the new {release} one by one{then}.");
-    Ok(fit.sequence(&story, steps, &expect))
+    let description = format!("An operator upgrades the members to the new {release} one by one{then}.");
+    Ok(fit.sequence(&description, steps, &expect))
 }
 
 const UPGRADE: Drill = Drill {
@@ -58,6 +60,7 @@ const UPGRADE: Drill = Drill {
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
             one. A StatefulSet chooses its own order.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, Loss::None)),
 };
@@ -70,6 +73,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
     about: "All members but the primary are upgraded, and the primary then loses power. It returns with the old release, \
             and must follow a primary with the new one.",
     needs: &[Need::Failover],
+    on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Failover, Evidence::Inventory],
     plan: One(|fit| {
         let mut steps = steps(fit, Rollout::AllButPrimary)?;
@@ -85,11 +89,12 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     failure_rank: None,
     about: "All members are upgraded, and then return to the old release in the same order.",
     needs: &[],
+    on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     plan: One(|fit| {
         let mut all = steps(fit, Rollout::All)?;
         if let Some(words) = &fit.profile.checkpoint {
-            all.push(operator(fit, Action::Runbook(vec![format!("{} {words}", Target::Data)])));
+            all.push(operator(fit, Runbook::new(vec![format!("{} {words}", Target::Data)])));
         }
         all.extend(steps(fit, Rollout::Back)?);
         plan(fit, ", and then rolls them back", all, Loss::None)

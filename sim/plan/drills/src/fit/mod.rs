@@ -1,46 +1,73 @@
-//! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts strikes together,
-//! and `scenario` writes the result. All times are in ms.
+//! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts injections together,
+//! and `scenario` or `model_scenario` writes the result. All times are in ms.
 
+mod model_scenario;
 mod network;
 mod plan;
 mod scenario;
 
-pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, Step};
+pub(crate) use model_scenario::LOAD_OF_MODELS;
+pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, SequenceStep};
 
 use crate::expect::{Expect, Loss, Objectives};
-use crate::fault::{At, Target};
-use crate::platform::{Platform, Setting, Victim};
+use crate::fault::{Target, at};
+use crate::model::ModelFacts;
+use crate::platform::models::Models;
+use crate::platform::{Platform, Reason, Setting, Victim};
 use crate::profile::{Profile, millis};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Topology;
+use firedrill_scenario::At;
 
 /// The load runs for at most this long before the first fault, however much loss the objective allows.
 const HISTORY_MAX_MS: u64 = 300_000;
-/// A drill waits at least this long until the deployment is whole, which outlasts Docker's longest pause before a restart.
-const WHOLE_WITHIN_MS: u64 = 90_000;
+/// A drill waits at least this long until the deployment has recovered, which outlasts Docker's longest pause before a restart.
+const HEALTHY_WITHIN_MS: u64 = 90_000;
 
 /// A deployment, with all that shapes its drills.
 pub(crate) struct Fit<'a> {
     pub topology: &'a Topology,
     pub platform: Box<dyn Platform + 'a>,
+    /// It is set if the drills run on a model.
+    pub model: Option<&'a ModelFacts>,
     pub profile: &'a Profile,
     pub objectives: Objectives,
     /// The time that the drills leave for a failover.
     pub recovery: u64,
-    /// Whether a drill strikes only the first of the victims that it would strike in turn.
-    pub strikes_once: bool,
+    /// Whether a drill takes out only the first of the victims that it would take out in turn.
+    pub has_one_victim: bool,
 }
 
 impl<'a> Fit<'a> {
     pub fn new(topology: &'a Topology, profile: &'a Profile, objectives: Objectives) -> Fit<'a> {
         let recovery = objectives.time_for_failover_ms(millis(profile.recovery));
         let platform = Setting { topology, recovery }.platform();
-        Fit { topology, platform, profile, objectives, recovery, strikes_once: false }
+        Fit { topology, platform, model: None, profile, objectives, recovery, has_one_victim: false }
+    }
+
+    pub fn of_model(
+        facts: &'a ModelFacts,
+        topology: &'a Topology,
+        profile: &'a Profile,
+        objectives: Objectives,
+    ) -> Fit<'a> {
+        let fit = Fit::new(topology, profile, objectives);
+        Fit { platform: Box::new(fit.platform_of(facts)), model: Some(facts), ..fit }
+    }
+
+    /// Returns the platform with the methods that only it has, if the drills run on a model.
+    pub fn models(&self) -> Result<Models<'a>, Reason> {
+        Ok(self.platform_of(self.model.ok_or("the deployment does not run on a model")?))
+    }
+
+    fn platform_of(&self, facts: &'a ModelFacts) -> Models<'a> {
+        let setting = Setting { topology: self.topology, recovery: self.recovery };
+        Models { setting, facts, first_detection_ms: self.objectives.first_detection_ms }
     }
 
     /// The length of a fault that outlasts a failover.
     pub fn long(&self) -> u64 {
-        self.platform.setting().long()
+        self.platform.long()
     }
 
     /// The time for which writes may stop without a failure of the primary.
@@ -58,17 +85,20 @@ impl<'a> Fit<'a> {
 
     /// The start of the first fault. Each seed meets another moment in the period of the server's checks.
     pub fn start(&self) -> At {
-        At::Between(self.latest_start() - millis(self.profile.round), self.latest_start())
+        let latest = self.latest_start();
+        self.platform
+            .fixed_start()
+            .unwrap_or_else(|| at::between(latest - millis(self.profile.round), latest))
     }
 
     /// The start of a fault that begins at least this long after the first.
     pub fn after(&self, delay: u64) -> At {
-        At::Time(self.latest_start() + delay)
+        at::time(self.latest_start() + delay)
     }
 
-    /// The time for which a drill waits until the deployment is whole again.
-    pub fn whole_within(&self) -> u64 {
-        let usual = WHOLE_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins))
+    /// The time for which a drill waits until the deployment has recovered.
+    pub fn healthy_within(&self) -> u64 {
+        let usual = HEALTHY_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins))
             + self.platform.comeback()
             + self.rebuild();
         self.profile.whole_within.map_or(usual + self.profile.lag.map_or(0, millis), millis)

@@ -1,17 +1,21 @@
 //! Chooses the two sides of a cut.
 
 use super::Fit;
-use crate::fault::{Action, Link, Target};
-use crate::platform::{Strike, Victim};
+use crate::fault::{self, Target};
+use crate::platform::{Injection, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{Member, Route};
-use firedrill_scenario::faults::Direction;
+use firedrill_scenario::faults::Cut;
 
 impl<'a> Fit<'a> {
     /// Returns the data nodes and the arbiters.
     pub fn servers(&self) -> Target {
-        let arbiters = (!self.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters);
+        let has_arbiters = match self.model {
+            Some(model) => model.has_arbiters(),
+            None => !self.names(NodeRole::Arbiter).is_empty(),
+        };
+        let arbiters = has_arbiters.then_some(Target::Arbiters);
         Target::Several([Target::Data].into_iter().chain(arbiters).collect())
     }
 
@@ -29,10 +33,8 @@ impl<'a> Fit<'a> {
     }
 
     /// Returns a cut between two groups. In Kubernetes it separates their pods, and spares the other pods of those nodes.
-    pub fn link(&self, target: Target, from: Target, lasts: u64) -> Link {
-        let target = self.alone(target);
-        let from = self.alone(from);
-        Link { target, from, direction: Direction::Both, lasts, with_client: false, repeats: None }
+    pub fn link(&self, target: Target, from: Target, lasts: u64) -> Cut {
+        Cut { from: Some(self.alone(from).to_string()), ..fault::cut(&self.alone(target), lasts) }
     }
 
     fn alone(&self, target: Target) -> Target {
@@ -49,7 +51,7 @@ impl<'a> Fit<'a> {
     }
 
     /// Cuts the victim off together with a writer. Clients that use a proxy or the application can only write if that still reaches the victim.
-    pub fn isolation(&self, victim: &Victim) -> Strike {
+    pub fn isolation(&self, victim: &Victim) -> Injection {
         let topology = self.topology;
         let (addresses, writer) = match &topology.route {
             _ if !self.has_intermediary() => return self.platform.isolate(victim),
@@ -72,7 +74,7 @@ impl<'a> Fit<'a> {
             [self.servers()].into_iter().chain(services.map(|it| Target::named(&it.name))).collect(),
         );
         let lasts = self.platform.outage();
-        let story = format!(
+        let description = format!(
             "A cut separates {} from the other members for {}, but not from {writer}.",
             victim.words,
             in_words(lasts)
@@ -80,8 +82,8 @@ impl<'a> Fit<'a> {
         let mut link = self.link(victim.target.clone(), others, lasts);
         if topology.pods().is_some() {
             // A pod may keep its lock in the control plane.
-            link.from = Target::Several(vec![link.from, Target::named("kube-apiserver")]);
+            link.from = link.from.map(|members| format!("{members}+kube-apiserver"));
         }
-        Strike::lasting(lasts, Action::CutLink(link), story)
+        Injection::lasting(lasts, link, description)
     }
 }

@@ -1,9 +1,10 @@
-//! Puts strikes together to the plan of a drill, with the repairs that they need.
+//! Puts injections together to the plan of a drill, with the repairs that they need.
 
 use super::Fit;
 use crate::expect::{Expect, Loss};
-use crate::fault::{Action, At, Fault, Restart, Target};
-use crate::platform::{Strike, Victim};
+use crate::fault::{self, Fault, Target, Timed, at};
+use crate::platform::models::Procedure;
+use crate::platform::{Injection, Victim};
 use crate::profile::Workload;
 use firedrill_deployments::compose::NodeRole;
 use serde_json::Value;
@@ -11,7 +12,7 @@ use serde_json::Value;
 /// An operator gives a restarted server this much time before a repair.
 pub(crate) const REPAIR_AFTER_MS: u64 = 5_000;
 
-/// Ends the story of a drill in which the deployment does not become whole by itself.
+/// Ends the description of a drill in which the deployment does not recover by itself.
 const REPAIRED: &str = " An operator then repairs the cluster.";
 
 /// A drill for one deployment.
@@ -19,7 +20,7 @@ const REPAIRED: &str = " An operator then repairs the cluster.";
 pub(crate) struct Plan {
     /// The ending of its name, if its entry in the catalogue gives several plans.
     pub variant: Option<String>,
-    pub story: String,
+    pub description: String,
     pub faults: Vec<Fault>,
     /// The time from the first fault until the deployment should work again.
     pub lasts: u64,
@@ -31,10 +32,14 @@ pub(crate) struct Plan {
     pub load: Load,
     /// The tags that tell a report what the drill tests beyond its faults.
     pub tags: &'static [&'static str],
-    /// Whether the run keeps its length, and does not wait until the deployment is whole.
+    /// Whether the run keeps its length, and does not wait until the deployment has recovered.
     pub has_fixed_times: bool,
     /// Whether the drill passes by breaking the objectives, to show that the others could find a loss.
     pub must_lose_writes: bool,
+    /// Whether its faults already say what becomes of the pods of a model, so that the platform must add nothing.
+    pub has_side_effects: bool,
+    /// The things on which its outcome depends, and that a model lacks.
+    pub not_simulated: Vec<String>,
     /// The user's merge patches of the scenario.
     pub patches: Vec<Value>,
 }
@@ -49,12 +54,17 @@ pub(crate) enum Load {
 }
 
 /// A fault with its follow-ups, and the time that they take.
-pub(crate) struct Step {
+pub(crate) struct SequenceStep {
     pub faults: Vec<Fault>,
     pub lasts: u64,
 }
 
 impl Plan {
+    /// Returns the number of its faults that wait until the deployment has recovered.
+    pub fn waits(&self) -> u64 {
+        self.faults.iter().filter(|fault| *fault.at() == at::recovery()).count() as u64
+    }
+
     pub fn named(self, variant: Option<&str>) -> Plan {
         Plan { variant: variant.map(str::to_owned), ..self }
     }
@@ -62,7 +72,7 @@ impl Plan {
 
 impl Fit<'_> {
     /// Adds the expectations about the end of a run, and removes those that cannot be checked in this deployment.
-    pub fn plan(&self, story: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
+    pub fn plan(&self, description: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
         let topology = self.topology;
         // A lost write breaks linearizability, so a drill that may lose one cannot expect it.
         let keeps_all = expect.iter().any(|it| matches!(it, Expect::Loses(Loss::None)));
@@ -92,18 +102,27 @@ impl Fit<'_> {
             Expect::SizeFits => topology.size.is_declared(),
             _ => true,
         });
-        Plan { story: story.to_owned(), faults, lasts, expect, ..Plan::default() }
+        Plan { description: description.to_owned(), faults, lasts, expect, ..Plan::default() }
     }
 
-    /// Plans one strike, and the operator's command after it.
-    pub fn once(&self, strike: Strike, repair: Option<&str>, expect: &[Expect]) -> Plan {
-        let follows_return = self.platform.times_return(&strike.action);
-        let mut plan = self.plan(&strike.story, vec![strike.action.at(self.start())], strike.lasts, expect);
+    pub fn procedure(&self, Procedure { description, faults, lasts }: Procedure, expect: &[Expect]) -> Plan {
+        self.plan(&description, faults, lasts, expect)
+    }
+
+    /// Plans one injection, and the operator's command after it.
+    pub fn once(&self, injection: Injection, repair: Option<&str>, expect: &[Expect]) -> Plan {
+        let follows_return = self.platform.times_return(&injection.fault);
+        let mut plan = self.plan(
+            &injection.description,
+            vec![injection.fault.starting(self.start())],
+            injection.lasts,
+            expect,
+        );
         if let Some(words) = repair {
-            let delay = strike.down.unwrap_or(strike.lasts) + REPAIR_AFTER_MS;
-            let at = if follows_return { At::AfterHeal(REPAIR_AFTER_MS) } else { self.after(delay) };
-            plan.faults.push(Action::FollowUp(words.to_owned()).at(at));
-            plan.story += REPAIRED;
+            let delay = injection.down.unwrap_or(injection.lasts) + REPAIR_AFTER_MS;
+            let at = if follows_return { at::after_heal(REPAIR_AFTER_MS) } else { self.after(delay) };
+            plan.faults.push(fault::follow_up(words).starting(at));
+            plan.description += REPAIRED;
             plan.lasts = plan.lasts.max(delay);
         }
         plan
@@ -112,74 +131,79 @@ impl Fit<'_> {
     /// Adds an operator's command when all faults of a plan are over. The drill's own repair runs on the last target, and `rejoin` on
     /// every data node, because any of them may have left.
     pub fn repair_last(&self, plan: &mut Plan, drill: &str) {
-        let own = self.repair(drill).map(|words| Action::FollowUp(words.to_owned()));
-        let Some(action) =
-            own.or_else(|| Some(Action::FollowUpOnEach(Target::Data, self.profile.rejoin.clone()?)))
-        else {
-            return;
+        let command = match (self.repair(drill), &self.profile.rejoin) {
+            (Some(words), _) => fault::follow_up(words),
+            (None, Some(words)) => fault::follow_up_on_each(&Target::Data, words),
+            (None, None) => return,
         };
         plan.lasts += REPAIR_AFTER_MS;
-        plan.faults.push(action.at(self.after(plan.lasts)));
-        plan.story += REPAIRED;
+        plan.faults.push(command.starting(self.after(plan.lasts)));
+        plan.description += REPAIRED;
     }
 
-    /// Plans the same strike for several victims, of which `each` names one.
+    /// Plans the same injection for several victims, of which `each` names one.
     pub fn in_turn(
         &self,
         each: &str,
-        mut strikes: Vec<Strike>,
+        mut injections: Vec<Injection>,
         repair: Option<&str>,
         expect: &[Expect],
     ) -> Plan {
-        if strikes.len() == 1 || self.strikes_once {
-            return self.once(strikes.swap_remove(0), repair, expect);
+        if injections.len() == 1 || self.has_one_victim {
+            return self.once(injections.swap_remove(0), repair, expect);
         }
-        let story = format!("{} This happens to each {each} in turn.", strikes[0].story);
+        let description = format!("{} This happens to each {each} in turn.", injections[0].description);
         self.sequence(
-            &story,
-            strikes.into_iter().map(|strike| self.repaired(strike, repair)).collect(),
+            &description,
+            injections.into_iter().map(|injection| self.step(injection, repair)).collect(),
             expect,
         )
     }
 
-    /// Plans steps of which each waits until the deployment is whole again.
-    pub fn sequence(&self, story: &str, mut steps: Vec<Step>, expect: &[Expect]) -> Plan {
+    /// Plans steps of which each waits until the deployment has recovered.
+    pub fn sequence(&self, description: &str, mut steps: Vec<SequenceStep>, expect: &[Expect]) -> Plan {
         for step in steps.iter_mut().skip(1) {
-            step.faults[0].at = At::Whole;
+            step.faults[0].set_start(at::recovery());
         }
         let lasts = steps.iter().map(|step| step.lasts).sum();
         let mut plan =
-            self.plan(story, steps.into_iter().flat_map(|step| step.faults).collect(), lasts, expect);
-        if plan.faults.iter().any(|fault| matches!(fault.action, Action::FollowUp(_))) {
-            plan.story += REPAIRED;
+            self.plan(description, steps.into_iter().flat_map(|step| step.faults).collect(), lasts, expect);
+        if plan.faults.iter().any(|fault| matches!(fault, Fault::Command(command) if command.unplanned)) {
+            plan.description += REPAIRED;
         }
         plan
     }
 
-    /// Makes a strike a part of a sequence. The repair is one for data nodes, so other members do not get it.
-    pub fn step(&self, strike: Strike, repair: Option<&str>) -> Step {
-        let holds_data = strike.action.target().is_some_and(|target| self.holds_data(target));
-        self.repaired(strike, repair.filter(|_| holds_data))
+    /// Makes an injection a part of a sequence. Only a victim that returns at the end of its fault can get the repair.
+    pub fn step(
+        &self,
+        Injection { fault, down, lasts, .. }: Injection,
+        repair: Option<&str>,
+    ) -> SequenceStep {
+        let returns = down.is_some() && !fault.stays();
+        let mut faults = vec![fault.starting(self.start())];
+        if let Some(words) = repair
+            && returns
+        {
+            faults.push(fault::follow_up(words).starting(at::after_heal(REPAIR_AFTER_MS)));
+        }
+        let repair_time = if down.is_some() && self.platform.needs_repairs() { REPAIR_AFTER_MS } else { 0 };
+        SequenceStep { faults, lasts: lasts + repair_time }
     }
 
-    /// Only a victim that returns at the end of its fault can get the repair.
-    fn repaired(&self, Strike { action, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
-        let repair = repair.filter(|_| down.is_some() && !matches!(action, Action::Crash(_, Restart::Never)));
-        let mut faults = vec![action.at(self.start())];
-        faults.extend(
-            repair.map(|words| Action::FollowUp(words.to_owned()).at(At::AfterHeal(REPAIR_AFTER_MS))),
-        );
-        Step { faults, lasts: lasts + down.map_or(0, |_| REPAIR_AFTER_MS) }
+    /// Makes an injection of any member a part of a sequence. The repair is one for data nodes, so other members do not get it.
+    pub fn step_of(&self, target: &Target, injection: Injection, repair: Option<&str>) -> SequenceStep {
+        self.step(injection, if self.holds_data(target) { repair } else { None })
     }
 
     /// Returns the fault of `machine-lost` as a step.
-    pub fn power_loss(&self, victim: &Victim) -> Step {
-        self.step(self.platform.power_off(victim), self.rejoin("machine-lost"))
+    pub fn power_loss(&self, victim: &Victim) -> SequenceStep {
+        self.step_of(&victim.target, self.platform.power_off(victim), self.rejoin("machine-lost"))
     }
 
     /// Returns the fault of `planned-restart` as a step.
-    pub fn restart(&self, victim: &Victim) -> Step {
-        self.step(self.platform.stop(victim), self.rejoin("planned-restart"))
+    pub fn restart(&self, victim: &Victim) -> SequenceStep {
+        self.step_of(&victim.target, self.platform.stop(victim), self.rejoin("planned-restart"))
     }
 
     fn holds_data(&self, target: &Target) -> bool {

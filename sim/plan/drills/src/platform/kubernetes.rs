@@ -1,18 +1,19 @@
-//! Strikes pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
+//! Injects faults into pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
 
-use super::{BEYOND_RECOVERY_MS, Platform, Reason, Rollout, Setting, Strike, Victim, refused_upgrade};
-use crate::fault::{Action, Restart, Target};
+use super::{Injection, Platform, Reason, Rollout, Setting, Victim, refused_upgrade};
+use crate::fault::{self, Target};
 use crate::profile::{Upgrade, millis};
-use crate::standard::{RESTART_MS, in_words, ms};
+use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words, ms};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
 use firedrill_input::Error;
+use firedrill_scenario::faults::Runbook;
 use serde_json::Value;
 
 /// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.
-pub(crate) const NOTICED_MS: u64 = 55_000;
+const NOTICED_MS: u64 = 55_000;
 /// Pods tolerate an unreachable node for this long.
-pub(crate) const TOLERATED_MS: u64 = 300_000;
+const TOLERATED_MS: u64 = 300_000;
 /// Most pods end long before their grace period does, which some operators set to half an hour.
 const GRACE_MAX_MS: u64 = 120_000;
 /// With this patch, a StatefulSet replaces only the pods that an operator deletes.
@@ -22,16 +23,6 @@ pub const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
 pub(crate) struct Kubernetes<'a> {
     pub setting: Setting<'a>,
     pub pods: &'a PodFacts,
-}
-
-impl Victim {
-    /// Names the victim's container, pod, node or zone, without an article.
-    pub fn own(&self, part: &str) -> String {
-        match self.target {
-            Target::Primary => format!("primary's {part}"),
-            _ => format!("{part} of {}", self.words),
-        }
-    }
 }
 
 impl Kubernetes<'_> {
@@ -99,52 +90,66 @@ impl Platform for Kubernetes<'_> {
         self.setting
     }
 
-    fn kill(&self, victim: &Victim) -> Strike {
-        let story = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
-        Strike::lasting(self.setting.long(), Action::Crash(victim.target.clone(), Restart::ByPolicy), story)
+    fn kill(&self, victim: &Victim) -> Injection {
+        let description = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
+        Injection::lasting(self.long(), fault::kill(&victim.target), description)
     }
 
     fn restarter(&self) -> &'static str {
         "the kubelet"
     }
 
-    fn stop(&self, victim: &Victim) -> Strike {
-        Strike {
-            action: Action::Command { target: victim.target.clone(), words: format!("{DELETE} pod $POD") },
-            story: format!("The {} is deleted, with its hooks and its grace period.", victim.own("pod")),
+    fn stop(&self, victim: &Victim) -> Injection {
+        Injection {
+            fault: fault::command(&victim.target, &format!("{DELETE} pod $POD")).into(),
+            description: format!(
+                "The {} is deleted, with its hooks and its grace period.",
+                victim.own("pod")
+            ),
             down: None,
             lasts: self.replacement(),
         }
     }
 
-    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
+    fn wipe(&self, victim: &Victim) -> Result<Injection, Reason> {
         if !self.pods.has_claims {
             return Err("the pods have no claims, so `pod-deleted` loses their data already");
         }
-        Ok(Strike::lasting(
+        Ok(Injection::lasting(
             self.setting.recovery.max(RESTART_MS) + self.start(),
-            Action::Command { target: victim.target.clone(), words: self.destruction() },
+            fault::command(&victim.target, &self.destruction()),
             format!("The {} and its volumes are deleted at once.", victim.own("pod")),
         ))
     }
 
-    fn power_off(&self, victim: &Victim) -> Strike {
+    fn power_off(&self, victim: &Victim) -> Injection {
         let down = self.outage();
-        let story = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
-        Strike::lasting(down + self.start(), Action::HostCrash { target: victim.target.clone(), down }, story)
+        let description = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
+        Injection::lasting(down + self.start(), fault::host_crash(&victim.target, down), description)
     }
 
-    fn power_cycle_all(&self) -> Strike {
-        Strike::lasting(
+    fn lose_zone(&self, victim: &Victim) -> Result<Injection, Reason> {
+        let down = self.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
+        let description = format!(
+            "The {} loses power for {}, so that Kubernetes evicts its pods.",
+            victim.own("zone"),
+            in_words(down)
+        );
+        let zone = Target::ZoneOf(victim.target.clone().into());
+        Ok(Injection::lasting(down + self.start(), fault::host_crash(&zone, down), description))
+    }
+
+    fn power_cycle_all(&self) -> Injection {
+        Injection::lasting(
             self.setting.recovery.max(RESTART_MS) + millis(self.pods.ready_time),
-            Action::HostCrash { target: Target::all(&self.pods.nodes), down: RESTART_MS },
+            fault::host_crash(&Target::all(&self.pods.nodes), RESTART_MS),
             "All nodes lose power for a moment, so all pods start together.".to_owned(),
         )
     }
 
-    fn isolate(&self, victim: &Victim) -> Strike {
+    fn isolate(&self, victim: &Victim) -> Injection {
         let node = Victim::new(victim.target.clone(), &format!("the {}", victim.own("node")));
-        Strike::isolation(&node, self.outage())
+        Injection::isolation(&node, self.outage())
     }
 
     /// The StatefulSet chooses the order, so no member is named.
@@ -159,7 +164,7 @@ impl Platform for Kubernetes<'_> {
         Ok(Vec::new())
     }
 
-    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Injection)>, Reason> {
         let workloads = self.workloads()?;
         let timeout = ms(self.rollout());
         let container = self.pods.seen.iter().find_map(|pod| Some(&*pod.containers[pod.data_container?].0));
@@ -182,7 +187,9 @@ impl Platform for Kubernetes<'_> {
         };
         // A runbook repeats a failed command for a minute.
         let lasts = self.rollout() + 60_000;
-        Ok(vec![Strike { action: Action::Runbook(commands), story: String::new(), down: None, lasts }])
+        let injection =
+            Injection { fault: Runbook::new(commands).into(), description: String::new(), down: None, lasts };
+        Ok(vec![(Target::Data, injection)])
     }
 
     fn grace(&self, _: &Target) -> u64 {

@@ -2,23 +2,23 @@
 
 mod compose;
 pub(crate) mod kubernetes;
+pub(crate) mod models;
 mod programs;
 
-use crate::fault::{Action, Restart, Target};
+use crate::fault::{self, Fault, Target};
 use crate::profile::Upgrade;
-use crate::standard::{RESTART_MS, in_words};
+use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{PlatformKind, Topology};
 use firedrill_input::Error;
+use firedrill_scenario::faults::{self as faults, Crash, Keeps};
+use firedrill_scenario::{At, Span};
 use serde_json::Value;
-
-/// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
-pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
 
 /// The reason why a deployment does not get a drill, in words for the user.
 pub(crate) type Reason = &'static str;
 
-/// The target of a fault, with its name in a story.
+/// The target of a fault, with its name in a description.
 #[derive(Clone)]
 pub(crate) struct Victim {
     pub target: Target,
@@ -26,9 +26,10 @@ pub(crate) struct Victim {
 }
 
 /// One failure or one action of an operator, as a platform carries it out.
-pub(crate) struct Strike {
-    pub action: Action,
-    pub story: String,
+pub(crate) struct Injection {
+    /// The drill sets its start.
+    pub fault: Fault,
+    pub description: String,
     /// The time until the victim is back. It is `None` if the platform replaces the victim at its own pace.
     pub down: Option<u64>,
     /// The time until the deployment should work again.
@@ -56,10 +57,10 @@ pub(crate) trait Platform {
     fn setting(&self) -> Setting<'_>;
 
     /// Kills the victim's process. An operator starts it again if the platform does not.
-    fn kill(&self, victim: &Victim) -> Strike;
+    fn kill(&self, victim: &Victim) -> Injection;
 
     /// Kills the victim's process while no operator is there.
-    fn kill_unattended(&self, victim: &Victim) -> Strike {
+    fn kill_unattended(&self, victim: &Victim) -> Injection {
         self.kill(victim)
     }
 
@@ -67,51 +68,62 @@ pub(crate) trait Platform {
     fn restarter(&self) -> &'static str;
 
     /// Restarts the victim as an operator would, with time to shut down.
-    fn stop(&self, victim: &Victim) -> Strike;
+    fn stop(&self, victim: &Victim) -> Injection;
 
     /// Replaces the victim's disk with an empty one.
-    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
-        let story = format!(
+    fn wipe(&self, victim: &Victim) -> Result<Injection, Reason> {
+        let description = format!(
             "The process of {} is killed and loses its data. It is back with a new disk {} later.",
             victim.words,
             in_words(RESTART_MS)
         );
-        let action = Action::Crash(victim.target.clone(), Restart::WithoutVolumeAfter(RESTART_MS));
-        Ok(self.setting().brief(action, story))
+        let crash = Crash { data: Keeps::VolumeLost, ..fault::crash(&victim.target, RESTART_MS) };
+        Ok(self.setting().brief(crash, description))
     }
 
     /// Cuts the power of the victim's machine for longer than a failover takes.
-    fn power_off(&self, victim: &Victim) -> Strike {
+    fn power_off(&self, victim: &Victim) -> Injection {
         let down = self.outage();
-        let story = format!("The machine of {} loses power for {}.", victim.words, in_words(down));
-        Strike::lasting(down, Action::HostCrash { target: victim.target.clone(), down }, story)
+        let description =
+            format!("The {} loses power for {}.", self.part_of(victim, "machine"), in_words(down));
+        Injection::lasting(down, fault::host_crash(&victim.target, down), description)
+    }
+
+    /// Cuts the power of the victim's machine in a drill that has no other fault, and can therefore afford a longer absence.
+    fn lose_machine(&self, victim: &Victim) -> Injection {
+        self.power_off(victim)
+    }
+
+    /// Cuts the power of all machines in the victim's zone.
+    fn lose_zone(&self, _: &Victim) -> Result<Injection, Reason> {
+        Err("the deployment has no zones")
     }
 
     /// Cuts the power of all machines for a moment.
-    fn power_cycle_all(&self) -> Strike {
+    fn power_cycle_all(&self) -> Injection {
         let topology = self.setting().topology;
         let mut all = vec![Target::Data];
         all.extend((!topology.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters));
         for role in [NodeRole::Proxy, NodeRole::Service] {
             all.extend(topology.names(role).into_iter().map(Target::named));
         }
-        let story = format!(
+        let description = format!(
             "All machines lose power at the same time, and start again {} later.",
             in_words(RESTART_MS)
         );
-        self.setting().brief(Action::HostCrash { target: Target::Several(all), down: RESTART_MS }, story)
+        self.setting().brief(fault::host_crash(&Target::Several(all), RESTART_MS), description)
     }
 
     /// Cuts the victim and one client off for longer than a failover takes.
-    fn isolate(&self, victim: &Victim) -> Strike {
-        Strike::isolation(victim, self.outage())
+    fn isolate(&self, victim: &Victim) -> Injection {
+        Injection::isolation(victim, self.outage())
     }
 
     /// Records a new release in the `system` of the scenarios, and returns the members that get it one by one.
     fn add_release(&self, system: &mut Value, release: &str) -> Result<Vec<String>, Error>;
 
-    /// Replaces the other members first, then the replicas, and last the primary.
-    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
+    /// Replaces the other members first, then the replicas, and last the primary. Each injection comes with its target.
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Injection)>, Reason> {
         let all_data = self.setting().topology.names(NodeRole::Data);
         let (data, others): (Vec<&str>, Vec<&str>) =
             upgrade.members.iter().map(String::as_str).partition(|name| all_data.contains(name));
@@ -127,12 +139,10 @@ pub(crate) trait Platform {
             return Err("the upgrade replaces only one member");
         }
         let replace = |target: Target| {
-            let grace = self.grace(&target);
-            let back = rollout == Rollout::Back;
-            Strike {
-                action: Action::Upgrade { target: target.clone(), grace, back },
-                ..self.stop(&target.into())
-            }
+            let grace = Span::millis(self.grace(&target));
+            let upgrade = faults::Upgrade::new(target.to_string(), grace, rollout == Rollout::Back);
+            let injection = Injection { fault: upgrade.into(), ..self.stop(&target.clone().into()) };
+            (target, injection)
         };
         Ok(targets.into_iter().map(replace).collect())
     }
@@ -140,22 +150,42 @@ pub(crate) trait Platform {
     /// The time that a target gets to shut down.
     fn grace(&self, target: &Target) -> u64;
 
-    /// The length of a machine's failure that both the servers and the platform must notice.
-    fn outage(&self) -> u64 {
-        self.setting().long()
+    /// The length of a fault that outlasts a failover.
+    fn long(&self) -> u64 {
+        self.setting().recovery + BEYOND_RECOVERY_MS
     }
 
-    /// The time that the platform may add until a deployment is whole.
+    /// The length of a machine's failure that both the servers and the platform must notice.
+    fn outage(&self) -> u64 {
+        self.long()
+    }
+
+    /// The start of the first fault, if it does not follow from the profile.
+    fn fixed_start(&self) -> Option<At> {
+        None
+    }
+
+    /// Whether a member that returns may need an operator's command, for which a drill must leave time.
+    fn needs_repairs(&self) -> bool {
+        true
+    }
+
+    /// Names the victim's process, disk or machine in a description, without an article.
+    fn part_of(&self, victim: &Victim, part: &str) -> String {
+        format!("{part} of {}", victim.words)
+    }
+
+    /// The time that the platform may add until a deployment has recovered.
     fn comeback(&self) -> u64 {
         0
     }
 
-    /// Whether the platform chooses the time at which the target of an action is back.
-    fn times_return(&self, _: &Action) -> bool {
+    /// Whether the platform chooses the time at which the target of a fault is back.
+    fn times_return(&self, _: &Fault) -> bool {
         false
     }
 
-    /// Returns the target that strikes a member without the other members of its machine.
+    /// Returns the target that affects a member without the other members of its machine.
     fn alone(&self, name: &str) -> Target {
         Target::named(name)
     }
@@ -175,14 +205,14 @@ impl<'a> Setting<'a> {
         }
     }
 
-    /// The length of a fault that outlasts a failover.
-    pub fn long(self) -> u64 {
-        self.recovery + BEYOND_RECOVERY_MS
-    }
-
-    /// Returns a strike whose victim is back at once, although a failover may follow.
-    pub fn brief(self, action: Action, story: String) -> Strike {
-        Strike { action, story, down: Some(RESTART_MS), lasts: self.recovery.max(RESTART_MS) }
+    /// Returns an injection whose victim is back at once, although a failover may follow.
+    pub fn brief(self, fault: impl Into<Fault>, description: String) -> Injection {
+        Injection {
+            fault: fault.into(),
+            description,
+            down: Some(RESTART_MS),
+            lasts: self.recovery.max(RESTART_MS),
+        }
     }
 }
 
@@ -198,6 +228,19 @@ impl Victim {
     pub fn member(name: &str) -> Victim {
         Target::named(name).into()
     }
+
+    /// Names the victim's container, pod, node or zone, without an article.
+    pub fn own(&self, part: &str) -> String {
+        match self.target {
+            Target::Primary => format!("primary's {part}"),
+            _ => format!("{part} of {}", self.words),
+        }
+    }
+
+    /// Names the victim at the beginning of a sentence.
+    pub fn as_subject(&self) -> String {
+        self.words.strip_prefix("the ").map_or_else(|| self.words.clone(), |rest| format!("The {rest}"))
+    }
 }
 
 impl From<Target> for Victim {
@@ -206,21 +249,26 @@ impl From<Target> for Victim {
     }
 }
 
-impl Strike {
-    /// Returns a strike at whose end the deployment should work.
-    pub fn lasting(lasts: u64, action: Action, story: String) -> Strike {
-        Strike { action, story, down: Some(lasts), lasts }
+impl Injection {
+    /// Returns an injection at whose end the deployment should work.
+    pub fn lasting(lasts: u64, fault: impl Into<Fault>, description: String) -> Injection {
+        Injection { fault: fault.into(), description, down: Some(lasts), lasts }
     }
 
-    fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Strike {
-        let story =
+    fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Injection {
+        let description =
             format!("A cut separates {words} and one client from everything else for {}.", in_words(lasts));
-        Strike::lasting(lasts, Action::Cut { target: target.clone(), lasts, with_client: true }, story)
+        Injection::lasting(lasts, fault::cut_with_client(target, lasts), description)
     }
 }
 
 pub(crate) fn refused_upgrade(why: &str, help: &str) -> Error {
     Error::Usage(format!("--upgrade-to {why}\n  help: {help}"))
+}
+
+pub(crate) fn refused_upgrade_of_model() -> Error {
+    let help = "give a Compose file or manifests with --real, or use --system";
+    refused_upgrade("needs containers or a server's folder", help)
 }
 
 /// Adds a release to the settings of a system, and reads them.
