@@ -4,7 +4,7 @@ use super::causes::{self, Causes};
 use super::evidence::Evidence;
 use super::{Job, checked_replay, warnings};
 use crate::backends::Backend;
-use crate::run::{self, Way, run_alike};
+use crate::run::{self, Continuation, run_alike};
 use crate::scenario::{Scenario, Workload};
 use firedrill_checkers::expect::registry::UNWRITTEN;
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
@@ -67,8 +67,8 @@ pub fn lines_of(jobs: &[&Job], seed: u64, done: &mut dyn FnMut(RunLine) -> bool)
         let _ = jobs.iter().all(|job| done(line_of(job, seed)));
         return;
     }
-    let ways: Vec<Way<'_>> =
-        jobs.iter().map(|job| Way { scenario: &job.loaded.scenario, branch: None }).collect();
+    let ways: Vec<Continuation<'_>> =
+        jobs.iter().map(|job| Continuation { scenario: &job.loaded.scenario, branch: None }).collect();
     let mut rest = jobs.iter();
     let mut began = cpu_time::ThreadTime::now();
     run_alike(&ways, seed, &run::Detail::default(), &mut |outcome| {

@@ -5,7 +5,7 @@ use firedrill_checkers::record::Action;
 use firedrill_protocols::contract::{BackupEvidence, CatalogEvidence, Op, RestoreEvidence};
 
 /// Adds the logs, backups and restores of one node to the evidence.
-pub(super) fn see(evidence: &mut Evidence, exhibits: Vec<BackupEvidence>) {
+pub(super) fn add_exhibits(evidence: &mut Evidence, exhibits: Vec<BackupEvidence>) {
     for exhibit in exhibits {
         match exhibit {
             BackupEvidence::Log(entries) => {

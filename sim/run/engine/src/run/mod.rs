@@ -1,18 +1,21 @@
 //! Executes one run. A scenario and a seed produce records, and the checkers turn the records into a measurement.
 
 mod accounts;
-mod agenda;
+mod alarms;
 mod backups;
 pub(crate) mod crashes;
 mod harness;
 mod judge;
 pub(crate) mod logs;
 mod stoppable;
+pub(crate) mod time;
 
+/// The older name of [`Continuation`].
+pub use harness::Continuation as Way;
 pub(crate) use harness::drive_with_plans;
 pub(crate) use harness::end_at;
 pub use harness::{
-    Branch, Detail, Injected, Outcome, Setup, Way, beginning, drive, injected, kernel_settings, run,
+    Branch, Continuation, Detail, Injected, Outcome, Setup, beginning, drive, injected, kernel_settings, run,
     run_alike,
 };
 pub use judge::{measure, meter_options};

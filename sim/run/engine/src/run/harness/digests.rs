@@ -1,80 +1,85 @@
 //! Asks each data node for a digest of all its data, before the final reads.
 
-use super::super::agenda::Alarm;
-use super::Harness;
+use super::{Harness, request_ids};
+use crate::run::alarms::Alarm;
+use crate::run::time::Moment;
 use crate::world::World;
 use firedrill_checkers::judge::digests_among;
-use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::Digest;
 use firedrill_protocols::contract::{Op, Outcome, RequestId};
 use std::time::Duration;
 
-/// The request ids of digests lie between those of single commands and those of runbooks.
-const REQUEST_BASE: u64 = 1 << 46;
-const REQUESTS_APART: u64 = 1 << 16;
-const PATIENCE: Duration = Duration::from_secs(5);
+const REQUEST_IDS_PER_ROUND: u64 = 1 << 16;
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// A key that expires or a background job can change the data between two answers, so different digests are asked for again.
-const ROUNDS: u32 = 3;
-const PAUSE: Duration = Duration::from_secs(3);
+const ROUNDS_MAX: u32 = 3;
+const PAUSE_BETWEEN_ROUNDS: Duration = Duration::from_secs(3);
 
-/// The longest time that all rounds take.
-pub(super) const WITHIN: Duration = PATIENCE.saturating_add(PAUSE).saturating_mul(ROUNDS);
+pub(super) const ALL_ROUNDS_WITHIN: Duration =
+    REQUEST_TIMEOUT.saturating_add(PAUSE_BETWEEN_ROUNDS).saturating_mul(ROUNDS_MAX);
 
+/// The latest round of requests.
 #[derive(Clone, Default)]
 pub(super) struct Digests {
+    /// One entry for each node that was asked. Its text is empty until the node has answered.
     pub(super) answers: Vec<Digest>,
-    open: usize,
-    rounds: u32,
+    unanswered: usize,
+    round: u32,
 }
 
 impl Digests {
-    fn first_request(&self) -> u64 {
-        REQUEST_BASE + u64::from(self.rounds) * REQUESTS_APART
+    fn first_request_id(&self) -> u64 {
+        request_ids::DIGESTS + u64::from(self.round) * REQUEST_IDS_PER_ROUND
+    }
+
+    /// Returns the place of a request's answer, or `None` if the request is not one of this round.
+    pub(super) fn index_of(&self, request: RequestId) -> Option<usize> {
+        let index = request.0.checked_sub(self.first_request_id())? as usize;
+        (index < self.answers.len()).then_some(index)
     }
 }
 
 impl Harness<'_> {
-    /// The final reads follow when the digests are known.
-    pub(super) fn ask_for_digests(&mut self, world: &mut dyn World) {
-        let nodes = self.running_copies();
-        let Some(words) = self.scenario.probe.digest.as_ref().filter(|_| nodes.len() > 1) else {
-            return self.final_reads(world);
-        };
-        self.digests = Digests { answers: Vec::new(), open: nodes.len(), rounds: self.digests.rounds + 1 };
-        for ((node, shard), request) in nodes.into_iter().zip(self.digests.first_request()..) {
+    /// Begins a round of requests, after which the final reads follow. They begin at once if there are no digests to compare.
+    pub(super) fn ask_for_digests_then_read(&mut self, world: &mut dyn World) {
+        let nodes = self.running_data_nodes();
+        let Some(command) = &self.scenario.probe.digest else { return self.begin_final_reads(world) };
+        if nodes.len() < 2 {
+            return self.begin_final_reads(world);
+        }
+        self.digests =
+            Digests { answers: Vec::new(), unanswered: nodes.len(), round: self.digests.round + 1 };
+        debug_assert!(self.digests.round <= ROUNDS_MAX, "the end of the run leaves no time for more rounds");
+        for ((node, shard), request) in nodes.into_iter().zip(self.digests.first_request_id()..) {
             let mut digest = Digest::default();
             digest.node = self.view.name(node).to_owned();
             digest.shard = shard.unwrap_or_default().0;
             self.digests.answers.push(digest);
-            let op = Op::Command { node: self.view.address(node), words: words.clone() };
-            world.request(self.operator, RequestId(request), op, PATIENCE);
+            let op = Op::Command { node: self.view.address(node), words: command.clone() };
+            world.request(self.operator, RequestId(request), op, REQUEST_TIMEOUT);
         }
     }
 
-    /// Returns false if the request is not that of a digest.
-    pub(super) fn take_digest(
-        &mut self,
-        request: RequestId,
-        outcome: &Outcome,
-        world: &mut dyn World,
-    ) -> bool {
-        let at = request.0.checked_sub(self.digests.first_request());
-        let Some(digest) = at.and_then(|at| self.digests.answers.get_mut(at as usize)) else { return false };
-        (digest.text, digest.is_ok) = match outcome {
-            Outcome::Text(text) => (text.trim().to_owned(), true),
-            Outcome::Fail(why) | Outcome::Unknown(why) => {
-                (self.refusal.take().unwrap_or_else(|| super::faults::refusal_of(*why).to_owned()), false)
-            }
-            _ => (String::new(), false),
+    /// Stores one answer. The last answer of a round leads to the next round if the digests differ, or else to the final reads.
+    pub(super) fn on_digest_answer(&mut self, index: usize, outcome: &Outcome, world: &mut dyn World) {
+        let text = match outcome {
+            Outcome::Text(text) => text.trim().to_owned(),
+            Outcome::Fail(failure) | Outcome::Unknown(failure) => self.take_refusal(*failure),
+            _ => String::new(),
         };
-        self.digests.open -= 1;
-        match self.digests.open {
-            0 if digests_among(&self.digests.answers) > Some(1) && self.digests.rounds < ROUNDS => {
-                world.alarm(SimTime(world.now().0 + PAUSE.as_micros() as u64), Alarm::Digests.tag());
-            }
-            0 => self.final_reads(world),
-            _ => {}
+        let digest = &mut self.digests.answers[index];
+        digest.text = text;
+        digest.is_ok = matches!(outcome, Outcome::Text(_));
+
+        self.digests.unanswered -= 1;
+        if self.digests.unanswered > 0 {
+            return;
         }
-        true
+        let do_copies_differ = digests_among(&self.digests.answers).is_some_and(|distinct| distinct > 1);
+        if do_copies_differ && self.digests.round < ROUNDS_MAX {
+            Alarm::Digests.set(world.now().later_by(PAUSE_BETWEEN_ROUNDS), world);
+        } else {
+            self.begin_final_reads(world);
+        }
     }
 }

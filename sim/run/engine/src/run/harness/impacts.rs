@@ -12,20 +12,22 @@ const CERTIFICATE_EXPIRES: &str = "certificate-expires";
 
 impl Harness<'_> {
     /// Describes the fault with this index, which begins now. Its end is not known yet.
-    pub(super) fn impact(&self, at: usize, plan: &Plan, now: SimTime) -> Impact {
-        let fault = &self.scenario.faults[at];
+    pub(super) fn impact(&self, index: usize, plan: &Plan, now: SimTime) -> Impact {
+        let fault = &self.scenario.faults[index];
         let mut impact = Impact::default();
-        impact.fault = at as u32;
+        impact.fault = index as u32;
         impact.from = now;
         impact.is_planned = fault.planned();
         impact.out = if stops_its_targets(fault) { plan.targets.clone() } else { plan.isolated.clone() };
-        impact.separated = self.separated(plan);
+        impact.separated = self.separated_data_nodes(plan);
         impact.withheld = match fault {
             Fault::Dns(dns) if matches!(dns.harm, DnsHarm::Failing | DnsHarm::Silent | DnsHarm::Stale) => {
                 Some(Withheld::Dns)
             }
             Fault::Idle(_) => Some(Withheld::Requests),
-            Fault::Reset(_) if at == 0 && self.scenario.tags.iter().any(|tag| tag == CERTIFICATE_EXPIRES) => {
+            Fault::Reset(_)
+                if index == 0 && self.scenario.tags.iter().any(|tag| tag == CERTIFICATE_EXPIRES) =>
+            {
                 Some(Withheld::Certificate)
             }
             _ => None,
@@ -33,19 +35,24 @@ impl Harness<'_> {
         impact
     }
 
-    fn separated(&self, plan: &Plan) -> Vec<(NodeIndex, NodeIndex)> {
-        let data_on = |host: HostIndex| {
+    /// Returns the pairs of data nodes whose link the plan blocks, each with the lower index first.
+    fn separated_data_nodes(&self, plan: &Plan) -> Vec<(NodeIndex, NodeIndex)> {
+        // An isolated node is out, which says more than its links do.
+        if !plan.isolated.is_empty() {
+            return Vec::new();
+        }
+        let data_nodes_on = |host: HostIndex| {
             let mut nodes = self.view.processes_on(host);
-            nodes.retain(|node| self.data.iter().any(|(data, _)| data == node));
+            nodes.retain(|node| self.data_nodes.iter().any(|(data_node, _)| data_node == node));
             nodes
         };
         let mut pairs = BTreeSet::new();
         for action in &plan.actions {
-            // An isolated node is out, which says more than its links do.
-            if let (Action::Block(links), true) = (action, plan.isolated.is_empty()) {
-                for &(from, to) in links {
-                    for one in data_on(from) {
-                        pairs.extend(data_on(to).into_iter().map(|other| (one.min(other), one.max(other))));
+            let Action::Block(links) = action else { continue };
+            for &(from, to) in links {
+                for one in data_nodes_on(from) {
+                    for other in data_nodes_on(to) {
+                        pairs.insert((one.min(other), one.max(other)));
                     }
                 }
             }
@@ -56,13 +63,13 @@ impl Harness<'_> {
     /// Returns the impacts of all faults that have taken something away, at the end of the run.
     pub(super) fn impacts(&self, end: SimTime) -> Vec<Impact> {
         let mut impacts = Vec::new();
-        for (at, injected) in self.struck.iter().enumerate() {
-            let mut impact = injected.impact.clone();
+        for (index, injection) in self.injections.iter().enumerate() {
+            let mut impact = injection.impact.clone();
             impact.until = match impact.withheld {
                 Some(Withheld::Certificate) => {
-                    self.struck.get(at + 1).map_or(impact.from, |renewal| renewal.began)
+                    self.injections.get(index + 1).map_or(impact.from, |renewal| renewal.began)
                 }
-                _ => injected.healed.unwrap_or(end),
+                _ => injection.healed.unwrap_or(end),
             };
             if !impact.out.is_empty() || !impact.separated.is_empty() || impact.withheld.is_some() {
                 impacts.push(impact);

@@ -26,18 +26,21 @@ pub struct Injected {
 
 /// Runs one seed on the kernel, and returns its records and the faults that began, in their order. Returns `None` for the system `own`.
 pub fn injected(scenario: &Scenario, seed: u64) -> Option<(Records, Vec<Injected>)> {
-    struct Go<'a>(&'a Scenario, u64);
-    impl Visit for Go<'_> {
+    struct Run<'a> {
+        scenario: &'a Scenario,
+        seed: u64,
+    }
+    impl Visit for Run<'_> {
         type Out = (Records, Vec<Injected>);
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            let Go(scenario, seed) = self;
+            let Run { scenario, seed } = self;
             let layout = layout_of(scenario, system, SIMULATED);
             let setup = Setup::new(scenario, system, &layout);
             let settings = kernel_settings(scenario, &layout, seed, &Detail::default());
             drive_with_plans(scenario, setup, &mut *(T::worlds().kernel)(layout, settings), seed)
         }
     }
-    scenario.system.accept(Go(scenario, seed))
+    scenario.system.accept(Run { scenario, seed })
 }
 
 /// Makes a run in any world, and also returns the faults that began.
@@ -50,14 +53,12 @@ pub(crate) fn drive_with_plans(
     let plans = Plans::default();
     let mut harness = Harness { plans: Some(&plans), ..Harness::new(scenario, setup, seed) };
     harness.prepare(world);
-    let records = harness.complete(world);
+    let records = harness.run_to_end(world);
     // The journal has the same order, and ends with the faults that never began.
-    let all = plans.take().into_iter().zip(&records.journal.faults).map(|((fault, plan), record)| Injected {
-        fault,
-        began: record.began.at,
-        until: record.healed.map_or(records.end, |healed| healed.at),
-        plan,
-    });
-    let all = all.collect();
-    (records, all)
+    let mut injected = Vec::new();
+    for ((fault, plan), record) in plans.take().into_iter().zip(&records.journal.faults) {
+        let until = record.healed.map_or(records.end, |healed| healed.at);
+        injected.push(Injected { fault, began: record.began.at, until, plan });
+    }
+    (records, injected)
 }

@@ -1,41 +1,46 @@
 //! Drives a world through a scenario: it runs the workload and the probes, injects the faults, and makes the final
 //! reads. The harness uses only the [`World`] trait, so the same code drives every backend.
+//!
+//! A run is an event loop. [`Harness::prepare`] sets alarms for the faults and for the end, [`Harness::run_to_end`] hands each
+//! event of the world to [`Harness::handle`], and [`Harness::into_records`] collects what the judges need.
 
+mod commands;
 mod digests;
+mod effects;
 mod faults;
 mod impacts;
 mod injected;
+mod recovery;
+mod request_ids;
 mod restarts;
 mod runbooks;
+mod setup;
 mod shared_prefix;
 mod triggers;
-mod whole;
+mod truth;
 
 pub(crate) use self::injected::drive_with_plans;
 pub use self::injected::{Injected, injected};
-pub use super::harness::shared_prefix::{Way, beginning, run_alike};
+pub use self::setup::{Setup, kernel_settings};
+pub use self::shared_prefix::{Continuation, beginning, run_alike};
 
-use self::faults::InjectedFault;
-use super::agenda::Alarm;
-use super::backups;
+use self::faults::{DelayedAction, Injection, WaitingFault};
+use super::alarms::Alarm;
 use super::purpose;
-use crate::kernel;
+use super::time::{Moment, moment};
+use crate::faults::Plan;
 use crate::scenario::{At, Scenario, layout_of};
+use crate::systems::cluster::migrations::Migrations;
 use crate::systems::{SIMULATED, SystemUnderTest, Visit};
 use crate::trace::TraceHash;
 use crate::view::View;
-use crate::world::{Action as WorldAction, Happening, HostIndex, Layout, World};
+use crate::world::{Action, Happening, Point, World};
 use firedrill_checkers::backup::Evidence;
-use firedrill_checkers::linear::online::Watch;
-use firedrill_checkers::record::{
-    Choice, GroundTruth, KeyIndex, NodeClass, NodeIndex, NodeInfo, NodeTruth, Records, Shard, SimTime,
-    Topology, Unfinished,
-};
-use firedrill_protocols::contract::{self as node, Random, System, stream};
-use firedrill_worlds::load::{ClientSetup, Clients, FINAL_READS, event_name};
+use firedrill_checkers::record::{Choice, Life, NodeIndex, Records, Shard, SimTime};
+use firedrill_protocols::contract::{self as node, Random, RequestId, stream};
+use firedrill_worlds::load::{Clients, FINAL_READS, event_name};
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 
 /// Options for how a run is executed and how much of it is recorded.
@@ -78,14 +83,19 @@ pub struct Outcome {
 
 /// Runs one seed of a scenario on the kernel.
 pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
-    struct Go<'a>(&'a Scenario, u64, &'a Detail);
-    impl Visit for Go<'_> {
+    // The visitor gives the run the concrete type of the scenario's system.
+    struct Run<'a> {
+        scenario: &'a Scenario,
+        seed: u64,
+        detail: &'a Detail,
+    }
+    impl Visit for Run<'_> {
         type Out = Outcome;
         fn visit<T: SystemUnderTest>(self, system: &T) -> Outcome {
-            run_system(self.0, system, self.1, self.2)
+            run_system(self.scenario, system, self.seed, self.detail)
         }
     }
-    scenario.system.accept(Go(scenario, seed, detail)).expect("backends refuse the system `own`")
+    scenario.system.accept(Run { scenario, seed, detail }).expect("backends refuse the system `own`")
 }
 
 fn run_system<T: SystemUnderTest>(scenario: &Scenario, system: &T, seed: u64, detail: &Detail) -> Outcome {
@@ -104,174 +114,75 @@ fn run_system<T: SystemUnderTest>(scenario: &Scenario, system: &T, seed: u64, de
     Outcome { records, trace, events: kernel.kept_events(), starved: None }
 }
 
-/// Builds the kernel's settings for a scenario.
-pub fn kernel_settings<S: System>(
-    scenario: &Scenario,
-    layout: &Layout<S>,
-    seed: u64,
-    detail: &Detail,
-) -> kernel::Settings {
-    let latency = |latency: &crate::scenario::Latency| kernel::Latency::new(latency.p50.0, latency.p99.0);
-    let mut latencies = vec![latency(&scenario.network.latency)];
-    let mut links = Vec::new();
-    for link in &scenario.network.links {
-        // Each direction is a line of its own.
-        let line = latency(&link.latency).with_bandwidth(scenario.network.link_bandwidth.map(|it| it.0));
-        let number = latencies.len() as u16;
-        latencies.extend([line.clone(), line]);
-        let side = |name: &str| -> Vec<HostIndex> {
-            let within = |host: &crate::world::Host| host.zone == name || host.region == name;
-            (0..layout.hosts.len())
-                .filter(|at| within(&layout.hosts[*at]))
-                .map(|at| HostIndex(at as u16))
-                .collect()
-        };
-        for a in side(&link.between[0]) {
-            for b in side(&link.between[1]) {
-                links.push(((a, b), number));
-                links.push(((b, a), number + 1));
-            }
-        }
-    }
-    kernel::Settings {
-        seed,
-        latencies,
-        links,
-        loopback: latency(&scenario.network.loopback),
-        sync: latency(&scenario.disk.sync),
-        syn_linear_timeouts: scenario.network.syn_linear_timeouts,
-        tcp_user_timeout: scenario.network.tcp_user_timeout.map(|span| span.0),
-        certificates: scenario.network.tls.map(|tls| tls.valid.0),
-        timer_lateness: scenario
-            .timer_lateness
-            .map(|late| kernel::Lateness::new(late.p50.0, late.p99.0, late.p99_p95.0, late.max.0)),
-        record_messages: detail.messages,
-        notes: detail.notes || crate::scenario::logs::are_read(scenario),
-    }
-}
-
-/// The information that the harness needs about a system. It is collected before the layout moves into a world.
-pub struct Setup<'a> {
-    clients: ClientSetup<'a>,
-    view: View,
-    data: Vec<(NodeIndex, Option<Shard>)>,
-    warmup: SimTime,
-    quiesce: Duration,
-    branch: Option<Branch>,
-}
-
-impl<'a> Setup<'a> {
-    /// Collects the setup of a scenario's system.
-    pub fn new<T: SystemUnderTest>(scenario: &Scenario, system: &'a T, layout: &Layout<T::System>) -> Self {
-        let of = |class: NodeClass| -> Vec<NodeIndex> {
-            let is = |at: &usize| layout.processes[*at].class == class;
-            (0..layout.processes.len()).filter(is).map(|at| NodeIndex(at as u16)).collect()
-        };
-        let named = |name: &str| layout.processes.iter().position(|process| process.name == name);
-        let data =
-            of(NodeClass::Data).into_iter().map(|node| (node, layout.processes[usize::from(node.0)].shard));
-        Setup {
-            clients: ClientSetup {
-                topology: topology(layout),
-                clients: of(NodeClass::Client),
-                probes: of(NodeClass::Probe),
-                operator: NodeIndex(named("operator").expect("every layout has an operator") as u16),
-                shards: (0..layout.shards).filter(|shard| !layout.keyless.contains(shard)).collect(),
-                shard_of: Rc::new(|key| system.shard_of(key)),
-                watch: None,
-            },
-            view: crate::scenario::placed(View::new(layout, SimTime(scenario.heal_at().micros())), scenario),
-            data: data.collect(),
-            warmup: SimTime(scenario.workload.load().start.unwrap_or(system.warmup()).micros()),
-            quiesce: system.quiesce().0,
-            branch: None,
-        }
-    }
-
-    /// If `wanted` is true, makes the run end at the first certain violation of linearizability.
-    pub fn watched(mut self, wanted: bool) -> Self {
-        self.clients.watch = wanted.then(Watch::default);
-        self
-    }
-
-    pub(crate) fn branching(self, branch: Option<Branch>) -> Self {
-        Setup { branch, ..self }
-    }
-}
-
-fn topology<S: System>(layout: &Layout<S>) -> Topology {
-    let nodes = layout.processes.iter().map(|process| {
-        let host = &layout.hosts[usize::from(process.host.0)];
-        NodeInfo {
-            name: process.name.clone(),
-            class: process.class,
-            host: host.name.clone(),
-            zone: host.zone.clone(),
-            region: host.region.clone(),
-            shard: process.shard,
-        }
-    });
-    Topology { nodes: nodes.collect(), shards: layout.shards }
-}
-
 /// Drives a world through a scenario and returns the records of the run.
 pub fn drive(scenario: &Scenario, setup: Setup<'_>, world: &mut dyn World, seed: u64) -> Records {
     let mut harness = Harness::new(scenario, setup, seed);
     harness.prepare(world);
-    harness.complete(world)
+    harness.run_to_end(world)
 }
 
 /// Makes the run that [`drive`] is about to make end early.
 pub(crate) fn end_at(world: &mut dyn World, at: SimTime) {
-    world.alarm(at, Alarm::End.tag());
+    Alarm::End.set(at, world);
 }
 
+/// The state of one run. Each module beside this file adds the methods for one job.
 #[derive(Clone)]
 struct Harness<'a> {
     scenario: &'a Scenario,
+    /// What is known about the nodes now: which of them run, and in which roles.
     view: View,
+    /// The clients of the workload and the probes, with the recorder of the run.
     clients: Clients<'a>,
+    /// The client through which the harness sends its own requests.
     operator: NodeIndex,
-    data: Vec<(NodeIndex, Option<Shard>)>,
-    warmup: SimTime,
-    quiesce: Duration,
-    random: ChaCha8Rng,
-    /// The faults that wait for an event, each as its index, the event and the delay after the event.
-    waiting: Vec<(usize, String, Duration)>,
-    migrations: crate::systems::cluster::migrations::Migrations,
+    /// Each data node with the shard that it had at the start.
+    data_nodes: Vec<(NodeIndex, Option<Shard>)>,
+    migrations: Migrations,
+    /// The stream for the times and targets of faults.
+    rng: ChaCha8Rng,
+    branch: Option<Branch>,
+
+    load_begins: SimTime,
+    load_ended: Option<SimTime>,
+    /// The beginning of the time without faults. It is earlier than the scenario's `heal_at` if the load ends early.
+    healed_at: SimTime,
+    /// How long the system needs after the load to bring all copies up to date.
+    settling_time: Duration,
+    has_begun_final_reads: bool,
+
+    /// The faults that wait for an event.
+    waiting: Vec<WaitingFault>,
+    /// The faults that wait for a log line or a system call.
     triggers: triggers::Triggers,
     /// The faults that have been injected so far, in order.
-    struck: Vec<InjectedFault>,
-    /// The delayed actions, such as restarts, each with the index of its injected fault.
-    later: Vec<(usize, WorldAction)>,
-    /// The indices of those that were carried out before their time.
-    done_early: Vec<usize>,
-    /// The actions that wait for processes to exit, each with the index of its injected fault.
-    held: Vec<(usize, WorldAction)>,
-    /// The injected faults whose healing waits for their actions in `held`.
-    heals_late: Vec<usize>,
+    injections: Vec<Injection>,
     /// How many times each fault of the scenario has been injected.
-    strikes: Vec<u32>,
+    times_injected: Vec<u32>,
     /// The first plan of each fault that lets a link flap.
-    links: std::collections::BTreeMap<usize, crate::faults::Plan>,
-    /// The injected fault of each pending operator command, by request id.
-    commands: BTreeMap<u64, usize>,
-    /// The server's reply to the most recently refused command.
-    refusal: Option<String>,
-    runbooks: Vec<runbooks::Progress>,
-    digests: digests::Digests,
-    backups: Evidence,
-    choices: Vec<Choice>,
-    branch: Option<Branch>,
+    first_flaps: BTreeMap<usize, Plan>,
+    /// Alarms name these actions by their index, so none is ever removed.
+    delayed_actions: Vec<DelayedAction>,
+    /// The actions that wait for processes to exit, each with the index of its injection.
+    actions_awaiting_exit: Vec<(usize, Action)>,
+    /// The injections whose healing waits for those actions.
+    healings_awaiting_exit: Vec<usize>,
     /// Whether a branch has healed all faults, so that no further fault starts.
-    calm: bool,
-    /// Collects the plan of each injected fault, if the caller asked for the plans.
+    has_branch_ended_faults: bool,
+
+    /// The injection of each unanswered command, by request id.
+    open_commands: BTreeMap<u64, usize>,
+    /// The server's reply to the most recently refused command.
+    last_refusal: Option<String>,
+    runbooks: Vec<runbooks::ActiveRunbook>,
+    digests: digests::Digests,
+    /// It is `None` in a run without recovery checks.
+    recovery: Option<Box<recovery::Recovery>>,
+
+    backups: Evidence,
+    promotions: Vec<Choice>,
+    /// Collects the plan of each injection, if the caller asked for the plans.
     plans: Option<&'a injected::Plans>,
-    whole: Option<Box<whole::Wholeness>>,
-    /// The beginning of the quiet tail. It is earlier than `heal_at` if the load ends early.
-    healed_at: SimTime,
-    load_ended: Option<SimTime>,
-    has_read_finally: bool,
 }
 
 impl<'a> Harness<'a> {
@@ -287,259 +198,258 @@ impl<'a> Harness<'a> {
                 scenario.duration.0,
                 seed,
             ),
-            data: setup.data,
-            warmup: setup.warmup,
-            quiesce: setup.quiesce,
+            data_nodes: setup.data_nodes,
+            migrations: Migrations::default(),
+            rng: stream(seed, purpose::FAULTS, 0, 0),
             branch: setup.branch,
-            calm: false,
-            plans: None,
-            whole: whole::Wholeness::of(scenario),
-            healed_at: SimTime(scenario.heal_at().micros()),
+            load_begins: setup.load_begins,
             load_ended: None,
-            has_read_finally: false,
-            random: stream(seed, purpose::FAULTS, 0, 0),
+            healed_at: moment(scenario.heal_at()),
+            settling_time: setup.settling_time,
+            has_begun_final_reads: false,
             waiting: Vec::new(),
-            migrations: Default::default(),
             triggers: Default::default(),
-            struck: Vec::new(),
-            later: Vec::new(),
-            done_early: Vec::new(),
-            held: Vec::new(),
-            heals_late: Vec::new(),
-            links: Default::default(),
-            strikes: vec![0; scenario.faults.len()],
-            commands: BTreeMap::new(),
-            refusal: None,
+            injections: Vec::new(),
+            times_injected: vec![0; scenario.faults.len()],
+            first_flaps: BTreeMap::new(),
+            delayed_actions: Vec::new(),
+            actions_awaiting_exit: Vec::new(),
+            healings_awaiting_exit: Vec::new(),
+            has_branch_ended_faults: false,
+            open_commands: BTreeMap::new(),
+            last_refusal: None,
             runbooks: Vec::new(),
             digests: Default::default(),
+            recovery: recovery::Recovery::of(scenario),
             backups: Evidence::default(),
-            choices: Vec::new(),
+            promotions: Vec::new(),
+            plans: None,
         }
     }
 
+    /// Sets the alarms that are known before the run. Their order is part of the run, because alarms can have the same time.
     fn prepare(&mut self, world: &mut dyn World) {
-        self.clients.begin(self.warmup, world);
-        for at in 0..self.scenario.faults.len() {
-            match self.scenario.faults[at].at() {
-                At::Time(time) => world.alarm(SimTime(time.micros()), Alarm::Strike(at).tag()),
+        self.clients.begin(self.load_begins, world);
+        self.schedule_faults(world);
+        if let Some(branch) = self.branch {
+            Alarm::Branch.set(branch.at, world);
+        }
+        let load_ends = moment(self.scenario.duration);
+        Alarm::HealAll.set(moment(self.scenario.heal_at()), world);
+        Alarm::LoadEnds.set(load_ends, world);
+        self.schedule_end(load_ends, world);
+        self.schedule_recovery_checks(world);
+    }
+
+    /// Sets an alarm for each fault that has a time, and lets the others wait for their events and triggers.
+    fn schedule_faults(&mut self, world: &mut dyn World) {
+        for (index, fault) in self.scenario.faults.iter().enumerate() {
+            match fault.at() {
+                At::Time(time) => Alarm::Inject(index).set(moment(*time), world),
                 At::Range(from, to) => {
-                    let time = self.random.between(from.micros(), to.micros());
-                    world.alarm(SimTime(time), Alarm::Strike(at).tag());
+                    let drawn = SimTime(self.rng.between(from.micros(), to.micros()));
+                    Alarm::Inject(index).set(drawn, world);
                 }
-                At::Event { on, plus } => self.waiting.push((at, on.clone(), plus.0)),
-                At::Trigger(trigger) => self.await_trigger(at, trigger, world),
+                At::Event { on, plus } => {
+                    self.waiting.push(WaitingFault { fault: index, event: on.clone(), delay: plus.0 });
+                }
+                At::Trigger(trigger) => self.await_trigger(index, trigger, world),
             }
         }
-        if let Some(branch) = self.branch {
-            world.alarm(branch.at, Alarm::Branch.tag());
-        }
-        let duration = SimTime(self.scenario.duration.micros());
-        world.alarm(SimTime(self.scenario.heal_at().micros()), Alarm::HealAll.tag());
-        world.alarm(duration, Alarm::LoadEnds.tag());
-        self.plan_end(duration, world);
-        self.plan_roll_calls(world);
     }
 
-    fn plan_end(&self, load_ends: SimTime, world: &mut dyn World) {
+    /// Sets the alarms for the final reads and for the end of the run. A load that ends early calls this a second time.
+    fn schedule_end(&self, load_ends: SimTime, world: &mut dyn World) {
         let load = self.scenario.workload.load();
-        let lag = load.until_whole.map_or(Duration::ZERO, |it| it.lag.0);
-        let settle = if self.is_at_rest() { lag } else { self.quiesce.max(lag) + load.op_timeout.0 };
-        let reads = SimTime(load_ends.0 + settle.as_micros() as u64);
-        world.alarm(reads, Alarm::FinalReads.tag());
-        let of_digests = self.scenario.probe.digest.as_ref().map_or(Duration::ZERO, |_| digests::WITHIN);
-        world.alarm(SimTime(reads.0 + (FINAL_READS + of_digests).as_micros() as u64), Alarm::End.tag());
+        let allowed_lag = load.until_whole.map_or(Duration::ZERO, |limits| limits.lag.0);
+        // The final reads must find every operation completed, and every copy up to date.
+        let pause = if self.is_at_rest() {
+            allowed_lag
+        } else {
+            self.settling_time.max(allowed_lag) + load.op_timeout.0
+        };
+        let final_reads = load_ends.later_by(pause);
+        Alarm::FinalReads.set(final_reads, world);
+
+        let time_for_digests =
+            if self.scenario.probe.digest.is_some() { digests::ALL_ROUNDS_WITHIN } else { Duration::ZERO };
+        Alarm::End.set(final_reads.later_by(time_for_digests + FINAL_READS), world);
     }
 
-    /// Runs the world to the end and returns the records.
-    fn complete(mut self, world: &mut dyn World) -> Records {
+    fn run_to_end(mut self, world: &mut dyn World) -> Records {
+        // The clients advance the world and handle their own operations. They return only the other events.
         while let Some(happening) = self.clients.serve(world, &self.view) {
-            self.happened(happening, world);
+            self.handle(happening, world);
         }
-        self.finish(world)
+        self.into_records(world)
     }
 
-    fn happened(&mut self, happening: Happening, world: &mut dyn World) {
+    /// Passes one event of the world to the part of the harness that it concerns.
+    fn handle(&mut self, happening: Happening, world: &mut dyn World) {
         let now = world.now();
         match happening {
-            Happening::Alarm(tag) => self.alarm(Alarm::from_tag(tag), world),
-            Happening::Completed { request, outcome, .. } => {
-                if let Some(struck) = self.commands.remove(&request.0) {
-                    self.answered(struck, &outcome);
-                } else if !self.take_digest(request, &outcome, world)
-                    && !self.take_runbook_answer(request, &outcome, world)
-                    && self.load_ended.is_none()
-                {
-                    self.take_roll_answer(request, &outcome, world);
-                }
-            }
-            Happening::RollCalled { .. } if self.load_ended.is_some() => {}
+            Happening::Alarm(tag) => self.on_alarm(Alarm::from_tag(tag), world),
+            Happening::Completed { request, outcome, .. } => self.on_answer(request, &outcome, world),
+            Happening::Observed { node, shard, fact } => self.on_observation(node, shard, fact, world),
+            Happening::Life { node, life } => self.on_life_change(node, life, world),
             Happening::RollCalled { number, flaws, reads_copies } => {
-                self.take_world_flaws(number, flaws, reads_copies, world)
-            }
-            Happening::Observed { node, shard, fact } => self.observed(node, shard, fact, world),
-            Happening::Life { node, life } => {
-                self.view.lived(node, life);
-                self.see_life_in_roll_calls(node, life);
-                self.clients.recorder.life(now, node, life);
-                if !self.held.is_empty() && !self.view.is_up(node) {
-                    self.see_end(world);
+                if self.load_ended.is_none() {
+                    self.on_members_checked(number, flaws, reads_copies, world);
                 }
-                self.see_return(world);
             }
+            Happening::Checked { passed_at } => {
+                if let Some(recovery) = &mut self.recovery {
+                    recovery.on_application_checked(passed_at);
+                }
+            }
+            Happening::Reached { node, point, subject } => {
+                let triggered = self.count_trigger_event(node, point, &subject);
+                self.inject_triggered(&triggered, world);
+            }
+            Happening::Placed { host, machine } => self.view.place(host, machine),
             Happening::Address { node, address, is_held } => {
                 self.clients.recorder.address(now, node, address.into(), is_held);
             }
-            Happening::Reached { node, point, subject } => {
-                let due = self.count_event(node, point, &subject);
-                self.fire(&due, world);
-            }
-            Happening::Checked { passed_at } => self.see_checks(passed_at),
-            Happening::Placed { host, machine } => self.view.place(host, machine),
             Happening::Message { sent, from, to, label } => {
                 self.clients.recorder.message(now, sent, from, to, label);
             }
         }
     }
 
-    fn observed(&mut self, node: NodeIndex, shard: Shard, fact: node::Observation, world: &mut dyn World) {
+    /// Passes the answer to a request of the operator's client to the part of the harness that has sent the request.
+    fn on_answer(&mut self, request: RequestId, outcome: &node::Outcome, world: &mut dyn World) {
+        if let Some(injection) = self.open_commands.remove(&request.0) {
+            self.on_command_answer(injection, outcome);
+        } else if let Some(digest) = self.digests.index_of(request) {
+            self.on_digest_answer(digest, outcome, world);
+        } else if let Some(runbook) = self.runbook_of(request) {
+            self.on_runbook_answer(runbook, outcome, world);
+        } else if self.load_ended.is_none() {
+            self.on_check_answer(request, outcome, world);
+        }
+    }
+
+    /// Records that a process has started, stopped or the like, and continues the faults that have waited for that.
+    fn on_life_change(&mut self, node: NodeIndex, life: Life, world: &mut dyn World) {
+        self.view.lived(node, life);
+        self.recheck_if_server_stopped(node, life);
+        self.clients.recorder.life(world.now(), node, life);
+        if !self.actions_awaiting_exit.is_empty() && !self.view.is_up(node) {
+            self.resume_after_exit(world);
+        }
+        self.schedule_faults_if_targets_ready(world);
+    }
+
+    /// Records a fact that a node reports, such as a new role or a log line, and starts the faults that have waited for it.
+    fn on_observation(
+        &mut self,
+        node: NodeIndex,
+        shard: Shard,
+        fact: node::Observation,
+        world: &mut dyn World,
+    ) {
         let now = world.now();
-        let Some((shard, fact)) = self.migrations.place(node, (shard, fact), &self.data) else {
+        // A replica of a real cluster may have moved to another shard, which its own log does not say.
+        let Some((shard, fact)) = self.migrations.place(node, (shard, fact), &self.data_nodes) else {
             return;
         };
-        self.see_refusal(node, &fact);
+        self.remember_refusal(node, &fact);
         self.view.observed(node, shard, &fact);
         if let Some(event) = event_name(&fact) {
-            self.event(event, world);
+            self.on_event(event, world);
         }
-        if fact == node::Observation::Role(node::Role::Primary) && now >= self.warmup {
-            self.see_choice(node, shard, world);
-        }
-        let due = match &fact {
+        let mut triggered = Vec::new();
+        match &fact {
             node::Observation::Role(role) => {
-                self.see_role_in_roll_calls(node, shard, *role, now);
-                Vec::new()
+                if *role == node::Role::Primary && now >= self.load_begins {
+                    self.note_promotion(node, shard, world);
+                }
+                self.on_role(node, shard, *role, now);
             }
             node::Observation::Note(line) => {
-                self.see_reason(node, line);
-                self.count_event(node, crate::world::Point::Logged, line)
+                self.remember_failure_reason(node, line);
+                triggered = self.count_trigger_event(node, Point::Logged, line);
             }
-            _ => Vec::new(),
-        };
+            _ => {}
+        }
+        // The records must show a log line before the fault that it triggers.
         self.clients.recorder.observe(now, node, shard, fact, &self.view);
-        self.fire(&due, world);
-        self.see_return(world);
+        self.inject_triggered(&triggered, world);
+        self.schedule_faults_if_targets_ready(world);
     }
 
-    fn alarm(&mut self, alarm: Alarm, world: &mut dyn World) {
+    /// An alarm cannot be cancelled, so those from [`Self::prepare`] also arrive after a load that has ended early.
+    fn on_alarm(&mut self, alarm: Alarm, world: &mut dyn World) {
         match alarm {
-            Alarm::Strike(fault) if self.postpones(fault, world) => {}
-            Alarm::Strike(fault) => self.strike(fault, world),
-            Alarm::Later(at) if self.done_early.contains(&at) => {}
-            Alarm::Later(at) => {
-                let (struck, action) = self.later[at].clone();
-                self.act_later(struck, &action, world);
+            Alarm::Inject(fault) => {
+                let is_postponed = self.postpone_for_start(fault, world);
+                if !is_postponed {
+                    self.inject(fault, world);
+                }
             }
-            Alarm::Heal(struck) => self.heal(struck, world),
-            Alarm::HealAll
-                if self.load_ended.is_some_and(|ended| ended.0 < self.scenario.heal_at().micros()) => {}
-            Alarm::HealAll => self.heal_all(world),
+            Alarm::DelayedAction(index) => self.on_delayed_action_due(index, world),
+            Alarm::Heal(injection) => self.heal(injection, world),
+            Alarm::HealAll => {
+                let has_ended_early =
+                    self.load_ended.is_some_and(|ended| ended < moment(self.scenario.heal_at()));
+                if !has_ended_early {
+                    self.heal_all(world);
+                }
+            }
             Alarm::LoadEnds => {
-                self.load_ended.get_or_insert(SimTime(self.scenario.duration.micros()));
+                self.load_ended.get_or_insert(moment(self.scenario.duration));
                 self.clients.end_load();
             }
-            Alarm::FinalReads if std::mem::replace(&mut self.has_read_finally, true) => {}
-            Alarm::FinalReads | Alarm::Digests => self.ask_for_digests(world),
+            Alarm::FinalReads => {
+                if !self.has_begun_final_reads {
+                    self.has_begun_final_reads = true;
+                    self.ask_for_digests_then_read(world);
+                }
+            }
+            Alarm::Digests => self.ask_for_digests_then_read(world),
             Alarm::End => self.clients.end_run(),
-            Alarm::Branch => self.part(world),
+            Alarm::Branch => self.take_branch(world),
             Alarm::Watch => self.renew_watch(world),
-            Alarm::Runbook(at) => self.continue_runbook(at, world),
-            Alarm::RollCall => self.tick(world),
+            Alarm::Runbook(runbook) => self.continue_runbook(runbook, world),
+            Alarm::RecoveryTick => self.on_recovery_tick(world),
         }
     }
 
-    fn running_copies(&self) -> Vec<(NodeIndex, Option<Shard>)> {
-        let with_its_shard = |&(node, created): &(NodeIndex, Option<Shard>)| {
-            (node, created.map(|created| self.view.shard_of(node).unwrap_or(created)))
-        };
-        self.data.iter().filter(|(node, _)| self.view.is_up(*node)).map(with_its_shard).collect()
+    /// Returns the data nodes that run, each with its present shard. A node that began without a shard has none here.
+    fn running_data_nodes(&self) -> Vec<(NodeIndex, Option<Shard>)> {
+        let mut running = Vec::new();
+        for &(node, first_shard) in &self.data_nodes {
+            if self.view.is_up(node) {
+                let shard = first_shard.map(|first| self.view.shard_of(node).unwrap_or(first));
+                running.push((node, shard));
+            }
+        }
+        running
     }
 
-    fn final_reads(&mut self, world: &mut dyn World) {
-        let up = self.running_copies();
-        self.clients.read_finally(&up, world, &self.view);
+    fn begin_final_reads(&mut self, world: &mut dyn World) {
+        let nodes = self.running_data_nodes();
+        self.clients.read_finally(&nodes, world, &self.view);
     }
 
-    fn finish(mut self, world: &mut dyn World) -> Records {
+    /// Adds the facts that are known only at the end of the run, and returns all records.
+    fn into_records(mut self, world: &mut dyn World) -> Records {
+        debug_assert_eq!(self.injections.len(), self.times_injected.iter().sum::<u32>() as usize);
         self.record_effects(world);
         let now = world.now();
-        self.record_cuts_that_stay(now);
+        self.record_clients_still_cut_off(now);
         self.record_shortened_faults(now);
-        self.see_backups(world, true);
-        self.clients.recorder.set_backups(std::mem::take(&mut self.backups));
-        let truth = self.ground_truth(world);
-        self.clients.recorder.set_truth(truth);
-        if !self.has_given_up() {
-            self.record_faults_that_never_struck(now);
+        self.record_backups(world);
+        self.record_ground_truth(world);
+        // A fault without effect would make the run inconclusive, and so hide the failed recovery.
+        if !self.is_blocked_by_failed_recovery() {
+            self.record_faults_that_never_began(now);
         }
-        let roll_calls = self.roll_calls(world);
+        let roll_calls = self.take_recovery_record(world);
         let impacts = self.impacts(now);
-        let runbooks = self.runbooks.into_iter().map(|it| it.record).collect();
+        let runbooks = self.runbooks.into_iter().map(|runbook| runbook.record).collect();
         let mut records = self.clients.recorder.finish(now, self.healed_at, world);
         records.journal.impacts = impacts;
         Records { roll_calls, runbooks, digests: self.digests.answers, ..records }
-    }
-
-    /// Collects evidence about backups. The logs of data nodes are collected on every call, and catalogs and restores
-    /// only at the end.
-    fn see_backups(&mut self, world: &mut dyn World, at_the_end: bool) {
-        for (node, _) in &self.data {
-            backups::see(&mut self.backups, world.exhibits(*node));
-        }
-        if at_the_end {
-            for node in self.view.services() {
-                backups::see(&mut self.backups, world.exhibits(node));
-            }
-        }
-    }
-
-    /// Records, when a node becomes primary, how many of the acknowledged writes each data node of the shard holds.
-    fn see_choice(&mut self, promoted: NodeIndex, shard: node::Shard, world: &dyn World) {
-        let acknowledged = self.clients.recorder.acknowledged_appends();
-        let mut held = Vec::new();
-        for (node, _) in &self.data {
-            let seen = world.inspect(*node).into_iter().find(|seen| seen.shard == shard);
-            held.extend(seen.map(|seen| (*node, acknowledged.held_in(&seen))));
-        }
-        let instant = self.clients.recorder.stamp(world.now());
-        self.choices.push(Choice { instant, shard, promoted, held });
-    }
-
-    fn ground_truth(&mut self, world: &dyn World) -> GroundTruth {
-        let mut nodes = Vec::new();
-        for (node, _) in &self.data {
-            for seen in world.inspect(*node) {
-                nodes.push(NodeTruth {
-                    node: *node,
-                    shard: seen.shard,
-                    role: seen.role,
-                    epoch: seen.epoch,
-                    state: seen.state.into_iter().map(|(key, values)| (KeyIndex(key.0), values)).collect(),
-                });
-            }
-        }
-        let unfinished = self.unfinished(world);
-        GroundTruth { nodes, choices: std::mem::take(&mut self.choices), unfinished }
-    }
-
-    /// Returns the work that servers and operators began but did not finish. Unfinished client requests already appear
-    /// in the history.
-    fn unfinished(&self, world: &dyn World) -> Vec<Unfinished> {
-        let nodes = self.view.servers().into_iter().chain(self.view.services());
-        let of = |node: NodeIndex| world.unfinished(node).into_iter().map(move |left| (node, left));
-        let record = |(node, left)| match left {
-            node::Unfinished::UnderWay(what) => Unfinished { node, what, given_up: false },
-            node::Unfinished::GivenUp(what) => Unfinished { node, what, given_up: true },
-        };
-        nodes.flat_map(of).map(record).collect()
     }
 }

@@ -1,135 +1,137 @@
 //! Works through the steps of runbooks and restores. Such a fault ends with its last step, or with the first command that has failed.
 
-use super::super::agenda::Alarm;
-use super::Harness;
-use crate::faults::{Fault, Step};
+use super::commands::describe_failure;
+use super::{Harness, request_ids};
+use crate::faults::{Fault, Step as RunbookStep};
+use crate::run::alarms::Alarm;
+use crate::run::time::{Moment, moment};
 use crate::world::World;
-use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::runbooks::Runbook;
+use firedrill_checkers::record::{NodeIndex, SimTime};
 use firedrill_protocols::contract::{Op, Outcome, RequestId};
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// The request ids of runbooks lie between those of single commands and those of roll calls.
-const REQUEST_BASE: u64 = 1 << 47;
-const COMMAND_WITHIN: Duration = Duration::from_secs(900);
-/// A command that fails is repeated after the first time, until the second has passed. Both are microseconds.
-const REPEATS: [u64; 2] = [2_000_000, 60_000_000];
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
+/// A command that fails is repeated, because its server may still be starting.
+const RETRY_EVERY: Duration = Duration::from_secs(2);
+const RETRY_FOR: Duration = Duration::from_secs(60);
 
+/// A runbook that has begun.
 #[derive(Clone)]
-pub(super) struct Progress {
-    struck: usize,
-    steps: VecDeque<Step>,
-    /// The time at which the present step began.
-    since: SimTime,
+pub(super) struct ActiveRunbook {
+    injection: usize,
+    /// The remaining steps. The first is the present one.
+    steps: VecDeque<RunbookStep>,
+    step_began: SimTime,
     pub(super) record: Runbook,
 }
 
-/// Begins a command. The node computes the time, because only it knows its clock.
-fn with_restore_time(seconds_ago: u64) -> String {
+/// Returns the beginning of a shell command that sets `RESTORE_TIME`. The node computes the time, because only it knows its clock.
+fn export_restore_time(ago: Duration) -> String {
+    let seconds_ago = ago.as_micros().div_ceil(Duration::from_secs(1).as_micros());
     format!(
         "export RESTORE_TIME=\"$(date -u -d @$(($(date +%s) - {seconds_ago})) '+%Y-%m-%d %H:%M:%S+00')\"; "
     )
 }
 
 impl Harness<'_> {
-    /// A command may move the declared data itself, or wait for a server that loads it.
+    /// Returns the extra time that a command gets with `--data-size`. It may move that data itself, or wait for a server that loads it.
     pub(super) fn time_for_data(&self) -> Duration {
-        let system = Some(&self.scenario.system).filter(|it| it.runs_containers());
-        let size = system.and_then(|it| it.topology()).unwrap_or_default().size;
+        let system = &self.scenario.system;
+        let topology = if system.runs_containers() { system.topology() } else { None };
+        let size = topology.unwrap_or_default().size;
         size.restore_time() + size.rebuild.unwrap_or_default().0
     }
 
-    pub(super) fn begin_runbook(&mut self, struck: usize, steps: &[Step], world: &mut dyn World) {
+    /// Begins the steps of an injection, if it has any.
+    pub(super) fn begin_runbook(&mut self, injection: usize, steps: &[RunbookStep], world: &mut dyn World) {
         if steps.is_empty() {
             return;
         }
         let mut record = Runbook::default();
         record.began = world.now();
-        if let Fault::Restore(restore) = &self.scenario.faults[self.struck[struck].fault] {
-            record.cycle = Some(SimTime(restore.cycle.micros()));
-            record.calculated = restore.calculated.map(|span| SimTime(span.micros()));
-            record.point = restore.back.map(|span| SimTime(record.began.0.saturating_sub(span.micros())));
+        if let Fault::Restore(restore) = &self.scenario.faults[self.injections[injection].fault] {
+            record.cycle = Some(moment(restore.cycle));
+            record.calculated = restore.calculated.map(moment);
+            record.point = restore.back.map(|back| record.began.earlier_by(back.0));
         }
-        self.runbooks.push(Progress {
-            struck,
-            steps: steps.iter().cloned().collect(),
-            since: world.now(),
-            record,
-        });
+        let steps = steps.iter().cloned().collect();
+        self.runbooks.push(ActiveRunbook { injection, steps, step_began: world.now(), record });
         self.continue_runbook(self.runbooks.len() - 1, world);
     }
 
-    pub(super) fn continue_runbook(&mut self, at: usize, world: &mut dyn World) {
-        let struck = self.runbooks[at].struck;
-        while let Some(step) = self.runbooks[at].steps.front().cloned() {
+    /// Carries out steps until one must wait for an answer or an alarm. After the last step, the fault heals.
+    pub(super) fn continue_runbook(&mut self, index: usize, world: &mut dyn World) {
+        let injection = self.runbooks[index].injection;
+        while let Some(step) = self.runbooks[index].steps.front().cloned() {
             match step {
-                Step::Run(node, words) | Step::RunWhileDown(node, words) => {
-                    let ago = self.runbooks[at]
-                        .record
-                        .point
-                        .map(|point| (world.now().0 - point.0).div_ceil(1_000_000));
-                    let words = ago.map(with_restore_time).unwrap_or_default() + &words;
-                    let op = Op::Command { node: self.view.address(node), words };
-                    return world.request(
-                        self.operator,
-                        RequestId(REQUEST_BASE + at as u64),
-                        op,
-                        COMMAND_WITHIN + self.time_for_data(),
-                    );
+                // A command stays the present step until it is answered, so that it can be repeated.
+                RunbookStep::Run(node, words) | RunbookStep::RunWhileDown(node, words) => {
+                    self.send_runbook_command(index, node, words, world);
+                    return;
                 }
-                Step::Act(action) => world.act(self.struck[struck].id, &action),
-                Step::Wait(span) => {
-                    self.runbooks[at].steps.pop_front();
-                    self.runbooks[at].since = SimTime(world.now().0 + span.micros());
-                    return world.alarm(self.runbooks[at].since, Alarm::Runbook(at).tag());
+                RunbookStep::Wait(pause) => {
+                    let runbook = &mut self.runbooks[index];
+                    runbook.steps.pop_front();
+                    runbook.step_began = world.now().later_by(pause.0);
+                    Alarm::Runbook(index).set(runbook.step_began, world);
+                    return;
                 }
+                RunbookStep::Act(action) => world.act(self.injections[injection].id, &action),
                 _ => {}
             }
-            self.runbooks[at].steps.pop_front();
+            self.runbooks[index].steps.pop_front();
         }
-        self.runbooks[at].record.ended = Some(world.now());
-        self.heal(struck, world);
+        self.runbooks[index].record.ended = Some(world.now());
+        self.heal(injection, world);
     }
 
-    /// Returns false if the request is not that of a runbook.
-    pub(super) fn take_runbook_answer(
-        &mut self,
-        request: RequestId,
-        outcome: &Outcome,
-        world: &mut dyn World,
-    ) -> bool {
-        let Some(at) =
-            request.0.checked_sub(REQUEST_BASE).map(|at| at as usize).filter(|at| *at < self.runbooks.len())
-        else {
-            return false;
-        };
-        let patience = REPEATS[1] + self.time_for_data().as_micros() as u64;
+    fn send_runbook_command(&self, index: usize, node: NodeIndex, mut words: String, world: &mut dyn World) {
+        if let Some(restore_point) = self.runbooks[index].record.point {
+            words.insert_str(0, &export_restore_time(world.now().time_since(restore_point)));
+        }
+        let op = Op::Command { node: self.view.address(node), words };
+        let request = RequestId(request_ids::RUNBOOKS + index as u64);
+        world.request(self.operator, request, op, COMMAND_TIMEOUT + self.time_for_data());
+    }
+
+    /// Returns the index of the runbook that has sent this request, if one has.
+    pub(super) fn runbook_of(&self, request: RequestId) -> Option<usize> {
+        let index = request.0.checked_sub(request_ids::RUNBOOKS)? as usize;
+        (index < self.runbooks.len()).then_some(index)
+    }
+
+    /// Continues after a command that has succeeded, repeats one that may still succeed, or else gives up all further commands.
+    pub(super) fn on_runbook_answer(&mut self, index: usize, outcome: &Outcome, world: &mut dyn World) {
         let now = world.now();
-        let refusal = self.refusal.take();
-        let runbook = &mut self.runbooks[at];
-        self.struck[runbook.struck].seen += 1;
+        let may_retry = now < self.runbooks[index].step_began.later_by(RETRY_FOR + self.time_for_data());
+        let refusal = self.last_refusal.take();
+        let runbook = &mut self.runbooks[index];
+        self.injections[runbook.injection].commands_executed += 1;
         match (outcome, runbook.steps.front()) {
-            (Outcome::Fail(_), Some(Step::Run(..))) if now.0 < runbook.since.0 + patience => {
-                world.alarm(SimTime(now.0 + REPEATS[0]), Alarm::Runbook(at).tag());
-                return true;
+            (Outcome::Fail(_), Some(RunbookStep::Run(..))) if may_retry => {
+                Alarm::Runbook(index).set(now.later_by(RETRY_EVERY), world);
+                return;
             }
             (
-                Outcome::Fail(why) | Outcome::Unknown(why),
-                Some(Step::Run(node, _) | Step::RunWhileDown(node, _)),
+                Outcome::Fail(failure) | Outcome::Unknown(failure),
+                Some(RunbookStep::Run(node, _) | RunbookStep::RunWhileDown(node, _)),
             ) => {
-                let error = refusal
-                    .as_deref()
-                    .map_or(super::faults::refusal_of(*why), |it| it.trim_start_matches(Op::REFUSED));
+                let error = match &refusal {
+                    Some(refusal) => refusal.trim_start_matches(Op::REFUSED),
+                    None => describe_failure(*failure),
+                };
                 runbook.record.member = self.view.name(*node).to_owned();
                 runbook.record.error = Some(error.trim().to_owned());
                 // The data nodes still start, so that the run shows what is left.
-                runbook.steps.retain(|step| matches!(step, Step::Act(_)));
+                runbook.steps.retain(|step| matches!(step, RunbookStep::Act(_)));
             }
-            _ => _ = runbook.steps.pop_front(),
+            _ => {
+                runbook.steps.pop_front();
+            }
         }
-        runbook.since = now;
-        self.continue_runbook(at, world);
-        true
+        runbook.step_began = now;
+        self.continue_runbook(index, world);
     }
 }

@@ -1,16 +1,16 @@
 //! Executes runs that are identical up to some moment. The common prefix is simulated once, and each run continues from
 //! a copy of the world.
 
-use super::super::agenda::Alarm;
 use super::{Branch, Detail, Harness, Outcome, Setup, kernel_settings};
 use crate::faults::Fault;
+use crate::run::alarms::Alarm;
 use crate::scenario::{At, Scenario, Seeds, clients_of, layout_of};
 use crate::systems::{SIMULATED, SystemUnderTest, Visit};
 use crate::world::{Happening, World};
 
 /// One of several runs that share a prefix.
 #[derive(Clone, Copy, Debug)]
-pub struct Way<'a> {
+pub struct Continuation<'a> {
     pub scenario: &'a Scenario,
     /// The point at which the runs diverge, if they are continuations of one run. The moment must be the same for all
     /// of them.
@@ -44,11 +44,11 @@ pub fn beginning(scenario: &Scenario) -> String {
         remedy: None,
         ..scenario.clone()
     };
-    // A roll call before the first fault depends on the target of that fault.
-    let roll_calls =
-        super::whole::has_roll_calls(scenario).then(|| scenario.faults.first().map(Fault::names));
+    // A recovery check before the first fault depends on the target of that fault.
+    let first_targets =
+        super::recovery::has_recovery_checks(scenario).then(|| scenario.faults.first().map(Fault::names));
     format!(
-        "{times:?} {clients} {} {roll_calls:?} {}",
+        "{times:?} {clients} {} {first_targets:?} {}",
         crate::scenario::logs::are_read(scenario),
         rest.to_json()
     )
@@ -57,30 +57,35 @@ pub fn beginning(scenario: &Scenario) -> String {
 /// Executes these runs on the kernel, with the same results as [`super::run`] gives for each. The runs must branch at
 /// the same moment, or their scenarios must have the same [`beginning`]. `each` receives the outcomes in order, and
 /// returns `false` to stop.
-pub fn run_alike(ways: &[Way<'_>], seed: u64, detail: &Detail, each: &mut dyn FnMut(Outcome) -> bool) {
-    struct Go<'a, 'b>(&'a [Way<'a>], u64, &'a Detail, &'b mut dyn FnMut(Outcome) -> bool);
+pub fn run_alike(
+    runs: &[Continuation<'_>],
+    seed: u64,
+    detail: &Detail,
+    each: &mut dyn FnMut(Outcome) -> bool,
+) {
+    struct Go<'a, 'b>(&'a [Continuation<'a>], u64, &'a Detail, &'b mut dyn FnMut(Outcome) -> bool);
     impl Visit for Go<'_, '_> {
         type Out = ();
         fn visit<T: SystemUnderTest>(self, system: &T) {
             run_system(self.0, system, self.1, self.2, self.3);
         }
     }
-    if let Some(first) = ways.first() {
-        let done = first.scenario.system.accept(Go(ways, seed, detail, each));
+    if let Some(first) = runs.first() {
+        let done = first.scenario.system.accept(Go(runs, seed, detail, each));
         done.expect("backends refuse the system `own`");
     }
 }
 
 fn run_system<T: SystemUnderTest>(
-    ways: &[Way<'_>],
+    runs: &[Continuation<'_>],
     system: &T,
     seed: u64,
     detail: &Detail,
     each: &mut dyn FnMut(Outcome) -> bool,
 ) {
-    let Way { scenario, branch } = ways[0];
+    let Continuation { scenario, branch } = runs[0];
     let layout = layout_of(scenario, system, SIMULATED);
-    let setup = Setup { branch, ..Setup::new(scenario, system, &layout) };
+    let setup = Setup::new(scenario, system, &layout).branching(branch);
     let settings = kernel_settings(scenario, &layout, seed, detail);
     let mut kernel = (T::worlds().kernel)(layout, settings);
     if detail.no_digest {
@@ -88,14 +93,14 @@ fn run_system<T: SystemUnderTest>(
     }
     let mut harness = Harness::new(scenario, setup, seed);
     harness.prepare(&mut *kernel);
-    let parting = harness.until_parting(&mut *kernel);
-    for way in ways {
+    let divergence = harness.run_until_divergence(&mut *kernel);
+    for run in runs {
         let mut kernel = kernel.copy();
-        let mut harness = Harness { scenario: way.scenario, branch: way.branch, ..harness.clone() };
-        if let Some(parting) = parting {
-            harness.alarm(parting, &mut *kernel);
+        let mut harness = Harness { scenario: run.scenario, branch: run.branch, ..harness.clone() };
+        if let Some(divergence) = divergence {
+            harness.on_alarm(divergence, &mut *kernel);
         }
-        let records = harness.complete(&mut *kernel);
+        let records = harness.run_to_end(&mut *kernel);
         let trace = kernel.trace().expect("the kernel traces");
         if !each(Outcome { records, trace, events: Vec::new(), starved: None }) {
             return;
@@ -105,15 +110,15 @@ fn run_system<T: SystemUnderTest>(
 
 impl Harness<'_> {
     /// Runs until the alarm at which the runs diverge, and returns that alarm without handling it.
-    fn until_parting(&mut self, world: &mut dyn World) -> Option<Alarm> {
+    fn run_until_divergence(&mut self, world: &mut dyn World) -> Option<Alarm> {
         let branches = self.branch.is_some();
-        let parts = |alarm| {
-            if branches { alarm == Alarm::Branch } else { matches!(alarm, Alarm::Strike(_) | Alarm::Watch) }
+        let diverges = |alarm| {
+            if branches { alarm == Alarm::Branch } else { matches!(alarm, Alarm::Inject(_) | Alarm::Watch) }
         };
         loop {
             match self.clients.serve(world, &self.view)? {
-                Happening::Alarm(tag) if parts(Alarm::from_tag(tag)) => return Some(Alarm::from_tag(tag)),
-                other => self.happened(other, world),
+                Happening::Alarm(tag) if diverges(Alarm::from_tag(tag)) => return Some(Alarm::from_tag(tag)),
+                other => self.handle(other, world),
             }
         }
     }

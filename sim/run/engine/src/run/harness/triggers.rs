@@ -1,7 +1,8 @@
 //! Counts the log lines and system calls for which faults wait, and injects each fault before its program continues.
 
 use super::Harness;
-use crate::run::agenda::Alarm;
+use crate::run::alarms::Alarm;
+use crate::run::time::{Moment, moment};
 use crate::units::Trigger;
 use crate::world::{Point, World};
 use firedrill_checkers::record::{FAILOVER_BLOCKED, NodeIndex, SimTime};
@@ -16,12 +17,14 @@ struct Awaited {
     fault: usize,
     point: Point,
     pattern: Regex,
+    /// The nodes whose events count, written as a target.
     by: String,
-    during: Range<u64>,
+    during: Range<SimTime>,
     is_watched: bool,
     /// Its time has passed without the event.
     has_expired: bool,
     events_left: u32,
+    /// The node of the last event that has counted.
     cause: Option<NodeIndex>,
 }
 
@@ -38,13 +41,14 @@ impl Triggers {
 impl Harness<'_> {
     /// A trigger that loading would have refused never fires, so its fault is reported as one without effect.
     pub(super) fn await_trigger(&mut self, fault: usize, trigger: &Trigger, world: &mut dyn World) {
-        let pattern = Regex::new(trigger.matches.as_deref().unwrap_or_default());
-        let (Some(point), Ok(pattern)) = (trigger.point(), pattern) else { return };
-        let whole = self.warmup.0..self.scenario.heal_at().micros();
-        let during = trigger.during.map_or(whole, |during| during.from.micros()..during.to.micros());
-        for edge in [during.start, during.end] {
-            world.alarm(SimTime(edge), Alarm::Watch.tag());
-        }
+        let Some(point) = trigger.point() else { return };
+        let Ok(pattern) = Regex::new(trigger.matches.as_deref().unwrap_or_default()) else { return };
+        let during = match trigger.during {
+            Some(during) => moment(during.from)..moment(during.to),
+            None => self.load_begins..moment(self.scenario.heal_at()),
+        };
+        Alarm::Watch.set(during.start, world);
+        Alarm::Watch.set(during.end, world);
         let by = trigger.by.as_deref().unwrap_or("data+arbiters").to_owned();
         let events_left = trigger.nth.map_or(1, u32::from);
         self.triggers.0.push(Awaited {
@@ -60,44 +64,54 @@ impl Harness<'_> {
         });
     }
 
-    /// Watching slows programs down, so it lasts only while an event can count.
+    /// Tells the world which events to report from now on. Watching slows programs down, so it lasts only while an event can count.
     pub(super) fn renew_watch(&mut self, world: &mut dyn World) {
         let mut points = Vec::new();
         for awaited in &mut self.triggers.0 {
-            awaited.is_watched = awaited.events_left > 0 && awaited.during.contains(&world.now().0);
-            awaited.has_expired = awaited.events_left > 0 && awaited.during.end <= world.now().0;
-            points.extend(awaited.is_watched.then_some(awaited.point));
+            awaited.is_watched = awaited.events_left > 0 && awaited.during.contains(&world.now());
+            awaited.has_expired = awaited.events_left > 0 && awaited.during.end <= world.now();
+            if awaited.is_watched {
+                points.push(awaited.point);
+            }
         }
         world.watch(&points);
     }
 
-    /// Returns the faults that have waited for this event. The caller must [`Self::fire`] them.
-    pub(super) fn count_event(&mut self, node: NodeIndex, point: Point, subject: &str) -> Vec<usize> {
-        let mut due = Vec::new();
-        for awaited in self.triggers.0.iter_mut().filter(|it| it.is_watched && it.point == point) {
+    /// Counts a log line or a system call for each trigger that it matches, and returns the faults for which it was the last
+    /// one needed. The caller must pass them to [`Self::inject_triggered`].
+    pub(super) fn count_trigger_event(&mut self, node: NodeIndex, point: Point, subject: &str) -> Vec<usize> {
+        let mut triggered = Vec::new();
+        for awaited in &mut self.triggers.0 {
+            if !awaited.is_watched || awaited.point != point {
+                continue;
+            }
+            // The reason for a blocked failover is a second note about the same line.
+            if subject.starts_with(FAILOVER_BLOCKED) || !awaited.pattern.is_match(subject) {
+                continue;
+            }
             // With a copy of the random numbers, a target such as `replica` does not change from one event to the next.
-            let is_meant = || self.view.resolve(&awaited.by, &mut self.random.clone()).contains(&node);
-            if !subject.starts_with(FAILOVER_BLOCKED) && awaited.pattern.is_match(subject) && is_meant() {
-                awaited.events_left -= 1;
-                awaited.cause = Some(node);
-                due.extend((awaited.events_left == 0).then_some(awaited.fault));
+            if !self.view.resolve(&awaited.by, &mut self.rng.clone()).contains(&node) {
+                continue;
+            }
+            awaited.events_left -= 1;
+            awaited.cause = Some(node);
+            if awaited.events_left == 0 {
+                triggered.push(awaited.fault);
             }
         }
-        due
+        triggered
     }
 
-    pub(super) fn fire(&mut self, due: &[usize], world: &mut dyn World) {
-        for &fault in due {
+    /// Injects these faults before their program continues, or after the delay that their trigger gives.
+    pub(super) fn inject_triggered(&mut self, faults: &[usize], world: &mut dyn World) {
+        for &fault in faults {
             self.renew_watch(world);
-            match self.scenario.faults[fault]
-                .at()
-                .trigger()
-                .and_then(|it| it.plus)
-                .unwrap_or_default()
-                .micros()
-            {
-                0 => self.strike(fault, world),
-                plus => world.alarm(SimTime(world.now().0 + plus), Alarm::Strike(fault).tag()),
+            let trigger = self.scenario.faults[fault].at().trigger();
+            let delay = trigger.and_then(|trigger| trigger.plus).unwrap_or_default().0;
+            if delay.is_zero() {
+                self.inject(fault, world);
+            } else {
+                Alarm::Inject(fault).set(world.now().later_by(delay), world);
             }
         }
     }
