@@ -6,6 +6,8 @@
 
 #![forbid(unsafe_code)]
 
+#[doc(hidden)]
+pub mod agreement;
 pub mod described;
 pub mod figures;
 pub mod fit;
@@ -13,5 +15,5 @@ pub mod leases;
 pub mod measured;
 pub mod runs;
 
-/// The page with the results for the project's own measurements, from which reports quote.
+/// The page with the results for the project's own measurements.
 pub const RESULTS: &str = include_str!("../results.md");

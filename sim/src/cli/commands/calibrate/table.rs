@@ -3,9 +3,11 @@
 
 use crate::cli::support::page::Place;
 use crate::cli::{Exit, Failure};
+use firedrill_calibration::agreement::{self, Agreements};
 use firedrill_calibration::fit::{Fit, fits, inside_at_least, median, outside_by_chance, quantile};
 use firedrill_calibration::measured::{Set, Values};
 use firedrill_calibration::{figures, leases};
+use firedrill_reports::text::plural;
 use std::path::Path;
 
 /// Median and 90th percentile for the page, exact to 10 ms as the measurements are.
@@ -114,7 +116,7 @@ impl Table {
     }
 
     fn head(&self, set: &Set, scenario: &str) {
-        println!("{}  ({} runs; {scenario})", set.id, set.samples.len());
+        println!("{}  ({}; {scenario})", set.id, plural(set.samples.len() as u64, "run"));
         print!("  {:<46} {:>3} {:>9} {:>9}", "", "n", "real p50", "p90");
         for backend in &self.backends {
             print!("  {:>12} {:>9}  {:<8}", format!("{backend} p50"), "p90", "");
@@ -141,7 +143,7 @@ impl Table {
         if cell.split("<br>").all(|value| value == "0") {
             cell = "0".to_owned();
         } else if real.len() < row.runs {
-            cell += &format!(" ({} runs)", real.len());
+            cell += &format!(" ({})", plural(real.len() as u64, "run"));
         }
         row.cells.push((figure.to_owned(), cell));
     }
@@ -185,10 +187,11 @@ impl Table {
         self.backends.iter().zip(&self.tallies).map(|(backend, tally)| {
             let Tally { inside, by_chance } = tally;
             let judged = by_chance.len();
+            let figures_agree = if judged == 1 { "figure agrees" } else { "figures agree" };
             let exact = judged as f64 - by_chance.iter().sum::<f64>();
             let least = inside_at_least(by_chance);
             format!(
-                "{backend}: {inside} of {judged} figures agree with the measurements; an exact model would have {exact:.0} on average, and {least} or more in 19 of 20 comparisons"
+                "{backend}: {inside} of {judged} {figures_agree} with the measurements; an exact model would have {exact:.0} on average, and {least} or more in 19 of 20 comparisons"
             )
         })
     }
@@ -201,11 +204,27 @@ pub(super) fn write(tables: &[Table], page: &Path) -> Result<(), Failure> {
         let name = format!("calibration: {}", table.file);
         let text = std::fs::read_to_string(page).unwrap_or_default();
         match Place(&name).renewed(&text, |_| table.to_markdown()) {
-            Some(_) => Place(&name).renew(page, |_| table.to_markdown())?,
+            Some(_) => {
+                Place(&name).renew(page, |_| table.to_markdown())?;
+                renew_agreement(table, &page.with_file_name(agreement::FILE))?;
+            }
             None => rest.push(table.to_markdown()),
         }
     }
     if rest.is_empty() { Ok(()) } else { Place("calibration").renew(page, |_| rest.join("\n")) }
+}
+
+/// Keeps the file of sums beside a page equal to that page. A page without such a file gets none.
+fn renew_agreement(table: &Table, path: &Path) -> Result<(), Failure> {
+    let Ok(text) = std::fs::read_to_string(path) else { return Ok(()) };
+    let Ok(mut sums) = serde_json::from_str::<Agreements>(&text) else { return Ok(()) };
+    let Some(entry) = sums.get_mut(&table.file) else { return Ok(()) };
+    // The kernel is always the first backend.
+    let kernel = &table.tallies[0];
+    entry.agreeing = kernel.inside as u64;
+    entry.figures = kernel.by_chance.len() as u64;
+    let text = serde_json::to_string_pretty(&sums).expect("the sums are JSON") + "\n";
+    crate::cli::write(path, text.as_bytes())
 }
 
 /// Prints the sums of all tables, and tells what they mean.
@@ -233,6 +252,26 @@ mod tests {
     fn row(set: &str, cells: &[(&str, &str)]) -> Row {
         let cells = cells.iter().map(|(name, cell)| ((*name).to_owned(), (*cell).to_owned())).collect();
         Row { set: set.to_owned(), runs: 5, cells }
+    }
+
+    #[test]
+    fn the_sums_beside_a_page_change_with_its_table() {
+        let folder = tempfile::tempdir().unwrap();
+        let page = folder.path().join("results.md");
+        let sums = folder.path().join(agreement::FILE);
+        std::fs::write(&page, "<!-- calibration: redis -->\n<!-- end of calibration: redis -->\n").unwrap();
+        let mut table = Table::new("redis", &["kernel"]);
+        table.tallies[0] = Tally { inside: 2, by_chance: vec![0.0; 3] };
+        let tables = [table];
+
+        write(&tables, &page).unwrap();
+        assert!(!sums.exists());
+
+        std::fs::write(&sums, r#"{"redis": {"servers": "redis", "agreeing": 0, "figures": 0}}"#).unwrap();
+        write(&tables, &page).unwrap();
+        let renewed: Agreements = serde_json::from_slice(&std::fs::read(&sums).unwrap()).unwrap();
+        assert_eq!(renewed["redis"].agreeing, 2);
+        assert_eq!(renewed["redis"].figures, 3);
     }
 
     #[test]

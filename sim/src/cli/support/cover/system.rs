@@ -2,12 +2,10 @@
 
 use crate::scenario::Scenario;
 use crate::systems::{SystemConfig, view_of_system};
+use firedrill_calibration::agreement::{self, Agreement, Servers};
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
 use serde_json::Value;
-
-/// The published comparison of the models with real servers.
-const CALIBRATION: &str = firedrill_calibration::RESULTS;
 
 #[derive(Default)]
 pub(super) struct Description {
@@ -126,31 +124,19 @@ fn redis(config: &Value, data: &Value, failover: &[&str]) -> Description {
     };
     let limits = ["min-replicas-to-write", "min-replicas-max-lag"];
     let limits = &limits[..if data[limits[0]] == 0 { 1 } else { 2 }];
-    let is_pika = product == "pika";
-    let servers = if is_pika { "Pika" } else { "Redis and Valkey" };
-    let (agree, all) = calibrated(is_pika);
+    let (measured, servers) =
+        if product == "pika" { (Servers::Pika, "Pika") } else { (Servers::Redis, "Redis and Valkey") };
+    let Agreement { agreeing, figures, .. } = agreement::published_for(measured);
     Description {
         software: format!("{}{} {release}", product[..1].to_uppercase(), &product[1..]),
         settings: [settings(config, failover), settings(data, limits), vec![persistence.to_owned()]]
             .concat()
             .join(", "),
         accuracy: format!(
-            "In a comparison with real {servers} servers, {agree} of {all} figures of the model agreed, with a tolerance of about 10 %."
+            "In a comparison with real {servers} servers, {agreeing} of {figures} figures of the model agreed, with a tolerance of about 10 %."
         ),
         ..Description::default()
     }
-}
-
-/// How many of the figures that were measured on Pika, or else on Redis and Valkey, agree with the model, and their number.
-fn calibrated(is_pika: bool) -> (u64, u64) {
-    let tables = CALIBRATION.split("<!-- calibration: ").skip(1).filter(|table| !table.starts_with("leases"));
-    let tables = tables.filter(|table| table.starts_with("pika") == is_pika);
-    let counts = |table: &str| {
-        let line = table.lines().find_map(|line| line.strip_prefix("kernel: "))?;
-        let words: Vec<&str> = line.split(' ').collect();
-        Some((words.first()?.parse::<u64>().ok()?, words.get(2)?.parse::<u64>().ok()?))
-    };
-    tables.filter_map(counts).fold((0, 0), |sum, (agree, all)| (sum.0 + agree, sum.1 + all))
 }
 
 fn settings(config: &Value, names: &[&str]) -> Vec<String> {
@@ -173,9 +159,12 @@ mod tests {
 
     #[test]
     fn the_published_calibration_can_be_read() {
-        for (is_pika, figures) in [(false, 500..5_000), (true, 20..500)] {
-            let (agree, all) = calibrated(is_pika);
-            assert!(figures.contains(&all) && agree > all / 2 && agree <= all, "{agree} of {all}");
+        for (servers, plausible) in [(Servers::Redis, 500..5_000), (Servers::Pika, 20..500)] {
+            let Agreement { agreeing, figures, .. } = agreement::published_for(servers);
+            assert!(
+                plausible.contains(&figures) && agreeing > figures / 2 && agreeing <= figures,
+                "{servers:?}"
+            );
         }
     }
 
