@@ -138,10 +138,15 @@ impl Search<'_> {
     fn learn(&mut self, password: &str) {
         let is_built = password.contains(MARK);
         for (at, part) in password.split(MARK).enumerate() {
-            match part.parse().ok().filter(|_| at % 2 == 1).and_then(|at: usize| self.used.get(at).copied()) {
-                Some(setting) => self.remember_all(setting),
-                None if at % 2 == 0 && (!is_built || part.len() >= LENGTH_MIN) => self.found.learn(part),
-                None => {}
+            // The marks enclose the numbers of settings, so the parts with odd indices are such numbers.
+            if at % 2 == 1 {
+                if let Ok(number) = part.parse::<usize>()
+                    && let Some(setting) = self.used.get(number).copied()
+                {
+                    self.remember_all(setting);
+                }
+            } else if !is_built || part.len() >= LENGTH_MIN {
+                self.found.learn(part);
             }
         }
     }

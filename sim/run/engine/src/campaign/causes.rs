@@ -5,7 +5,7 @@ use crate::scenario::Scenario;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
 use firedrill_reports::result::cause::{Cause, Clue, Symptom};
-use firedrill_reports::result::{Judgement, RunLine, ScenarioSummary, Seed};
+use firedrill_reports::result::{ExpectationResult, Judgement, RunLine, ScenarioSummary, Seed};
 use std::collections::BTreeMap;
 
 /// The targets that stand for several nodes.
@@ -22,8 +22,10 @@ pub(super) fn clues(scenario: &Scenario, records: &Records, measurement: &Measur
         let (word, number) = target.split_once(':').unwrap_or((target, "0"));
         !target.contains('+') && !GROUPS.contains(&word) && number.parse::<u16>().is_ok()
     };
-    known.strikes_single_machines =
-        scenario.faults.iter().all(|fault| !matches!(fault, Fault::HostCrash(it) if !is_single(&it.target)));
+    known.strikes_single_machines = scenario
+        .faults
+        .iter()
+        .all(|fault| !matches!(fault, Fault::HostCrash(crash) if !is_single(&crash.target)));
     firedrill_reports::clues::clues(records, measurement, &known)
 }
 
@@ -71,31 +73,40 @@ impl Causes {
         self.worst.insert(expectation, Run::of(line));
     }
 
-    /// Returns `None` if no run failed. The run is the one that the summary lists first.
+    /// Explains the first broken expectation by its worst run, and adds what the other broken ones show. Without a broken
+    /// expectation, it explains the first run that did not recover. Returns `None` if no run failed.
     pub fn of(self, summary: &ScenarioSummary) -> Option<Cause> {
         let mut broken =
-            summary.expectations.iter().enumerate().filter(|(_, it)| it.verdict == Judgement::Broken);
-        let Some((at, first)) = broken.next() else {
-            let is_allowed = summary.expectations.iter().any(|it| it.expect.starts_with("stuck"));
-            return self
-                .stuck
-                .filter(|_| !is_allowed)
-                .map(|run| Cause::of(run.seed, &run.clues, &run.symptoms));
-        };
-        // Damage that was expected and did not show has no clues.
-        if firedrill_reports::damage::required([&first.expect]).is_some() {
+            summary.expectations.iter().enumerate().filter(|(_, result)| result.verdict == Judgement::Broken);
+        let Some((first_index, first)) = broken.next() else { return self.of_missing_recovery(summary) };
+        if expects_damage(first) {
             return None;
         }
-        let run = self.worst.get(&at)?;
+        let run = self.worst.get(&first_index)?;
         let symptoms = [Symptom::of(&first.expect).as_slice(), &run.symptoms].concat();
         let mut cause = Cause::of(run.seed, &run.clues, &symptoms);
-        for (at, other) in
-            broken.filter(|(_, it)| firedrill_reports::damage::required([&it.expect]).is_none())
-        {
-            if let Some((symptom, run)) = Symptom::of(&other.expect).zip(self.worst.get(&at)) {
+        for (index, other) in broken {
+            if !expects_damage(other)
+                && let Some(symptom) = Symptom::of(&other.expect)
+                && let Some(run) = self.worst.get(&index)
+            {
                 cause.add(symptom, run.seed, &run.clues);
             }
         }
         Some(cause)
     }
+
+    fn of_missing_recovery(self, summary: &ScenarioSummary) -> Option<Cause> {
+        let is_allowed = summary.expectations.iter().any(|result| result.expect.starts_with("stuck"));
+        if is_allowed {
+            return None;
+        }
+        let run = self.stuck?;
+        Some(Cause::of(run.seed, &run.clues, &run.symptoms))
+    }
+}
+
+/// Such an expectation is broken if the damage did not show, and nothing in a run explains that.
+fn expects_damage(result: &ExpectationResult) -> bool {
+    firedrill_reports::damage::required([&result.expect]).is_some()
 }

@@ -14,20 +14,37 @@ use std::collections::BTreeSet;
 /// The number of reasons that a summary lists. Further reasons appear in the individual runs.
 const REASONS_SHOWN: usize = 5;
 
-/// Whether a weakness applies, the verdict that it implies, and the note that explains it.
-type Weakness = (bool, Verdict, String);
+/// A reason to doubt the runs of a scenario.
+pub(super) struct Weakness {
+    /// The best verdict that the scenario can still get. With [`Verdict::Ok`], the weakness is only a note.
+    pub(super) verdict: Verdict,
+    pub(super) note: String,
+}
+
+impl Weakness {
+    fn inconclusive(note: String) -> Weakness {
+        Weakness { verdict: Verdict::Inconclusive, note }
+    }
+
+    fn only_note(note: String) -> Weakness {
+        Weakness { verdict: Verdict::Ok, note }
+    }
+}
 
 /// Tracks whether the runs count as evidence: there must be enough of them, their faults must have had an effect, and
 /// their checks must have finished.
 #[derive(Default)]
 pub(super) struct Evidence {
     /// The number of runs in which no request ever succeeded.
-    dead: u64,
+    never_served: u64,
+    /// The number of runs that ended without a recovery.
     stuck: u64,
     /// The kinds of faults that had no effect, with the reasons. Only the first few in alphabetical order are kept.
     inert: BTreeSet<String>,
-    /// The number of runs with a fault that was cut short, and the descriptions from the run with the most such faults.
-    shortened: (u64, Vec<String>),
+    /// The number of runs with a fault that was cut short.
+    shortened_runs: u64,
+    /// The descriptions of those faults, from the run with the most.
+    shortened_faults: Vec<String>,
     /// Whether a fault was cut short although the scenario does not allow that.
     cut_short: bool,
     /// The runs whose real programs could not be started or simulated.
@@ -37,15 +54,15 @@ pub(super) struct Evidence {
     provoked_exits: Incidents,
     /// The runs whose lost writes could not be counted.
     without_final_state: Incidents,
-    hanging: Incidents,
+    hanging_clients: Incidents,
     busy_loops: Incidents,
-    not_copied: Incidents,
-    /// The runs whose deployment was not whole before any fault.
-    flawed_starts: Incidents,
+    without_snapshot: Incidents,
+    /// The runs whose deployment was not healthy before any fault.
+    unhealthy_starts: Incidents,
     /// The runs in which the application passed checks that prove nothing, or a restore had nothing to bring back.
     empty_checks: Incidents,
     /// The runs that would pass without a fact of `probe.evidence`, and the limits of that evidence.
-    untrue_stories: Incidents,
+    missing_evidence: Incidents,
     pub limits: BTreeSet<String>,
 }
 
@@ -60,61 +77,102 @@ struct Incidents {
 }
 
 impl Incidents {
-    fn add(&mut self, seed: Seed, words: Option<String>) {
-        let Some(words) = words else { return };
+    fn add(&mut self, seed: Seed, description: &str) {
         self.runs += 1;
         if self.runs == 1 {
-            self.first = format!("with seed {seed}, {words}");
+            self.first = format!("with seed {seed}, {description}");
         }
+    }
+
+    /// Returns a sentence such as `in 2 of 9 runs a client hung: with seed 3, ...`, or `None` if no run had the incident.
+    fn describe(&self, all_runs: u64, what: &str) -> Option<String> {
+        if self.runs == 0 {
+            return None;
+        }
+        Some(format!("{} {what}: {}", in_some_runs(self.runs, all_runs), self.first))
     }
 }
 
+fn in_some_runs(some: u64, all: u64) -> String {
+    format!("in {some} of {}", plural(all, "run"))
+}
+
 impl Evidence {
+    /// Counts everything in one run that weakens it as evidence.
     pub fn add(&mut self, scenario: &Scenario, line: &RunLine) {
-        let m = &line.measurement;
-        self.problems.add(line.seed, (!m.problems().is_empty()).then(|| m.problems().join("; ")));
-        self.crashes.add(line.seed, unprovoked_crash(scenario, m).map(Crash::describe));
-        let flaws = m.whole.as_ref().map_or(&[][..], |whole| &whole.flaws);
-        // The expectation `whole` quotes a member that has stayed down, so its lines need not be shown twice.
-        let described = |crash: &Crash| {
-            let mut crash = crash.clone();
-            crash.last_lines.retain(|_| flaws.first().is_none_or(|flaw| flaw.member != crash.node));
-            crash.describe()
-        };
-        let provoked =
-            crashes(m).iter().find_map(|crash| Some((crash.provoked_by.as_ref()?, described(crash))));
-        self.provoked_exits
-            .add(line.seed, provoked.map(|(fault, how)| format!("after the fault \"{fault}\", {how}")));
-        self.without_final_state.add(line.seed, m.rpo.unknown_because.clone());
-        self.hanging.add(
-            line.seed,
-            m.programs.as_ref().and_then(|programs| programs.hanging_clients.first().cloned()),
-        );
-        self.not_copied.add(line.seed, m.programs.as_ref().and_then(|programs| programs.not_copied.clone()));
-        self.busy_loops
-            .add(line.seed, m.programs.as_ref().and_then(|programs| programs.busy_loops.first().cloned()));
-        let at_start = m.whole.as_ref().map(|whole| &whole.flaws_at_start).filter(|flaws| !flaws.is_empty());
-        self.flawed_starts.add(line.seed, at_start.map(|flaws| roll_calls::describe(flaws)));
-        self.empty_checks.add(line.seed, m.application.as_ref().and_then(|it| it.doubt.clone()));
-        self.empty_checks
-            .add(line.seed, m.restore.as_ref().filter(|it| it.has_kept_data).map(|_| KEPT_DATA.to_owned()));
-        // A failure may itself have stopped the story, and then needs no second explanation.
-        self.untrue_stories
-            .add(line.seed, m.missing_evidence.first().filter(|_| !line.failed() && !line.inert).cloned());
-        self.limits.extend(
-            m.limits_of_evidence.iter().take(REASONS_SHOWN.saturating_sub(self.limits.len())).cloned(),
-        );
-        self.cut_short |= line.cut_short;
-        self.shortened.0 += u64::from(!m.shortened.is_empty());
-        if m.shortened.len() > self.shortened.1.len() {
-            self.shortened.1.clone_from(&m.shortened);
+        self.add_programs(line.seed, &line.measurement);
+        self.add_crashes(scenario, line.seed, &line.measurement);
+        self.add_faults(line);
+        self.add_checks(line);
+    }
+
+    fn add_programs(&mut self, seed: Seed, measurement: &Measurement) {
+        if !measurement.problems().is_empty() {
+            self.problems.add(seed, &measurement.problems().join("; "));
         }
-        self.dead += u64::from(m.never_served);
-        self.stuck += u64::from(m.stuck && !line.inert && !m.never_served);
-        for strike in m.strikes.iter().filter(|strike| line.inert && strike.inert) {
-            self.inert.insert(match &strike.why {
-                Some(why) => format!("{} ({why})", strike.kind),
-                None => strike.kind.clone(),
+        let Some(programs) = &measurement.programs else { return };
+        if let Some(client) = programs.hanging_clients.first() {
+            self.hanging_clients.add(seed, client);
+        }
+        if let Some(why) = &programs.not_copied {
+            self.without_snapshot.add(seed, why);
+        }
+        if let Some(place) = programs.busy_loops.first() {
+            self.busy_loops.add(seed, place);
+        }
+    }
+
+    fn add_crashes(&mut self, scenario: &Scenario, seed: Seed, measurement: &Measurement) {
+        if let Some(crash) = unprovoked_crash(scenario, measurement) {
+            self.crashes.add(seed, &crash.describe());
+        }
+        let provoked =
+            crashes(measurement).iter().find_map(|crash| Some((crash, crash.provoked_by.as_ref()?)));
+        if let Some((crash, fault)) = provoked {
+            let mut crash = crash.clone();
+            // The expectation `whole` quotes a member that has stayed down, so its lines need not be shown twice.
+            let first_problem = measurement.whole.as_ref().and_then(|health| health.flaws.first());
+            if first_problem.is_some_and(|problem| problem.member == crash.node) {
+                crash.last_lines.clear();
+            }
+            self.provoked_exits.add(seed, &format!("after the fault \"{fault}\", {}", crash.describe()));
+        }
+    }
+
+    fn add_faults(&mut self, line: &RunLine) {
+        let measurement = &line.measurement;
+        if let Some(health) = &measurement.whole
+            && !health.flaws_at_start.is_empty()
+        {
+            self.unhealthy_starts.add(line.seed, &roll_calls::describe(&health.flaws_at_start));
+        }
+        // A failure may itself have prevented what the drill describes, and then needs no second explanation.
+        if let Some(missing) = measurement.missing_evidence.first()
+            && !line.failed()
+            && !line.inert
+        {
+            self.missing_evidence.add(line.seed, missing);
+        }
+        let room = REASONS_SHOWN.saturating_sub(self.limits.len());
+        self.limits.extend(measurement.limits_of_evidence.iter().take(room).cloned());
+
+        self.cut_short |= line.cut_short;
+        if !measurement.shortened.is_empty() {
+            self.shortened_runs += 1;
+        }
+        if measurement.shortened.len() > self.shortened_faults.len() {
+            self.shortened_faults.clone_from(&measurement.shortened);
+        }
+        if line.inert {
+            self.add_faults_without_effect(measurement);
+        }
+    }
+
+    fn add_faults_without_effect(&mut self, measurement: &Measurement) {
+        for fault in measurement.strikes.iter().filter(|fault| fault.inert) {
+            self.inert.insert(match &fault.why {
+                Some(why) => format!("{} ({why})", fault.kind),
+                None => fault.kind.clone(),
             });
             if self.inert.len() > REASONS_SHOWN {
                 self.inert.pop_last();
@@ -122,161 +180,153 @@ impl Evidence {
         }
     }
 
-    /// Returns a sentence about the faults that were cut short, or an empty string if there were none.
-    pub fn shortened(&self, runs: u64) -> String {
-        match &self.shortened {
-            (0, _) => String::new(),
-            (some, how) => format!("in {some} of {}, {}", plural(runs, "run"), how.join("; ")),
+    fn add_checks(&mut self, line: &RunLine) {
+        let measurement = &line.measurement;
+        if let Some(why) = &measurement.rpo.unknown_because {
+            self.without_final_state.add(line.seed, why);
+        }
+        if let Some(doubt) =
+            measurement.application.as_ref().and_then(|application| application.doubt.as_ref())
+        {
+            self.empty_checks.add(line.seed, doubt);
+        }
+        if measurement.restore.as_ref().is_some_and(|restore| restore.has_kept_data) {
+            self.empty_checks.add(line.seed, KEPT_DATA);
+        }
+        if measurement.never_served {
+            self.never_served += 1;
+        } else if measurement.stuck && !line.inert {
+            self.stuck += 1;
         }
     }
 
-    /// Returns each weakness of the evidence, with the verdict that it implies.
-    pub fn weaknesses(&self, job: &Job, summary: &ScenarioSummary) -> Vec<(Verdict, String)> {
+    /// Returns a sentence about the faults that were cut short, or an empty string if there were none.
+    pub fn describe_shortened_faults(&self, runs: u64) -> String {
+        if self.shortened_runs == 0 {
+            return String::new();
+        }
+        format!("{}, {}", in_some_runs(self.shortened_runs, runs), self.shortened_faults.join("; "))
+    }
+
+    /// Returns each weakness of the evidence, in the order in which the summary shows them.
+    pub fn weaknesses(&self, job: &Job, summary: &ScenarioSummary) -> Vec<Weakness> {
         let scenario = &job.loaded.scenario;
-        let all = self
-            .of_programs(scenario, summary.runs)
-            .into_iter()
-            .chain(self.of_faults(scenario, summary))
-            .chain(of_coverage(job, summary.runs))
-            .chain(self.of_checks(scenario, summary));
-        all.filter(|(applies, ..)| *applies).map(|(_, verdict, note)| (verdict, note)).collect()
+        let mut all = self.weaknesses_of_programs(scenario, summary.runs);
+        all.extend(self.weaknesses_of_faults(scenario, summary));
+        all.extend(weaknesses_of_coverage(job, summary.runs));
+        all.extend(self.weaknesses_of_checks(scenario, summary));
+        all
     }
 
-    fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 6] {
-        let all = plural(runs, "run");
-        let Evidence { problems, crashes, provoked_exits, hanging, busy_loops, not_copied, .. } = self;
-        let may_crash = counts_crashes(scenario);
-        [
-            (
-                problems.runs > 0,
-                Verdict::Inconclusive,
-                format!("in {} of {all} the real programs did not work: {}", problems.runs, problems.first),
-            ),
-            (
-                hanging.runs > 0,
-                Verdict::Inconclusive,
-                format!(
-                    "in {} of {all} a client hung: {}. Give its library a timeout",
-                    hanging.runs, hanging.first
-                ),
-            ),
-            (
-                busy_loops.runs > 0,
-                Verdict::Ok,
-                format!(
-                    "in {} of {all} a thread waited in a busy loop, and was made to sleep there: {}",
-                    busy_loops.runs, busy_loops.first
-                ),
-            ),
-            (
-                not_copied.runs > 0,
-                Verdict::Ok,
-                format!("{} of {all} ran without a snapshot: {}", not_copied.runs, not_copied.first),
-            ),
-            (
-                crashes.runs > 0,
-                if may_crash { Verdict::Ok } else { Verdict::Inconclusive },
-                format!(
-                    "in {} of {all} a program crashed{}: {}",
-                    crashes.runs,
-                    if may_crash {
-                        ""
-                    } else {
-                        " (expect `crashes == 0` to forbid that, or `crashes <= 1` to allow it)"
-                    },
-                    crashes.first
-                ),
-            ),
-            (
-                provoked_exits.runs > 0,
-                Verdict::Ok,
-                format!(
-                    "in {} of {all} a fault made a program end: {}",
-                    provoked_exits.runs, provoked_exits.first
-                ),
-            ),
-        ]
+    fn weaknesses_of_programs(&self, scenario: &Scenario, runs: u64) -> Vec<Weakness> {
+        let mut found = Vec::new();
+        if let Some(note) = self.problems.describe(runs, "the real programs did not work") {
+            found.push(Weakness::inconclusive(note));
+        }
+        if let Some(note) = self.hanging_clients.describe(runs, "a client hung") {
+            found.push(Weakness::inconclusive(format!("{note}. Give its library a timeout")));
+        }
+        if let Some(note) =
+            self.busy_loops.describe(runs, "a thread waited in a busy loop, and was made to sleep there")
+        {
+            found.push(Weakness::only_note(note));
+        }
+        if self.without_snapshot.runs > 0 {
+            let Incidents { runs: some, first } = &self.without_snapshot;
+            let all = plural(runs, "run");
+            found.push(Weakness::only_note(format!("{some} of {all} ran without a snapshot: {first}")));
+        }
+        if counts_crashes(scenario) {
+            found.extend(self.crashes.describe(runs, "a program crashed").map(Weakness::only_note));
+        } else {
+            let what =
+                "a program crashed (expect `crashes == 0` to forbid that, or `crashes <= 1` to allow it)";
+            found.extend(self.crashes.describe(runs, what).map(Weakness::inconclusive));
+        }
+        if let Some(note) = self.provoked_exits.describe(runs, "a fault made a program end") {
+            found.push(Weakness::only_note(note));
+        }
+        found
     }
 
-    fn of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 5] {
+    fn weaknesses_of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> Vec<Weakness> {
         let runs = summary.runs;
-        let all = plural(summary.runs, "run");
+        let mut found = Vec::new();
+        if self.missing_evidence.runs > 0 {
+            let Incidents { runs: some, first } = &self.missing_evidence;
+            found.push(Weakness::inconclusive(Sentence::StoryUnproven.with(&[
+                some,
+                &plural(runs, "run"),
+                first,
+            ])));
+        }
+        if let Some(note) =
+            self.unhealthy_starts.describe(runs, "the deployment was not whole before any fault")
+        {
+            found.push(Weakness::inconclusive(note));
+        }
+        if self.cut_short {
+            let help = shortened::help(self.shortened_faults.len());
+            found.push(Weakness::inconclusive(format!("{}. {help}", summary.shortened)));
+        }
+
+        let lacks_recovery_time =
+            |result: &ExpectationResult| result.measured.is_none() && result.expect.starts_with("rto");
+        if runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(lacks_recovery_time) {
+            let note = "the scenario has no fault, so there is no recovery to measure";
+            found.push(Weakness::inconclusive(note.to_owned()));
+        }
+
+        // Runs whose programs did not work have their own note.
         let inert = summary.inert.saturating_sub(self.problems.runs);
-        let forgiven = inert * 1_000_000 <= runs * u64::from(scenario.inert_max().ppm);
-        let about_recovery = |e: &ExpectationResult| e.measured.is_none() && e.expect.starts_with("rto");
-        let flawed = &self.flawed_starts;
-        let untrue = &self.untrue_stories;
-        [
-            (
-                untrue.runs > 0,
-                Verdict::Inconclusive,
-                Sentence::StoryUnproven.with(&[&untrue.runs, &all, &untrue.first]),
-            ),
-            (
-                flawed.runs > 0,
-                Verdict::Inconclusive,
-                format!(
-                    "in {} of {all} the deployment was not whole before any fault: {}",
-                    flawed.runs, flawed.first
-                ),
-            ),
-            (
-                self.cut_short,
-                Verdict::Inconclusive,
-                format!("{}. {}", summary.shortened, shortened::help(self.shortened.1.len())),
-            ),
-            (
-                runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(about_recovery),
-                Verdict::Inconclusive,
-                "the scenario has no fault, so there is no recovery to measure".to_owned(),
-            ),
-            (
-                inert > 0,
-                if forgiven { Verdict::Ok } else { Verdict::Inconclusive },
-                format!("in {inert} of {all} a fault had no effect{}", self.kinds_of_inert()),
-            ),
-        ]
+        if inert > 0 {
+            let note =
+                format!("{} a fault had no effect{}", in_some_runs(inert, runs), self.kinds_of_inert());
+            let is_within_limit = inert * 1_000_000 <= runs * u64::from(scenario.inert_max().ppm);
+            found.push(if is_within_limit {
+                Weakness::only_note(note)
+            } else {
+                Weakness::inconclusive(note)
+            });
+        }
+        found
     }
 
-    fn of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 6] {
-        let all = plural(summary.runs, "run");
-        let unknown = summary.linearizable.unknown;
-        let disagree = summary.truth_disagreements;
-        let Evidence { dead, stuck, .. } = *self;
-        let about_stuck = scenario.expect.iter().any(|text| text.starts_with("stuck"));
-        let unread = &self.without_final_state;
-        [
+    fn weaknesses_of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> Vec<Weakness> {
+        let runs = summary.runs;
+        let all = plural(runs, "run");
+        let mut found = Vec::new();
+        if self.without_final_state.runs > 0 {
             // The expectations about lost writes decide whether this makes the scenario inconclusive.
-            (unread.runs > 0, Verdict::Ok, Sentence::NoFinalState.with(&[&unread.runs, &all, &unread.first])),
-            (
-                self.empty_checks.runs > 0,
-                Verdict::Inconclusive,
-                format!(
-                    "in {} of {all} the recovery is not proven: {}",
-                    self.empty_checks.runs, self.empty_checks.first
-                ),
-            ),
-            (
-                unknown > 0,
-                Verdict::Inconclusive,
-                format!("the linearizability check reached its limit in {unknown} of {all}"),
-            ),
-            (
-                dead > 0,
-                Verdict::Inconclusive,
-                format!("in {dead} of {all} no request ever succeeded, not even before the first fault"),
-            ),
-            (
-                disagree > 0,
-                Verdict::Inconclusive,
-                format!("in {disagree} of {all} the meter and the simulator's ground truth disagree"),
-            ),
-            (
-                stuck > 0 && !about_stuck,
-                Verdict::Stuck,
-                format!("in {stuck} of {all} writes were still not served when the run ended"),
-            ),
-        ]
+            let Incidents { runs: some, first } = &self.without_final_state;
+            found.push(Weakness::only_note(Sentence::NoFinalState.with(&[some, &all, first])));
+        }
+        if let Some(note) = self.empty_checks.describe(runs, "the recovery is not proven") {
+            found.push(Weakness::inconclusive(note));
+        }
+        if summary.linearizable.unknown > 0 {
+            let in_some = in_some_runs(summary.linearizable.unknown, runs);
+            found.push(Weakness::inconclusive(format!(
+                "the linearizability check reached its limit {in_some}"
+            )));
+        }
+        if self.never_served > 0 {
+            let in_some = in_some_runs(self.never_served, runs);
+            let note = format!("{in_some} no request ever succeeded, not even before the first fault");
+            found.push(Weakness::inconclusive(note));
+        }
+        if summary.truth_disagreements > 0 {
+            let in_some = in_some_runs(summary.truth_disagreements, runs);
+            let note = format!("{in_some} the meter and the simulator's ground truth disagree");
+            found.push(Weakness::inconclusive(note));
+        }
+        // An expectation about `stuck` judges these runs itself.
+        if self.stuck > 0 && !scenario.expect.iter().any(|text| text.starts_with("stuck")) {
+            let note =
+                format!("{} writes were still not served when the run ended", in_some_runs(self.stuck, runs));
+            found.push(Weakness { verdict: Verdict::Stuck, note });
+        }
+        found
     }
 
     /// Lists the faults without effect and the reasons. The list can be empty, because a run in which the host stalled
@@ -315,35 +365,39 @@ pub fn has_unexplained_crash(scenario: &Scenario, measurement: &Measurement) -> 
 }
 
 /// Checks that the runs cover what the scenario describes.
-fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
+fn weaknesses_of_coverage(job: &Job, runs: u64) -> Vec<Weakness> {
     let scenario = &job.loaded.scenario;
-    let wanted = scenario.min_runs.filter(|_| job.own_seeds).unwrap_or(0);
-    let is_covered =
-        |entry: &&String| job.backend.has_programs() && scenario.system.real_servers_cover(entry);
-    let not_simulated: Vec<&str> =
-        scenario.not_simulated.iter().filter(|entry| !is_covered(entry)).map(String::as_str).collect();
-    // An entry for a release has its own next step. To remove it would let another release pass in its place.
-    let next = match not_simulated.iter().all(|entry| Sentence::UntestedRelease.occurs_in(entry)) {
-        true => "",
-        false => ". Correct that, then remove it from `not_simulated`",
-    };
-    let stand_in = scenario.system.stand_in();
-    [
-        (
-            runs < wanted,
-            Verdict::Inconclusive,
-            format!("{runs} runs are fewer than the {wanted} that the scenario asks for"),
-        ),
-        (
-            !not_simulated.is_empty(),
-            Verdict::Inconclusive,
-            format!(
-                "the real deployment may do worse, because this is not simulated: {}{next}",
-                not_simulated.join("; ")
-            ),
-        ),
-        (stand_in.is_some(), Verdict::Inconclusive, stand_in.unwrap_or_default()),
-    ]
+    let mut found = Vec::new();
+    if let Some(wanted) = scenario.min_runs
+        && job.own_seeds
+        && runs < wanted
+    {
+        let made = if runs == 1 { "1 run is".to_owned() } else { format!("{runs} runs are") };
+        found.push(Weakness::inconclusive(format!(
+            "{made} fewer than the {wanted} that the scenario asks for"
+        )));
+    }
+
+    let mut not_simulated: Vec<&str> = scenario.not_simulated.iter().map(String::as_str).collect();
+    if job.backend.has_programs() {
+        not_simulated.retain(|entry| !scenario.system.real_servers_cover(entry));
+    }
+    if !not_simulated.is_empty() {
+        let mut note = format!(
+            "the real deployment may do worse, because this is not simulated: {}",
+            not_simulated.join("; ")
+        );
+        // An entry for a release has its own next step. To remove it would let another release pass in its place.
+        if !not_simulated.iter().all(|entry| Sentence::UntestedRelease.occurs_in(entry)) {
+            note += ". Correct that, then remove it from `not_simulated`";
+        }
+        found.push(Weakness::inconclusive(note));
+    }
+
+    if let Some(note) = scenario.system.stand_in() {
+        found.push(Weakness::inconclusive(note));
+    }
+    found
 }
 
 #[cfg(test)]

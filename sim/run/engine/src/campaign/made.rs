@@ -1,8 +1,8 @@
 //! Stores the full records of runs that are impossible or expensive to repeat, which are those of real programs. Which runs are
 //! worth keeping is known only at the end of a campaign, so all of them are stored until then.
 
+use super::line::{run_with_line, scenario_hash};
 use super::records::{unpack, unpack_records};
-use super::verdict::{run_with_line, scenario_hash};
 use super::{Job, PACKED, pack};
 use crate::run::{Detail, Outcome};
 use crate::trace::TraceHash;
@@ -29,17 +29,20 @@ impl MadeRuns {
     /// Executes a run, stores its records, and returns its result line.
     pub fn line_of(&self, job: &Job, seed: u64) -> RunLine {
         let scenario = &job.loaded.scenario;
-        let (outcome, line) = run_with_line(job, seed, Detail { notes: true, ..Detail::default() });
-        if let Err(error) = self.keep(job, seed, &outcome) {
+        let (outcome, mut line) = run_with_line(job, seed, Detail { notes: true, ..Detail::default() });
+        if let Err(error) = self.store(job, seed, &outcome) {
             // The campaign continues, because its verdict needs no records. A later attempt to read them reports that
             // they are missing.
             eprintln!("{}, seed {seed}: cannot store its records: {error}", scenario.name);
         }
         // The CPU time of processes in real time is not measured.
-        RunLine { cpu_seconds: line.cpu_seconds.filter(|_| job.backend.repeats()), ..line }
+        if !job.backend.repeats() {
+            line.cpu_seconds = None;
+        }
+        line
     }
 
-    fn keep(&self, job: &Job, seed: u64, outcome: &Outcome) -> io::Result<()> {
+    fn store(&self, job: &Job, seed: u64, outcome: &Outcome) -> io::Result<()> {
         fs::create_dir_all(&self.0)?;
         if job.backend.repeats() && fs::read_dir(&self.0)?.count() >= FILES_MAX {
             return Ok(());
@@ -84,9 +87,9 @@ impl MadeRuns {
     /// Removes the stored runs, once those worth keeping have been copied. Other files in the folder are left alone.
     pub fn clear(&self) {
         let files = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|file| file.path());
-        files
-            .filter(|path| path.to_string_lossy().ends_with(PACKED))
-            .for_each(|path| drop(fs::remove_file(path)));
+        for path in files.filter(|path| path.to_string_lossy().ends_with(PACKED)) {
+            let _ = fs::remove_file(path);
+        }
         // The folder may be missing or may contain other files, and neither is an error.
         let _ = fs::remove_dir(&self.0);
     }

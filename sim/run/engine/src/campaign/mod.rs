@@ -5,6 +5,7 @@ mod capsule;
 mod causes;
 mod cross_check;
 mod evidence;
+mod line;
 mod made;
 mod order;
 mod plan;
@@ -25,6 +26,7 @@ pub use causes::cause_of;
 pub use cross_check::cross_check;
 pub use evidence::has_unexplained_crash;
 pub use firedrill_deployments::passwords::fields_with_passwords;
+pub use line::{line_from, line_of, line_until_broken, line_without_digest, lines_of};
 pub use made::MadeRuns;
 pub use order::breadth_first;
 pub use plan::{Part, Plan, PlannedJob};
@@ -34,7 +36,7 @@ pub use runs::{Lines, Runs};
 pub use setup::Setup;
 pub use store::{COVER, REPORTS, Store, StoreError, open_runs, read_plan, read_results, unfinished};
 pub use twin::{twins, unprovoked, unprovoked_on};
-pub use verdict::{judge, judge_each, line_from, line_of, line_until_broken, line_without_digest, lines_of};
+pub use verdict::{judge, judge_each};
 pub use violations::violations;
 pub use warnings::warnings;
 /// The older name of [`warnings()`].
@@ -83,17 +85,22 @@ pub fn replay_command(job: &Job, seed: u64) -> String {
 /// Returns the flags that select this backend, and the scenario's real program if the backend runs it. Each flag begins
 /// with a space.
 pub fn backend_flags(backend: Backend, scenario: &Scenario) -> String {
-    let program = scenario.system.program().filter(|_| matches!(backend, Backend::Binary | Backend::Tcp));
-    let run = program.map_or(String::new(), |program| format!(" --run {}", shell_word(program)));
+    let run_flag = match scenario.system.program() {
+        Some(program) => format!(" --run {}", shell_word(program)),
+        None => String::new(),
+    };
     match backend {
         Backend::Kernel => String::new(),
         Backend::Binary => {
             let is_usual = crate::backends::installation::is_usual(&scenario.system);
-            let real = if is_usual { " --real".to_owned() } else { run };
-            let companions = scenario.system.companions();
-            companions.iter().fold(real, |flags, name| format!("{flags} --with {}", shell_word(name)))
+            let mut flags = if is_usual { " --real".to_owned() } else { run_flag };
+            for name in scenario.system.companions() {
+                flags += &format!(" --with {}", shell_word(&name));
+            }
+            flags
         }
-        other => format!(" --backend {}{run}", other.name()),
+        Backend::Tcp => format!(" --backend {}{run_flag}", backend.name()),
+        Backend::Turmoil | Backend::Docker => format!(" --backend {}", backend.name()),
     }
 }
 
@@ -141,14 +148,17 @@ fn sample_every(runs: usize) -> u64 {
 /// # Errors
 /// Fails if the run cannot be replayed and was not stored.
 pub fn whole_run(job: &Job, seed: u64, detail: &Detail, made: &MadeRuns) -> std::io::Result<Outcome> {
-    let is_usual = !detail.messages && !detail.watch && detail.events.is_empty() && detail.branch.is_none();
-    if is_usual
+    // A replay of real programs is expensive, so their stored run is preferred, unless the caller wants more than it has.
+    let is_stored_run_enough =
+        !detail.messages && !detail.watch && detail.events.is_empty() && detail.branch.is_none();
+    if is_stored_run_enough
         && job.backend == Backend::Binary
         && made.has(job, seed)
         && let Ok(outcome) = made.outcome(job, seed)
     {
         return Ok(outcome);
-    } else if job.backend.repeats() {
+    }
+    if job.backend.repeats() {
         return Ok(job.backend.run(&job.loaded.scenario, seed, detail));
     }
     made.outcome(job, seed)

@@ -130,9 +130,8 @@ impl std::str::FromStr for Part {
     fn from_str(text: &str) -> Result<Self, String> {
         let form = || format!("`{text}` is no part; write slice:K/N, the Kth of N parts, such as slice:1/4");
         let (number, of) = text.strip_prefix("slice:").and_then(|k| k.split_once('/')).ok_or_else(form)?;
-        let number = number.trim().parse();
-        let of = of.trim().parse();
-        let (Ok(number), Ok(of @ 1..)) = (number, of) else { return Err(form()) };
+        let Ok(number) = number.trim().parse() else { return Err(form()) };
+        let Ok(of @ 1..) = of.trim().parse() else { return Err(form()) };
         if number < 1 || number > of {
             return Err(format!("parts are counted from 1: slice:1/{of} to slice:{of}/{of}"));
         }
@@ -173,7 +172,8 @@ mod tests {
                 let seeds = Seeds::new(&text.join(",")).unwrap().list(0).unwrap();
                 Job { loaded: loaded.clone(), seeds, own_seeds: false, backend: Default::default() }
             };
-            let (jobs, part): (Vec<Job>, _) = (ranges.iter().map(job).collect(), Part { number, of });
+            let jobs: Vec<Job> = ranges.iter().map(job).collect();
+            let part = Part { number, of };
             let seeds = |jobs: Vec<Job>| jobs.into_iter().map(|job| job.seeds).collect::<Vec<_>>();
             prop_assert_eq!(seeds(part.take_planned(&Plan::of(&jobs, None), &jobs).unwrap()), seeds(part.take(&jobs)));
         }

@@ -89,7 +89,8 @@ impl RunDigest {
 
     /// Returns `None` if one of the two is only the digest of a run.
     pub fn differences(&self, other: &RunDigest) -> Option<Vec<Circumstance>> {
-        let [own, other] = [self, other].map(|it| it.circumstances.as_bytes().chunks(DIGITS));
+        let own = self.circumstances.as_bytes().chunks(DIGITS);
+        let other = other.circumstances.as_bytes().chunks(DIGITS);
         let pairs = ALL.into_iter().zip(own.zip(other));
         (pairs.len() > 0).then(|| pairs.filter(|(_, (own, other))| own != other).map(|(it, _)| it).collect())
     }

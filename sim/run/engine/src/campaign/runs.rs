@@ -1,12 +1,13 @@
 //! Stores the results of a campaign as one JSON line per run. Lines are written as they arrive, so that a kill loses
 //! none, and are read back in seed order. Only an index of the lines is kept in memory.
 
-use super::verdict::scenario_hash;
+use super::line::scenario_hash;
 use super::{Job, Task, cores, judge_each};
 use firedrill_reports::json::{self, check_line, write_line};
 use firedrill_reports::result::{RunLine, ScenarioSummary, Seed};
 use serde::Deserialize;
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Cursor, Read, Seek, SeekFrom, Write};
 use std::path::Path;
@@ -139,12 +140,17 @@ impl Runs {
 
     /// Returns the runs of these jobs that have no result yet.
     pub fn missing(&self, jobs: &[Job]) -> Vec<Task> {
-        let mut there: Vec<(u32, u64)> = self.places.iter().map(|place| (place.job, place.seed)).collect();
-        there.sort_unstable();
-        let seeds = jobs.iter().enumerate();
-        let all =
-            seeds.flat_map(|(job, planned)| planned.seeds.iter().map(move |seed| Task { job, seed: *seed }));
-        all.filter(|task| there.binary_search(&(task.job as u32, task.seed)).is_err()).collect()
+        let mut stored: Vec<(u32, u64)> = self.places.iter().map(|place| (place.job, place.seed)).collect();
+        stored.sort_unstable();
+        let mut missing = Vec::new();
+        for (index, job) in jobs.iter().enumerate() {
+            for &seed in &job.seeds {
+                if stored.binary_search(&(index as u32, seed)).is_err() {
+                    missing.push(Task { job: index, seed });
+                }
+            }
+        }
+        missing
     }
 
     /// Returns the number of runs.
@@ -187,6 +193,7 @@ impl Runs {
         if lines.places.len() < MANY {
             return work(&mut lines);
         }
+        // One thread deals batches of text to the parsers in turn. Their results are read in the same turn, which keeps the order.
         std::thread::scope(|scope| {
             let mut senders = Vec::new();
             let mut receivers = Vec::new();
@@ -245,18 +252,21 @@ impl Runs {
 
     /// Sorts the runs into the order of the jobs and their seeds, and removes duplicates.
     pub fn sort(&mut self, jobs: &[Job]) {
-        let mut place_of: Vec<Option<std::collections::BTreeMap<u64, usize>>> = Vec::new();
-        for job in jobs {
-            let ascending = job.seeds.is_sorted();
-            place_of.push(
-                (!ascending).then(|| job.seeds.iter().enumerate().map(|(at, seed)| (*seed, at)).collect()),
-            );
-        }
-        let key = |place: &Place| match place_of.get(place.job as usize).and_then(Option::as_ref) {
-            Some(places) => {
-                (place.job, places.get(&place.seed).map_or(u64::MAX, |at| *at as u64), place.seed)
+        // Most jobs list their seeds in ascending order. Only the others need a table of each seed's position.
+        let positions_of = |job: &Job| -> Option<BTreeMap<u64, u64>> {
+            if job.seeds.is_sorted() {
+                return None;
             }
-            None => (place.job, place.seed, 0),
+            Some(job.seeds.iter().copied().zip(0..).collect())
+        };
+        let positions: Vec<_> = jobs.iter().map(positions_of).collect();
+        let key = |place: &Place| {
+            let position = match positions.get(place.job as usize) {
+                // A seed that the job does not list comes last.
+                Some(Some(positions)) => positions.get(&place.seed).copied().unwrap_or(u64::MAX),
+                _ => place.seed,
+            };
+            (place.job, position, place.seed)
         };
         // Sorting a million entries is slow, and they are usually sorted already.
         if !self.places.is_sorted_by_key(key) {

@@ -37,14 +37,22 @@ impl Setup {
     /// Returns `None` for a system without containers. The digests in the scenario must be the present ones.
     pub fn of(scenario: &Scenario) -> Option<Setup> {
         let digests = scenario.system.containers()?.stored_digests();
-        let mut texts = [without_paths(scenario)?, String::new(), String::new(), String::new()];
+        let drill = without_paths(scenario)?;
+        let mut files = String::new();
+        let mut images = String::new();
+        let mut shell = String::new();
         for (name, digest) in digests.iter().filter(|(name, _)| !name.starts_with(MODE)) {
-            let part = if name == SHELL { 3 } else { 1 + usize::from(name.starts_with("image ")) };
-            texts[part] += digest;
+            if name == SHELL {
+                shell += digest;
+            } else if name.starts_with("image ") {
+                images += digest;
+            } else {
+                files += digest;
+            }
         }
         let short = |text: String| xxhash_rust::xxh3::xxh3_64(text.as_bytes()) as u16;
         let modes = Some(modes(scenario)).filter(|it| !it.is_empty()).map(short);
-        Some(Setup { parts: texts.map(short), modes })
+        Some(Setup { parts: [drill, files, images, shell].map(short), modes })
     }
 
     /// Returns a setup that equals others whatever their modes are.

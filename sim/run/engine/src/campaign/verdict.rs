@@ -1,17 +1,15 @@
-//! Turns each run into a result line, and the lines of a scenario into a verdict.
+//! Evaluates the result lines of all runs of a scenario, and gives its verdict.
 
-use super::causes::{self, Causes};
-use super::evidence::Evidence;
+use super::causes::Causes;
+use super::evidence::{Evidence, Weakness};
+use super::line::world_of;
 use super::{Job, checked_replay, warnings};
-use crate::backends::Backend;
-use crate::run::{self, Continuation, run_alike};
 use crate::scenario::{Scenario, Workload};
+use crate::systems::SystemConfig;
 use firedrill_checkers::expect::registry::UNWRITTEN;
-use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
-use firedrill_checkers::measure::{Linearizability, Measurement, Rpo};
+use firedrill_checkers::expect::{self, Expectation, Judging};
 use firedrill_reports::result::{
-    ExpectationResult, FailureLine, Judgement, RunExpectation, RunLine, ScenarioResult, ScenarioSummary,
-    Seed, Verdict,
+    ExpectationResult, FailureLine, Judgement, RunLine, ScenarioResult, ScenarioSummary, Verdict,
 };
 use firedrill_reports::summarise::gather::Gatherer;
 use firedrill_reports::summarise::recovery_target;
@@ -22,182 +20,8 @@ use xxhash_rust::xxh3::Xxh3;
 /// The number of failing seeds that a summary lists. The rest are only counted.
 const FAILURES_LISTED: usize = 50;
 
-/// Runs one seed and returns its result line.
-pub fn line_of(job: &Job, seed: u64) -> RunLine {
-    line_with(job, seed, run::Detail::default())
-}
-
-/// Runs one seed without computing its digest, for callers that do not read it. The line holds the digest of an empty
-/// run.
-pub fn line_without_digest(job: &Job, seed: u64) -> RunLine {
-    line_with(job, seed, run::Detail { no_digest: true, ..run::Detail::default() })
-}
-
-/// Runs one seed, and also returns the CPU time that it has cost outside this thread.
-fn run_timed(job: &Job, seed: u64, detail: &run::Detail) -> (run::Outcome, std::time::Duration) {
-    match job.backend {
-        Backend::Binary => crate::backends::binary::run_timed(&job.loaded.scenario, seed, detail),
-        other => (other.run(&job.loaded.scenario, seed, detail), std::time::Duration::ZERO),
-    }
-}
-
-fn line_with(job: &Job, seed: u64, detail: run::Detail) -> RunLine {
-    run_with_line(job, seed, detail).1
-}
-
-pub(super) fn run_with_line(job: &Job, seed: u64, detail: run::Detail) -> (run::Outcome, RunLine) {
-    let began = cpu_time::ThreadTime::now();
-    let scenario = &job.loaded.scenario;
-    let _run = tracing::info_span!("run", scenario = scenario.name, seed).entered();
-    // The clues of a run come from the logs of its programs.
-    let notes = detail.notes || job.backend.has_programs();
-    let detail = run::Detail { notes: notes || tracing::enabled!(tracing::Level::DEBUG), ..detail };
-    let (outcome, programs_cpu) = run_timed(job, seed, &detail);
-    let line = line_from(job, seed, &outcome, run::measure(scenario, &outcome.records));
-    (outcome, RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line })
-}
-
-/// Runs one seed of several jobs whose runs are identical until the first fault, and passes the lines to `done`. The
-/// lines equal those of [`line_of`]. On the kernel the common prefix runs once, and its CPU time is charged to the
-/// first job. `done` returns whether to continue.
-pub fn lines_of(jobs: &[&Job], seed: u64, done: &mut dyn FnMut(RunLine) -> bool) {
-    // With logging on, the runs are made separately, because each log line names its scenario.
-    let elsewhere = jobs.iter().any(|job| job.backend != Backend::Kernel);
-    if jobs.len() == 1 || elsewhere || tracing::enabled!(tracing::Level::INFO) {
-        let _ = jobs.iter().all(|job| done(line_of(job, seed)));
-        return;
-    }
-    let ways: Vec<Continuation<'_>> =
-        jobs.iter().map(|job| Continuation { scenario: &job.loaded.scenario, branch: None }).collect();
-    let mut rest = jobs.iter();
-    let mut began = cpu_time::ThreadTime::now();
-    run_alike(&ways, seed, &run::Detail::default(), &mut |outcome| {
-        let job = rest.next().expect("one outcome a job");
-        let line = line_from(job, seed, &outcome, run::measure(&job.loaded.scenario, &outcome.records));
-        let goes_on = done(RunLine { cpu_seconds: Some(began.elapsed().as_secs_f64()), ..line });
-        began = cpu_time::ThreadTime::now();
-        goes_on
-    });
-}
-
-/// Runs one seed for a campaign that stops at the first failure. If the scenario expects linearizability, the run ends
-/// as soon as a violation is certain. The line of such a run reports the violation, and omits the figures that need a
-/// complete run.
-pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
-    let scenario = &job.loaded.scenario;
-    let expected = scenario.expect.iter().any(|text| text.trim() == "linearizable");
-    // The load of such a scenario ends early without a violation too.
-    if !expected || scenario.linearizability_budget == 0 || scenario.workload.load().until_whole.is_some() {
-        return line_of(job, seed);
-    }
-    let began = cpu_time::ThreadTime::now();
-    let (outcome, programs_cpu) = run_timed(
-        job,
-        seed,
-        &run::Detail { watch: true, notes: job.backend.has_programs(), ..run::Detail::default() },
-    );
-    let mut measurement = run::measure(scenario, &outcome.records);
-    if outcome.records.end.0 < scenario.duration.micros() && measurement.problems().is_empty() {
-        measurement = broken(measurement, outcome.records.end.0 as f64 / 1e6);
-    }
-    let line = line_from(job, seed, &outcome, measurement);
-    RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line }
-}
-
-/// Reduces a measurement to the parts that are valid for a run that was stopped early.
-fn broken(measured: Measurement, seconds: f64) -> Measurement {
-    let linearizable = match measured.linearizable {
-        Linearizability::Violated { key, why, levels } => Linearizability::Violated {
-            key,
-            levels,
-            why: format!("{why} (the run was ended there, at {seconds:.3} s)"),
-        },
-        other => other,
-    };
-    // Faults that had not started yet must not count as faults without effect.
-    let faults = measured.faults_effective;
-    Measurement {
-        linearizable,
-        faults,
-        faults_effective: faults,
-        strikes: measured.strikes,
-        rpo: Rpo {
-            unknown_because: Some("the run was stopped at its first violation".to_owned()),
-            ..Rpo::default()
-        },
-        probes_apart: true,
-        programs: measured.programs,
-        ..Measurement::default()
-    }
-}
-
-/// Builds the result line of a run that has been executed and measured. The line has no CPU time.
-pub fn line_from(job: &Job, seed: u64, outcome: &run::Outcome, mut measurement: Measurement) -> RunLine {
-    if outcome.starved.is_some() {
-        // The host stalled a process, which may have caused what happened. Like a run whose faults had no effect, this
-        // run counts only for safety violations.
-        measurement.faults_effective = 0;
-    }
-    let expectations = expectations_of_a_run(job, &measurement);
-    let has_failed = measurement.stuck || expectations.iter().any(|it| it.verdict == Judgement::Broken);
-    let has_clues = (has_failed || measurement.programs.is_some()) && measurement.problems().is_empty();
-    RunLine {
-        clues: if has_clues {
-            causes::clues(&job.loaded.scenario, &outcome.records, &measurement)
-        } else {
-            Vec::new()
-        },
-        scenario: job.loaded.scenario.name.clone(),
-        seed: Seed(seed),
-        backend: world_of(job).to_owned(),
-        trace_hash: outcome.trace.hex(),
-        scenario_hash: scenario_hash(&job.loaded.scenario),
-        cut_short: !measurement.shortened.is_empty() && !job.loaded.scenario.allows_shortened_faults(),
-        inert: measurement.faults_effective < measurement.faults,
-        failures: expectations
-            .iter()
-            .filter(|expectation| expectation.verdict == Judgement::Broken)
-            .map(|expectation| expectation.expect.clone())
-            .collect(),
-        expectations,
-        measurement,
-        sim_seconds: outcome.records.end.0 as f64 / 1e6,
-        cpu_seconds: None,
-        events: outcome.trace.events,
-        detection_ms: None,
-    }
-}
-
-/// Returns the name of the world in which a job runs. A user's own code has a world that no [`Backend`] selects.
-fn world_of(job: &Job) -> &'static str {
-    match job.loaded.scenario.system {
-        crate::systems::SystemConfig::Own(_) => "own",
-        _ => job.backend.name(),
-    }
-}
-
-/// Returns a digest of the whole scenario, which shows whether a stored run was made with these settings.
-pub(super) fn scenario_hash(scenario: &Scenario) -> String {
-    format!("{:016x}", xxhash_rust::xxh3::xxh3_64(scenario.to_json().as_bytes()))
-}
-
-/// Returns the expectations that this run alone violates or leaves inconclusive, regardless of the other runs.
-fn expectations_of_a_run(job: &Job, measurement: &Measurement) -> Vec<RunExpectation> {
-    let mut verdicts = Vec::new();
-    for expectation in expectations_of(&job.loaded.scenario) {
-        if expectation.broken_by(measurement).is_some() {
-            verdicts.push(RunExpectation { expect: expectation.text, verdict: Judgement::Broken });
-        } else if expectation.aggregation == Aggregation::EachRun
-            && expectation.judge(std::slice::from_ref(measurement)).verdict == Judgement::Inconclusive
-        {
-            verdicts.push(RunExpectation { expect: expectation.text, verdict: Judgement::Inconclusive });
-        }
-    }
-    verdicts
-}
-
 /// Returns what a scenario expects. No guarantee allows a server to make up values or messages, so that need not be stated.
-fn expectations_of(scenario: &Scenario) -> Vec<Expectation> {
+pub(super) fn expectations_of(scenario: &Scenario) -> Vec<Expectation> {
     let mut all = parsed(&scenario.expect);
     let metric = if matches!(scenario.workload, Workload::Queue(_)) { "rpo.unexpected" } else { UNWRITTEN };
     if all.iter().all(|expectation| expectation.subject.name() != metric) {
@@ -227,99 +51,167 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     job: &Job,
     lines: impl Iterator<Item = Result<L, E>>,
 ) -> Result<ScenarioSummary, E> {
-    let scenario = &job.loaded.scenario;
-    let expectations = expectations_of(scenario);
-    let mut judging: Vec<Judging<'_>> = expectations.iter().map(Judging::new).collect();
-    // This holds the worst run for each expectation.
-    let mut worst: Vec<Option<FailureLine>> = vec![None; expectations.len()];
-    let mut failed = Vec::new();
-    let mut causes = Causes::default();
-    let mut gatherer = Gatherer::default();
-    let mut evidence = Evidence::default();
-    let mut hash = Xxh3::new();
+    let expectations = expectations_of(&job.loaded.scenario);
+    let mut tally = Tally::new(job, &expectations);
     for line in lines {
-        let line = line?;
-        let line = line.borrow();
-        let listed = || FailureLine {
-            seed: line.seed,
-            what: line.failures.join("; "),
-            replay: checked_replay(job, line),
-            ..FailureLine::default()
+        tally.add(line?.borrow());
+    }
+    Ok(tally.into_summary())
+}
+
+/// All that the verdict needs to know about the runs of a scenario so far. Its size does not grow with their number.
+struct Tally<'a> {
+    job: &'a Job,
+    expectations: Vec<ExpectationTally<'a>>,
+    /// The first runs that have failed.
+    failed_runs: Vec<FailureLine>,
+    causes: Causes,
+    figures: Gatherer,
+    evidence: Evidence,
+    /// A digest of the digests of all runs, in seed order.
+    digest: Xxh3,
+}
+
+struct ExpectationTally<'a> {
+    expectation: &'a Expectation,
+    judging: Judging<'a>,
+    worst_run: Option<FailureLine>,
+}
+
+impl<'a> Tally<'a> {
+    fn new(job: &'a Job, expectations: &'a [Expectation]) -> Self {
+        let empty = |expectation| ExpectationTally {
+            expectation,
+            judging: Judging::new(expectation),
+            worst_run: None,
         };
-        causes.add(line);
-        for (at, (judging, worst)) in judging.iter_mut().zip(&mut worst).enumerate() {
-            if judging.add(&line.measurement) {
-                causes.add_worst(at, line);
-                *worst = Some(listed());
+        Tally {
+            job,
+            expectations: expectations.iter().map(empty).collect(),
+            failed_runs: Vec::new(),
+            causes: Causes::default(),
+            figures: Gatherer::default(),
+            evidence: Evidence::default(),
+            digest: Xxh3::new(),
+        }
+    }
+
+    fn add(&mut self, line: &RunLine) {
+        self.causes.add(line);
+        for (index, tally) in self.expectations.iter_mut().enumerate() {
+            let is_worst_so_far = tally.judging.add(&line.measurement);
+            if is_worst_so_far {
+                self.causes.add_worst(index, line);
+                tally.worst_run = Some(failure_line(self.job, line));
             }
         }
         // Each expectation's worst run is listed first and may be among these, so collect one spare for each.
-        if line.failed() && failed.len() < FAILURES_LISTED + expectations.len() {
-            failed.push(listed());
+        if line.failed() && self.failed_runs.len() < FAILURES_LISTED + self.expectations.len() {
+            self.failed_runs.push(failure_line(self.job, line));
         }
-        gatherer.add(line);
-        evidence.add(&job.loaded.scenario, line);
-        hash.update(line.trace_hash.as_bytes());
+        self.figures.add(line);
+        self.evidence.add(&self.job.loaded.scenario, line);
+        self.digest.update(line.trace_hash.as_bytes());
     }
-    let mut summary = described(job, gatherer.summary());
-    let mut verdict = Verdict::Ok;
-    let mut listed = Vec::new();
-    for ((expectation, judging), worst) in expectations.iter().zip(&judging).zip(worst) {
-        let judged = judging.judged();
+
+    /// The verdict is the worst of those that the expectations and the weaknesses of the evidence ask for.
+    fn into_summary(self) -> ScenarioSummary {
+        let job = self.job;
+        let mut summary = with_description(job, self.figures.summary());
+        summary.verdict = Verdict::Ok;
+
+        // Users want to see the worst run of each violated expectation, so those come before the other failing runs.
+        let mut failures = Vec::new();
+        for tally in self.expectations {
+            failures.extend(tally.add_result_to(&mut summary, job));
+        }
+        failures.extend(self.failed_runs);
+
+        summary.shortened = self.evidence.describe_shortened_faults(summary.runs);
+        // If the runs show which faults were cut short, the scenario's own warnings about that would repeat them.
+        summary.notes = if summary.shortened.is_empty() {
+            warnings(&job.loaded.scenario)
+        } else {
+            super::warnings::of_settings(&job.loaded.scenario)
+        };
+        for weakness in self.evidence.weaknesses(job, &summary) {
+            add_weakness(&mut summary, &weakness);
+        }
+        summary.limits_of_evidence = Vec::from_iter(self.evidence.limits);
+
+        summary.failures = first_of_each_seed(failures);
+        summary.trace_hash = format!("{:016x}", self.digest.digest());
+        summary.cause = self.causes.of(&summary);
+        summary.exit = summary.verdict.exit();
+        summary.shows = summary.expected_damage().map(str::to_owned);
+        summary
+    }
+}
+
+impl ExpectationTally<'_> {
+    /// Adds the result of this expectation to the summary and to its verdict. Returns the worst run if it is violated.
+    fn add_result_to(self, summary: &mut ScenarioSummary, job: &Job) -> Option<FailureLine> {
+        let expectation = self.expectation;
+        let judged = self.judging.judged();
+        // The user has not written the expectation against invented values, so it is shown only if it is broken.
         let is_implied = expectation.subject.name() == UNWRITTEN
-            && scenario.expect.iter().all(|text| text.trim() != expectation.text);
+            && job.loaded.scenario.expect.iter().all(|text| text.trim() != expectation.text);
         if is_implied && judged.verdict != Judgement::Broken {
-            continue;
+            return None;
         }
-        if let (true, Some(worst)) = (judged.class.is_some(), worst) {
-            let what = if worst.what.is_empty() { expectation.text.clone() } else { worst.what };
-            listed.push(FailureLine { what, ..worst });
-        }
-        let line = line_that_has(&job.loaded.text, &expectation.text);
+        let line = line_number_of(&job.loaded.text, &expectation.text);
         let result = ExpectationResult { line, ..ExpectationResult::of(expectation, &judged) };
-        verdict = verdict.worst(result.asks_for());
+        summary.verdict = summary.verdict.worst(result.asks_for());
         summary.expectations.push(result);
-    }
-    summary.shortened = evidence.shortened(summary.runs);
-    summary.notes = match summary.shortened.is_empty() {
-        true => warnings(scenario),
-        false => super::warnings::of_settings(scenario),
-    };
-    for (asked, note) in evidence.weaknesses(job, &summary) {
-        // A note may be followed by indented lines from a program's log.
-        let mut lines = note.split("\n  ");
-        let first = lines.next().unwrap_or_default().to_owned();
-        if asked == Verdict::Inconclusive {
-            summary.unproven.push(first.clone());
+
+        let is_violated = judged.class.is_some();
+        if !is_violated {
+            return None;
         }
-        summary.notes.extend([first].into_iter().chain(lines.map(|line| format!("{LOG_LINE}{line}"))));
-        verdict = verdict.worst(asked);
+        let mut worst_run = self.worst_run?;
+        // All runs together can violate a percentile that no run violates alone.
+        if worst_run.what.is_empty() {
+            worst_run.what.clone_from(&expectation.text);
+        }
+        Some(worst_run)
     }
-    summary.limits_of_evidence = Vec::from_iter(evidence.limits);
-    listed.extend(failed);
-    summary.failures = failures(listed);
-    // The summary's digest covers the digests of all runs, in seed order.
-    summary.trace_hash = format!("{:016x}", hash.digest());
-    summary.cause = causes.of(&summary);
-    summary.verdict = verdict;
-    summary.exit = verdict.exit();
-    summary.shows = summary.expected_damage().map(str::to_owned);
-    Ok(summary)
+}
+
+fn failure_line(job: &Job, line: &RunLine) -> FailureLine {
+    FailureLine {
+        seed: line.seed,
+        what: line.failures.join("; "),
+        replay: checked_replay(job, line),
+        ..FailureLine::default()
+    }
+}
+
+/// Adds a weakness of the evidence to the notes of the summary, and to its verdict.
+fn add_weakness(summary: &mut ScenarioSummary, weakness: &Weakness) {
+    // A note may be followed by indented lines from a program's log.
+    let mut lines = weakness.note.split("\n  ");
+    let sentence = lines.next().unwrap_or_default();
+    if weakness.verdict == Verdict::Inconclusive {
+        summary.unproven.push(sentence.to_owned());
+    }
+    summary.notes.push(sentence.to_owned());
+    summary.notes.extend(lines.map(|line| format!("{LOG_LINE}{line}")));
+    summary.verdict = summary.verdict.worst(weakness.verdict);
 }
 
 /// Returns the number of the line in a scenario's text that contains an expectation, starting at 1.
-fn line_that_has(text: &str, expectation: &str) -> Option<u64> {
+fn line_number_of(text: &str, expectation: &str) -> Option<u64> {
     let quoted = serde_json::to_string(expectation).expect("text is JSON");
     Some(text.lines().position(|line| line.contains(&quoted))? as u64 + 1)
 }
 
 /// Adds the scenario's name, description and targets to the measured figures.
-fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
+fn with_description(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
     let scenario = &job.loaded.scenario;
     let mut summary = ScenarioSummary {
         name: scenario.name.clone(),
         system: scenario.system.name().to_owned(),
-        is_pika: matches!(&scenario.system, crate::systems::SystemConfig::Sentinel(it) if it.version.is_pika()),
+        is_pika: matches!(&scenario.system, SystemConfig::Sentinel(config) if config.version.is_pika()),
         backend: world_of(job).to_owned(),
         story: scenario.story.clone(),
         source: scenario.source.clone().unwrap_or_default(),
@@ -334,9 +226,8 @@ fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
     summary
 }
 
-/// Lists the failing runs. The worst run of each violated expectation comes first, because users want to see it, and
-/// the others follow in seed order.
-fn failures(all: Vec<FailureLine>) -> Vec<FailureLine> {
+/// Keeps the order, drops the repetitions of a seed, and ends the list at its limit.
+fn first_of_each_seed(all: Vec<FailureLine>) -> Vec<FailureLine> {
     let mut listed: Vec<FailureLine> = Vec::new();
     for failure in all {
         if listed.len() < FAILURES_LISTED && !listed.iter().any(|other| other.seed == failure.seed) {

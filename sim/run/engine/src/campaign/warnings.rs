@@ -8,6 +8,7 @@ use crate::systems::{Problem, SystemConfig};
 use firedrill_checkers::expect::registry;
 use firedrill_checkers::record::NodeClass;
 use firedrill_reports::summarise::recovery_target;
+use firedrill_reports::text::plural;
 
 /// Returns the warnings about a scenario, for `validate` and for the results of its runs.
 pub fn warnings(scenario: &Scenario) -> Vec<String> {
@@ -24,8 +25,8 @@ pub(super) fn of_settings(scenario: &Scenario) -> Vec<String> {
     let clients = scenario.workload.load().clients;
     let crowd = scenario.faults.iter().filter_map(|fault| match fault {
         Fault::Cut(cut) if cut.with_clients > clients => Some(format!(
-            "A cut takes {} clients along, and the workload has {clients}: it takes them all.",
-            cut.with_clients
+            "A cut takes {} along, and the workload has {clients}: it takes them all.",
+            plural(cut.with_clients as u64, "client")
         )),
         _ => None,
     });
@@ -131,11 +132,12 @@ fn claims_nothing(scenario: &Scenario) -> Option<String> {
 /// files that sentinels and cluster nodes sync during a failover.
 fn disk_without_log(scenario: &Scenario) -> Option<String> {
     let is_for_logs = |fault: &Fault| matches!(fault, Fault::Disk(disk) if disk.harm != DiskHarm::Full);
-    let at =
-        scenario.faults.iter().position(is_for_logs).filter(|_| scenario.faults.iter().all(is_for_logs))?;
+    if scenario.faults.is_empty() || !scenario.faults.iter().all(is_for_logs) {
+        return None;
+    }
     let setting = scenario.system.log_setting_if_off()?;
     Some(format!(
-        "`faults[{at}].disk` may have no effect: the servers keep no append-only file, as by default, and use the disk \
+        "`faults[0].disk` may have no effect: the servers keep no append-only file, as by default, and use the disk \
          only to save snapshots. `{setting}: \"log_every_second\"` turns the file on (`appendonly yes`)."
     ))
 }

@@ -56,7 +56,7 @@ fn history(payments: client::Payments, database: u64, records: &Records) -> Bank
         origin: Origin::default(),
     }];
     let mut events = Vec::new();
-    for (i, asked) in (0..).zip(&records.history.operations) {
+    for (index, asked) in (0..).zip(&records.history.operations) {
         let action = match asked.action {
             // Probes make payments too. Final reads are skipped, because they read one node whatever its role.
             _ if matches!(asked.purpose, Purpose::FinalRead { .. }) => continue,
@@ -67,7 +67,7 @@ fn history(payments: client::Payments, database: u64, records: &Records) -> Bank
             }
             record::Action::Read if asked.outcome.is_ok() => {
                 let mut seen = start.clone();
-                for (account, balance) in audits.get(&i).copied().unwrap_or(&[]) {
+                for (account, balance) in audits.get(&index).copied().unwrap_or(&[]) {
                     seen[*account as usize] = *balance as i64;
                 }
                 Action::Read(seen)
@@ -80,8 +80,11 @@ fn history(payments: client::Payments, database: u64, records: &Records) -> Bank
             Outcome::Info(_) => Ending::Unknown,
         };
         events.push((asked.invoked, false, operations.len()));
-        events
-            .extend(asked.completed.filter(|_| ending == Ending::Ok).map(|at| (at, true, operations.len())));
+        if let Some(completed) = asked.completed
+            && ending == Ending::Ok
+        {
+            events.push((completed, true, operations.len()));
+        }
         let ms = |at: record::Instant| at.at.as_ms();
         let origin = Origin {
             invoked_ms: Some(ms(asked.invoked)),
@@ -92,8 +95,8 @@ fn history(payments: client::Payments, database: u64, records: &Records) -> Bank
         operations.push(Operation { process, invoked: 0, completed: OPEN, ending, action, origin });
     }
     events.sort_unstable();
-    for (position, (_, is_end, i)) in (1..).zip(events) {
-        let place = if is_end { &mut operations[i].completed } else { &mut operations[i].invoked };
+    for (position, (_, is_end, index)) in (1..).zip(events) {
+        let place = if is_end { &mut operations[index].completed } else { &mut operations[index].invoked };
         *place = position;
     }
     Bank { accounts: (0..payments.bank.accounts).map(|n| format!("account-{n}")).collect(), operations }

@@ -1,12 +1,15 @@
 //! Tells the exits that a fault asks for from the crashes that it does not explain.
 
+use super::time::Moment;
 use crate::systems::SystemConfig;
 use firedrill_binary::Exit;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{FaultRecord, Records, Sentence};
+use firedrill_checkers::record::{FaultKind, FaultRecord, Records, Sentence};
+use std::time::Duration;
 
 const SIGABRT: u8 = 6;
-const AFTER_DELAY_MICROS: u64 = 10_000_000;
+/// A slow disk explains an exit until this long after the disk has recovered.
+const AFTER_SLOW_DISK: Duration = Duration::from_secs(10);
 
 /// SIGILL, SIGBUS, SIGFPE and SIGSEGV. A shell reports such an end of its child as the exit code 128 plus the signal.
 const FAULTS_OF_THE_CODE: [u8; 4] = [4, 7, 8, 11];
@@ -29,15 +32,17 @@ pub(super) fn cause<'a>(
         let mut targets = fault.targets.iter().filter_map(|it| records.topology.nodes.get(usize::from(it.0)));
         fault.began.at <= crash.at && targets.any(|target| target.name == node)
     };
-    records.journal.faults.iter().filter(reaches).find(|fault| match fault.kind.as_str() {
+    records.journal.faults.iter().filter(reaches).find(|fault| match fault.fault_kind() {
         // A watchdog ends a server whose disk is slow, but a delay leaves no damage that explains a later end.
-        "disk" if Sentence::DiskHangs.matches(&fault.label) || Sentence::DiskSlow.matches(&fault.label) => {
-            let is_recent = fault.healed.is_none_or(|end| crash.at.0 <= end.at.0 + AFTER_DELAY_MICROS);
+        FaultKind::Disk
+            if Sentence::DiskHangs.matches(&fault.label) || Sentence::DiskSlow.matches(&fault.label) =>
+        {
+            let is_recent = fault.healed.is_none_or(|end| crash.at <= end.at.later_by(AFTER_SLOW_DISK));
             fault.effects > 0 && is_deliberate(crash) && is_recent && may_follow_from_delay(crash, is_abort)
         }
         // Servers stop on purpose when they cannot trust their disk.
-        "disk" | "damage" => fault.effects > 0 && is_deliberate(crash),
-        "command" => {
+        FaultKind::Disk | FaultKind::Damage => fault.effects > 0 && is_deliberate(crash),
+        FaultKind::Command => {
             let code = fault.command().and_then(|words| system.exit_code_on_command(words));
             code.is_some_and(|code| crash.how == Exit::Code(code).to_string())
         }

@@ -1,6 +1,7 @@
 //! Hands the records of a run to the judges in `firedrill-checkers`, and adds the figures that need knowledge of the system.
 
 use super::accounts;
+use super::time::moment;
 use crate::scenario::{Evidence, Scenario, Workload};
 use firedrill_checkers::judge::{self, Terms};
 use firedrill_checkers::measure::{Linearizability, Measurement};
@@ -9,24 +10,28 @@ use firedrill_checkers::record::{Records, SimTime};
 
 /// Computes all measurements of a run from its records.
 pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
-    let mut measured = judge::measure(records, &terms(scenario), |survivors| {
-        match super::stoppable::check(scenario, records, survivors) {
-            Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
-            other => other,
-        }
-    });
+    let check_linearizability = |survivors| match super::stoppable::check(scenario, records, survivors) {
+        // The accounts of the bank workload can show a violation that no single key shows.
+        Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
+        other => other,
+    };
+    let mut measured = judge::measure(records, &terms(scenario), check_linearizability);
+    // If the real programs did not work, their logs and crashes say nothing about the deployment.
     if !measured.problems().is_empty() {
         return measured;
     }
     super::logs::measure(scenario, records, &mut measured.extra);
-    for crash in measured.programs.iter_mut().flat_map(|programs| &mut programs.crashes) {
-        crash.is_examined = true;
-        crash.provoked_by =
-            super::crashes::cause(crash, &scenario.system, records).map(|fault| fault.label.clone());
+    if let Some(programs) = &mut measured.programs {
+        for crash in &mut programs.crashes {
+            let cause = super::crashes::cause(crash, &scenario.system, records);
+            crash.provoked_by = cause.map(|fault| fault.label.clone());
+            crash.is_examined = true;
+        }
     }
     measured
 }
 
+/// Returns what the judges need to know about a scenario.
 fn terms(scenario: &Scenario) -> Terms {
     // A run that is compared with its own faultless copy has nothing to prove in that copy.
     let evidence = if scenario.faults.is_empty() { &[][..] } else { &scenario.probe.evidence };
@@ -35,7 +40,7 @@ fn terms(scenario: &Scenario) -> Terms {
         meter: meter_options(scenario),
         expectations: [&scenario.expect[..], &scenario.caught_by[..]].concat(),
         evidence: evidence.iter().map(|fact| of_judge(*fact)).collect(),
-        load_ends: has_fixed_length.then_some(SimTime(scenario.duration.micros())),
+        load_ends: has_fixed_length.then_some(moment(scenario.duration)),
         appends: matches!(scenario.workload, Workload::Append(_)),
     }
 }
