@@ -17,10 +17,13 @@ mod keepers;
 mod masking;
 mod starts;
 pub(crate) mod stoppable;
+mod support;
 pub mod tcp;
 pub mod turmoil;
 
 pub use choose::Backend;
+#[doc(hidden)]
+pub use support::Unsupported;
 #[doc(hidden)]
 pub use firedrill_binary::{activity, file_fingerprint, host};
 

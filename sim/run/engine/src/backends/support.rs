@@ -1,0 +1,169 @@
+//! Checks whether a backend can run a scenario. An unsupported scenario is never run in a simplified form.
+
+use super::Backend;
+use crate::faults::{DnsHarm, Fault};
+use crate::scenario::{DiskMode, Scenario, Span, logs};
+use crate::systems::{SystemConfig, SystemUnderTest, Visit};
+use crate::world::Point;
+
+/// The longest scenario that turmoil and tcp accept. A simulated minute takes a second on turmoil, and a minute on tcp.
+const LONGEST_ELSEWHERE: Span = Span::secs(3_600);
+
+/// The reason why a backend cannot run a scenario, as a message for the user.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unsupported {
+    #[error("own code is drilled from a test of its crate: see `firedrill manual own-servers`")]
+    OwnCode,
+    /// The scenario uses something that only real programs in virtual time have.
+    #[error("{0}")]
+    NeedsRealPrograms(&'static str),
+    /// The scenario uses something that turmoil and tcp lack.
+    #[error("{0}")]
+    NeedsKernel(String),
+    /// The backend has checked the scenario's programs and this machine, and refuses them.
+    #[error("{0}")]
+    ProgramsCannotRun(String),
+}
+
+impl Backend {
+    /// Works as [`Backend::supports`], with a typed error.
+    #[doc(hidden)]
+    pub fn check_support(self, scenario: &Scenario) -> Result<(), Unsupported> {
+        let has_no_model = scenario.system.needs_real_programs();
+        if has_no_model && !self.has_programs() {
+            return Err(Unsupported::NeedsRealPrograms("it has real programs and no model: add --real"));
+        }
+        // Docker has a message of its own for every system that it cannot run.
+        if !has_no_model && self != Backend::Docker && has_wire_form(&scenario.system).is_none() {
+            return Err(Unsupported::OwnCode);
+        }
+        if self != Backend::Binary && scenario.faults.iter().any(needs_simulated_disks) {
+            return Err(Unsupported::NeedsRealPrograms(
+                "`only_synced`, `synced_and_names` and `first_start` need real programs on simulated disks: use --real",
+            ));
+        }
+        match self {
+            Backend::Binary => super::binary::can_run(scenario).map_err(Unsupported::ProgramsCannotRun),
+            Backend::Docker => super::docker::can_run(scenario).map_err(Unsupported::ProgramsCannotRun),
+            Backend::Kernel | Backend::Turmoil | Backend::Tcp => self.check_model(scenario),
+        }
+    }
+
+    fn check_model(self, scenario: &Scenario) -> Result<(), Unsupported> {
+        if let Some(why) = why_real_programs_are_needed(scenario) {
+            return Err(Unsupported::NeedsRealPrograms(why));
+        }
+        if self == Backend::Kernel {
+            return Ok(());
+        }
+        if let Some(why) = self.why_kernel_is_needed(scenario) {
+            return Err(Unsupported::NeedsKernel(why));
+        }
+        // `servers` starts the real program to ask for its version, so it must not be called for turmoil.
+        if self == Backend::Tcp
+            && let Some(servers) = scenario.system.servers()
+        {
+            return super::tcp::can_run(scenario, &servers).map_err(Unsupported::ProgramsCannotRun);
+        }
+        Ok(())
+    }
+
+    /// Names the first thing in a scenario that this backend, which is turmoil or tcp, lacks.
+    fn why_kernel_is_needed(self, scenario: &Scenario) -> Option<String> {
+        let has_fault = |is_meant: fn(&Fault) -> bool| scenario.faults.iter().any(is_meant);
+        let why = if scenario.network.link_bandwidth.is_some() {
+            "`network.link_bandwidth` needs the backend kernel or binary".to_owned()
+        } else if logs::are_read(scenario) {
+            "faults and expectations that read the log need the backend kernel or binary".to_owned()
+        } else if has_fault(|fault| matches!(fault, Fault::Reset(_))) {
+            "the fault `reset` needs the backend kernel or binary".to_owned()
+        } else if has_fault(|fault| matches!(fault, Fault::Dns(_))) {
+            "names are looked up at once here: the fault `dns` needs the backend kernel or binary".to_owned()
+        } else if has_fault(Fault::readdresses) {
+            "machines keep their addresses here: `new_address` needs the backend kernel or binary".to_owned()
+        } else if scenario.duration > LONGEST_ELSEWHERE {
+            format!("{} of simulated time would take hours here", scenario.duration)
+        } else if self == Backend::Tcp
+            && let Some(setting) = told_at_start(&scenario.system)
+        {
+            format!("`{setting}` exists in the simulator only")
+        } else if monitors_loopback(&scenario.system) {
+            "`monitors_loopback` exists in the kernel only".to_owned()
+        } else if scenario.network.tcp_user_timeout.is_some() {
+            "`network.tcp_user_timeout` exists in the kernel only".to_owned()
+        } else if scenario.network.tls.is_some() && !cfg!(feature = "tls") {
+            "TLS needs the feature `tls` of the crate firedrill".to_owned()
+        } else if has_wire_form(&scenario.system) != Some(true) {
+            format!("the system `{}` has no wire form yet", scenario.system.name())
+        } else {
+            return None;
+        };
+        Some(why)
+    }
+}
+
+/// Names the first thing in a scenario that no model has.
+fn why_real_programs_are_needed(scenario: &Scenario) -> Option<&'static str> {
+    let has_fault = |is_meant: fn(&Fault) -> bool| scenario.faults.iter().any(is_meant);
+    if scenario.disk.mode != DiskMode::Ext4 {
+        Some("`disk.mode` needs real programs on simulated disks: add --real")
+    } else if scenario.network.mtu.is_some() {
+        Some("`network.mtu` needs real programs on simulated TCP: add --real")
+    } else if has_fault(|fault| matches!(fault, Fault::Dns(dns) if dns.harm == DnsHarm::OwnNameMissing)) {
+        Some(
+            "`own_name_missing` needs real programs, because models never look up their own names: add --real",
+        )
+    } else if has_fault(|fault| matches!(fault, Fault::DiskSpace(_))) {
+        Some("`path` and `free` of the fault `disk` need real programs on simulated disks: add --real")
+    } else if has_fault(|fault| matches!(fault, Fault::Idle(_) | Fault::Failover(_))) {
+        Some("the faults `idle` and `failover` need real programs in virtual time: add --real")
+    } else if has_fault(|fault| matches!(fault, Fault::Runbook(_) | Fault::Restore(_) | Fault::Upgrade(_))) {
+        Some("the faults `runbook`, `restore` and `upgrade` need real programs: add --real")
+    } else if has_fault(|fault| matches!(fault, Fault::Damage(_))) {
+        Some("the fault `damage` needs real programs on simulated disks: add --real")
+    } else if has_fault(|fault| matches!(fault, Fault::Hang(_))) {
+        Some("the fault `hang` needs real programs: add --real, or use `pause`")
+    } else if scenario.probe.digest.is_some()
+        || has_fault(|fault| matches!(fault, Fault::Command(command) if command.is_for_real_redis()))
+    {
+        Some("`probe.digest` and commands that begin with `redis:` need real programs: add --real")
+    } else if logs::awaited_points(scenario).any(|point| point != Point::Logged) {
+        Some("a fault at a system call needs real programs in virtual time: add --real")
+    } else {
+        None
+    }
+}
+
+/// Whether the system's messages can be sent as bytes. Returns `None` for the system `own`.
+fn has_wire_form(system: &SystemConfig) -> Option<bool> {
+    struct HasWireForm;
+    impl Visit for HasWireForm {
+        type Out = bool;
+        fn visit<T: SystemUnderTest>(self, system: &T) -> bool {
+            system.wire().is_some()
+        }
+    }
+    system.accept(HasWireForm)
+}
+
+fn needs_simulated_disks(fault: &Fault) -> bool {
+    match fault {
+        Fault::Crash(fault) => fault.data.needs_simulated_disks(),
+        Fault::HostCrash(fault) => fault.data.needs_simulated_disks(),
+        Fault::Terminate(fault) => fault.data.needs_simulated_disks(),
+        _ => false,
+    }
+}
+
+/// Returns the name of the setting, if there is one, that overrides which primary a restarted data node follows.
+fn told_at_start(system: &SystemConfig) -> Option<&'static str> {
+    let SystemConfig::Sentinel(config) = system else { return None };
+    let script = config.data.start_script.map(|_| "start_script");
+    script.or_else(|| config.data.restarts_following_itself.then_some("restarts_following_itself"))
+}
+
+/// Returns whether the scenario sets `monitors_loopback`. Turmoil and tcp cannot run it, because their machines have no
+/// loopback addresses of their own.
+fn monitors_loopback(system: &SystemConfig) -> bool {
+    matches!(system, SystemConfig::Sentinel(config) if config.monitors_loopback)
+}
