@@ -291,7 +291,9 @@ fn with_notes(page: &str, assumptions: &[String]) -> String {
 /// How lines were read that could mean several things. `sorted_too`: in the order of `time` the verdict is the same.
 fn assumptions(args: &Args, history: &ImportedHistory, sorted_too: bool) -> Vec<String> {
     let mut out = Vec::new();
-    if let (Times::Backwards(line), false) = (history.times, sorted_too) {
+    if let Times::Backwards(line) = history.times
+        && !sorted_too
+    {
         out.push(format!(
             "`time` runs backwards at line {line}: the order of the lines counts, so the verdict is wrong if these are logs of \
              several clients put together; sort their lines by `time` then"
@@ -301,16 +303,20 @@ fn assumptions(args: &Args, history: &ImportedHistory, sorted_too: bool) -> Vec<
     if is_blind && history.nil_reads_ignored == 0 {
         out.push("no read succeeded, so lost writes cannot be found".to_owned());
     }
-    if history.infos_ignored > 0 {
-        out.push(format!("{} unknown outcomes without an invocation were ignored", history.infos_ignored));
+    match history.infos_ignored {
+        0 => {}
+        1 => out.push("1 unknown outcome without an invocation was ignored".to_owned()),
+        count => out.push(format!("{count} unknown outcomes without an invocation were ignored")),
     }
-    if history.named_ignored > 0 {
-        out.push(format!(
-            "{} events were skipped: their process has a name, and clients have numbers",
-            history.named_ignored
-        ));
+    match history.named_ignored {
+        0 => {}
+        1 => out.push("1 event was skipped: its process has a name, and clients have numbers".to_owned()),
+        count => out
+            .push(format!("{count} events were skipped: their process has a name, and clients have numbers")),
     }
-    if let (Some(initial), None) = (&history.initial, &args.initial) {
+    if let Some(initial) = &history.initial
+        && args.initial.is_none()
+    {
         out.push(format!(
             "registers start as {initial}, as the first reads show; use --initial nil if they start empty"
         ));

@@ -71,9 +71,11 @@ fn bash(script: &str, commands: &[&str]) -> String {
     let mut out = BASH.trim_start().to_owned();
     let mut names_follow = false;
     for line in script.lines() {
-        match line.strip_suffix('"').filter(|_| names_follow && line.trim_start().starts_with("opts=")) {
-            Some(options) => out += &format!("{options} $(_firedrill_scenarios)\"\n"),
-            None => out += &format!("{line}\n"),
+        match line.strip_suffix('"') {
+            Some(options) if names_follow && line.trim_start().starts_with("opts=") => {
+                out += &format!("{options} $(_firedrill_scenarios)\"\n")
+            }
+            _ => out += &format!("{line}\n"),
         }
         names_follow = labels.iter().any(|label| line.trim() == label);
     }

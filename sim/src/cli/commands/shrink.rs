@@ -11,7 +11,7 @@ use crate::explore::changes::{Stated, changes};
 use crate::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
 use crate::explore::{Lab, Promise, terse};
 use crate::scenario::Scenario;
-use firedrill_checkers::record::{FaultRecord, NodeClass, Records};
+use firedrill_checkers::record::{FaultKind, FaultRecord, NodeClass, Records};
 use firedrill_reports::result::Seed;
 use firedrill_reports::shrink::{FaultSpan, Moment, Shrink, Size};
 use firedrill_reports::text::shell_word;
@@ -91,7 +91,9 @@ impl Files<'_> {
         let scenario = file_of(smallest, &loaded.scenario.name, *seed, self.promise);
         let scenario = &scenario;
         let after = stopped::replayed(lab, scenario, *seed);
-        let [file, capsule, page] = ["json", "capsule", "html"].map(|ending| format!("{stem}.min.{ending}"));
+        let file = format!("{stem}.min.json");
+        let capsule = format!("{stem}.min.capsule");
+        let page = format!("{stem}.min.html");
         let violations = violations(scenario, &after.records, &after.measurement);
         let story = firedrill_reports::story::story_within(
             TIMELINE_MAX,
@@ -130,7 +132,7 @@ impl Files<'_> {
 
 /// How long a fault was active; 0 for an operator's command.
 fn lasted_ms(fault: &FaultRecord, records: &Records) -> f64 {
-    if fault.kind == "command" {
+    if fault.fault_kind() == FaultKind::Command {
         return 0.0;
     }
     fault.healed.map_or(records.end, |healed| healed.at).as_ms() - fault.began.at.as_ms()

@@ -95,11 +95,9 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     };
     let is_real = told.records.programs.is_some();
     if args.runs.is_some() || !is_real {
-        report
-            .cause
-            .iter()
-            .filter(|_| is_real)
-            .for_each(|cause| crate::cli::support::progress::say(&format!("cause: {}", printable(cause))));
+        if is_real && let Some(cause) = &report.cause {
+            crate::cli::support::progress::say(&format!("cause: {}", printable(cause)));
+        }
         add_turning_point(&mut report, &question, &lab);
     }
     report.runs = lab.runs();

@@ -33,9 +33,13 @@ pub(crate) struct Confirmer<'a> {
 impl Confirm {
     /// Checks before a search that the program can run these scenarios.
     pub(crate) fn check(&self, scenarios: &[Loaded]) -> Result<(), Failure> {
-        let mut wanted = scenarios.iter().filter(|_| self.confirm.is_some());
-        wanted
-            .try_for_each(|loaded| BackendArgs::new(None, self.confirm.clone()).prepare(&mut loaded.clone()))
+        if self.confirm.is_some() {
+            let real = BackendArgs::new(None, self.confirm.clone());
+            for loaded in scenarios {
+                real.prepare(&mut loaded.clone())?;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn wanted<'a>(&self, threads: usize, interrupt: &'a Interrupt) -> Option<Confirmer<'a>> {
@@ -95,8 +99,8 @@ impl Confirmer<'_> {
             let real_job = self.job(scenario, Backend::Binary)?;
             let model = self.lines(&model_job);
             let real = self.lines(&real_job);
-            let [expected, found] = [(&model_job, &model), (&real_job, &real)]
-                .map(|(job, lines)| judge(job, lines.clone()).summary);
+            let expected = judge(&model_job, model.clone()).summary;
+            let found = judge(&real_job, real.clone()).summary;
             let (agrees, figures) = agreement(&model, &real);
             let pairs = expected.expectations.iter().zip(&found.expectations);
             let broken = pairs

@@ -3,7 +3,7 @@
 
 use crate::backends::activity::{self, Activity, Phase};
 use crate::scenario::Span;
-use firedrill_reports::text::printable;
+use firedrill_reports::text::{plural, printable};
 use indicatif::{HumanDuration, ProgressStyle};
 use std::io::IsTerminal;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -76,7 +76,8 @@ impl Display {
 
     /// Prints the lines for a log, and returns whether there were any.
     fn log(&self, runs: &[Activity]) -> bool {
-        let more = (runs.len() > NAMED_MAX).then(|| format!("and {} more runs", runs.len() - NAMED_MAX));
+        let more = (runs.len() > NAMED_MAX)
+            .then(|| format!("and {}", plural((runs.len() - NAMED_MAX) as u64, "more run")));
         let runs = runs.iter().take(NAMED_MAX).map(described);
         let lines: Vec<String> =
             self.status().map(Status::line).into_iter().chain(runs).chain(more).collect();

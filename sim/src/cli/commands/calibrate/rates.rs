@@ -14,16 +14,17 @@ const SIZE_MIN: Bytes = Bytes(16 << 20);
 const NOBODY: u32 = 65_534;
 
 fn script_of(product: &Product) -> Option<String> {
-    let mut folders = Catalog::built_in().with_advisor(product).filter(|_| product.size.is_some());
+    product.size.as_ref()?;
+    let mut folders = Catalog::built_in().with_advisor(product);
     String::from_utf8(folders.find_map(|it| crate::gallery::read(&it.folder.join("rates.sh")).ok())?).ok()
 }
 
 pub(super) fn main(names: &[String], size: Bytes) -> Result<Exit, Failure> {
     let known =
         Vec::from_iter(Catalog::built_in().products().iter().filter_map(|it| Some((it, script_of(it)?))));
-    let Some((product, script)) =
-        known.iter().find(|(it, _)| names == [it.id()]).filter(|_| size >= SIZE_MIN)
-    else {
+    let named = known.iter().find(|(product, _)| names == [product.id()]);
+    let usable = if size >= SIZE_MIN { named } else { None };
+    let Some((product, script)) = usable else {
         let all = Vec::from_iter(known.iter().map(|(it, _)| it.id())).join(", ");
         return Err(Failure::Usage(format!(
             "--rates needs one server, and a size of at least {SIZE_MIN}\n  help: name one of {all}"

@@ -205,7 +205,8 @@ fn same_name(a: &mut [RunLine], b: &mut [RunLine]) {
         let first = lines.first()?.scenario.clone();
         lines.iter().all(|line| line.scenario == first).then_some(first)
     };
-    if let (Some(a_name), Some(b_name)) = (only(a), only(b))
+    if let Some(a_name) = only(a)
+        && let Some(b_name) = only(b)
         && a_name != b_name
     {
         let both = format!("{a_name} and {b_name}");

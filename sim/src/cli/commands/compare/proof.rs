@@ -69,7 +69,8 @@ impl Proof {
         if a.is_empty() {
             return;
         }
-        let [a, b] = [a, b].map(|runs| judge(job, runs.to_vec()).summary.expectations);
+        let a = judge(job, a.to_vec()).summary.expectations;
+        let b = judge(job, b.to_vec()).summary.expectations;
         for (of_a, of_b) in a.iter().zip(&b).filter(|(_, of_b)| of_b.verdict == Judgement::Broken) {
             let Some(limit) = expect::parse(&of_b.expect).ok().filter(|limit| limit.is_limit()) else {
                 continue;

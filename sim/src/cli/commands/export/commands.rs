@@ -2,6 +2,7 @@
 
 use super::pods::name;
 use crate::scenario::Scenario;
+use crate::systems::SystemConfig;
 use firedrill_protocols::redis::operator::typed;
 use serde_json::{Value, json};
 
@@ -66,10 +67,10 @@ impl Args {
     /// Why a command cannot become a task. Its arguments are not repeated, because one may be a password.
     pub fn refusal(&self, scenario: &Scenario, words: &str) -> Option<String> {
         let name = split(words).into_iter().take(2).collect::<Vec<_>>().join(" ").to_lowercase();
-        let is_redis = ["sentinel", "cluster"].contains(&scenario.system.name());
+        let is_redis = matches!(scenario.system, SystemConfig::Sentinel(_) | SystemConfig::Cluster(_));
         if self.without_commands {
             None
-        } else if scenario.system.name() == "kubernetes" {
+        } else if matches!(scenario.system, SystemConfig::Kubernetes(_)) {
             deletion(words).is_none().then(|| {
                 "of the commands in Kubernetes, only `kubectl delete pod $POD` is exported".to_owned()
             })

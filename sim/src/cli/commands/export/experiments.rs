@@ -2,7 +2,7 @@
 
 use super::links::{self, Sides};
 use super::pods::Pods;
-use super::workflow::{Step, duration};
+use super::workflow::{Template, TemplateType, duration};
 use super::{Args, commands};
 use crate::faults::{DiskHarm, DnsHarm, Fault, Keeps, Slow};
 use crate::run::Injected;
@@ -68,14 +68,14 @@ fn loses_data(data: Keeps, is_new_pod: bool) -> bool {
 }
 
 /// Experiments of one kind and length, with the specification of each.
-type Experiments = (&'static str, Option<Duration>, Vec<Value>);
+type Experiments = (TemplateType, Option<Duration>, Vec<Value>);
 
 /// The steps of a workflow so far.
 pub(super) struct Export<'a> {
     scenario: &'a Scenario,
     pods: &'a Pods<'a>,
     args: &'a Args,
-    pub steps: Vec<Step>,
+    pub steps: Vec<Template>,
     /// The ways in which the experiments differ from the faults.
     pub notes: BTreeSet<String>,
 }
@@ -132,7 +132,7 @@ impl<'a> Export<'a> {
         }
         let at = Duration::from_micros(injected.began.0);
         for (kind, lasts, specs) in self.experiments(fault, injected) {
-            self.steps.extend(specs.into_iter().map(|spec| Step {
+            self.steps.extend(specs.into_iter().map(|spec| Template {
                 fault: fault.kind(),
                 at,
                 lasts,
@@ -159,45 +159,64 @@ impl<'a> Export<'a> {
         let of_pods = |fields: Value| vec![with(pods.selecting(&hosts), &fields)];
         match fault {
             Fault::Crash(crash) if crash.new_address && !crash.forever => {
-                vec![("PodChaos", None, of_pods(self.pod_kill(Duration::ZERO, crash.data, lasts, targets)))]
+                vec![(
+                    TemplateType::Pod,
+                    None,
+                    of_pods(self.pod_kill(Duration::ZERO, crash.data, lasts, targets)),
+                )]
             }
             Fault::Crash(crash) if lasts <= RESTART && !crash.forever => {
                 self.note("container-kill: the kubelet decides when the container is back");
-                vec![("PodChaos", None, self.of_containers(targets, &json!({ "action": "container-kill" })))]
+                vec![(
+                    TemplateType::Pod,
+                    None,
+                    self.of_containers(targets, &json!({ "action": "container-kill" })),
+                )]
             }
-            Fault::Crash(_) => vec![("PodChaos", lasting, of_pods(self.pod_failure(targets)))],
+            Fault::Crash(_) => vec![(TemplateType::Pod, lasting, of_pods(self.pod_failure(targets)))],
             Fault::HostCrash(_) => {
                 self.note("host_crash is a partition with pod-failure: data that were not synced survive it, and the pod keeps its address");
                 let partition = json!({ "action": "partition", "direction": "both" });
                 vec![
-                    ("NetworkChaos", lasting, of_pods(partition)),
-                    ("PodChaos", lasting, of_pods(json!({ "action": "pod-failure" }))),
+                    (TemplateType::Network, lasting, of_pods(partition)),
+                    (TemplateType::Pod, lasting, of_pods(json!({ "action": "pod-failure" }))),
                 ]
             }
             Fault::Terminate(end) => {
-                vec![("PodChaos", None, of_pods(self.pod_kill(end.grace.0, end.data, lasts, targets)))]
+                vec![(TemplateType::Pod, None, of_pods(self.pod_kill(end.grace.0, end.data, lasts, targets)))]
             }
             Fault::Cut(_) => {
-                vec![("NetworkChaos", lasting, self.of_links(injected, &json!({ "action": "partition" })))]
+                vec![(
+                    TemplateType::Network,
+                    lasting,
+                    self.of_links(injected, &json!({ "action": "partition" })),
+                )]
             }
-            Fault::Slow(slow) => vec![("NetworkChaos", lasting, self.of_links(injected, &netem(slow)))],
+            Fault::Slow(slow) => {
+                vec![(TemplateType::Network, lasting, self.of_links(injected, &netem(slow)))]
+            }
             Fault::Clock(clock) => {
-                let [ahead, back] = [clock.jump, clock.jump_back].map(|jump| jump.unwrap_or_default().0);
+                let ahead = clock.jump.unwrap_or_default().0;
+                let back = clock.jump_back.unwrap_or_default().0;
                 let offset =
                     format!("{}{}", if back > ahead { "-" } else { "" }, duration(ahead.abs_diff(back)));
                 self.note("TimeChaos moves the clock of one container, not that of its machine");
-                vec![("TimeChaos", lasting, self.of_containers(targets, &json!({ "timeOffset": offset })))]
+                vec![(
+                    TemplateType::Time,
+                    lasting,
+                    self.of_containers(targets, &json!({ "timeOffset": offset })),
+                )]
             }
             Fault::Disk(disk) => {
-                vec![("IOChaos", lasting, self.of_containers(targets, &self.io(disk.harm, lasts)))]
+                vec![(TemplateType::Io, lasting, self.of_containers(targets, &self.io(disk.harm, lasts)))]
             }
             Fault::Dns(dns) if dns.harm == DnsHarm::Silent => {
                 let servers =
                     json!({ "namespaces": ["kube-system"], "labelSelectors": { "k8s-app": "kube-dns" } });
                 let partition = json!({ "action": "partition", "direction": "both", "target": { "mode": "all", "selector": servers } });
-                vec![("NetworkChaos", lasting, of_pods(partition))]
+                vec![(TemplateType::Network, lasting, of_pods(partition))]
             }
-            Fault::Dns(_) => vec![("DNSChaos", lasting, of_pods(json!({ "action": "error" })))],
+            Fault::Dns(_) => vec![(TemplateType::Dns, lasting, of_pods(json!({ "action": "error" })))],
             Fault::Command(command) => vec![self.command(&command.words, targets)],
             Fault::Pause(_)
             | Fault::Suspend(_)
@@ -238,14 +257,14 @@ impl<'a> Export<'a> {
                     &json!({ "action": "pod-kill", "gracePeriod": given.unwrap_or(own) }),
                 ))
             };
-            return ("PodChaos", None, targets.iter().filter_map(kill).collect());
+            return (TemplateType::Pod, None, targets.iter().filter_map(kill).collect());
         }
         self.note("a task starts a pod, so its command comes some seconds later than in the model");
         let task = |node: &NodeIndex| {
             let pod = pods.name(*pods.hosts_of(&[*node]).first()?);
             Some(self.args.commands.task(pod, pods.node(*node).class == NodeClass::Arbiter, words))
         };
-        ("Task", None, targets.iter().filter_map(task).collect())
+        (TemplateType::Task, None, targets.iter().filter_map(task).collect())
     }
 
     fn pod_kill(&mut self, grace: Duration, data: Keeps, lasts: Duration, targets: &[NodeIndex]) -> Value {

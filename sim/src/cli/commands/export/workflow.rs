@@ -9,15 +9,39 @@ use yaml_rust2::{Yaml, YamlEmitter};
 /// Chaos Mesh puts the workflow's name into labels, which have at most this many characters.
 const NAME_MAX: usize = 63;
 
-/// One experiment or task.
-pub(super) struct Step {
+/// The kinds of experiments that Chaos Mesh has, and its task that runs a command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum TemplateType {
+    Pod,
+    Network,
+    Time,
+    Io,
+    Dns,
+    Task,
+}
+
+impl TemplateType {
+    /// Returns the name of the type, and the key under which a template has its specification.
+    fn name_and_key(self) -> (&'static str, &'static str) {
+        match self {
+            TemplateType::Pod => ("PodChaos", "podChaos"),
+            TemplateType::Network => ("NetworkChaos", "networkChaos"),
+            TemplateType::Time => ("TimeChaos", "timeChaos"),
+            TemplateType::Io => ("IOChaos", "ioChaos"),
+            TemplateType::Dns => ("DNSChaos", "dnsChaos"),
+            TemplateType::Task => ("Task", "task"),
+        }
+    }
+}
+
+/// One experiment or task of a workflow.
+pub(super) struct Template {
     /// The kind of the fault that it stands for.
     pub fault: &'static str,
     pub at: Duration,
     /// `None` for what acts once.
     pub lasts: Option<Duration>,
-    /// Its `templateType`.
-    pub kind: &'static str,
+    pub kind: TemplateType,
     pub spec: Value,
 }
 
@@ -35,7 +59,7 @@ pub(super) fn of(
     scenario: &str,
     namespace: &str,
     annotations: BTreeMap<&str, String>,
-    mut steps: Vec<Step>,
+    mut steps: Vec<Template>,
 ) -> Value {
     let whole_ms = |span: Duration| Duration::from_millis(span.as_millis() as u64);
     steps.compact_sort_by_key(|step| step.at);
@@ -44,11 +68,11 @@ pub(super) fn of(
     let mut templates = Vec::new();
     for (step, number) in steps.into_iter().zip(1..) {
         let name = format!("{}-{number}", step.fault.replace('_', "-"));
-        let mut template = json!({ "name": name, "templateType": step.kind });
-        let key = step.kind.to_lowercase().replace("chaos", "Chaos");
+        let (type_name, key) = step.kind.name_and_key();
+        let mut template = json!({ "name": name, "templateType": type_name });
         template[key] = step.spec;
         // An experiment that acts once still needs a deadline, or its node of the workflow may never end.
-        if step.kind != "Task" {
+        if step.kind != TemplateType::Task {
             template["deadline"] = json!(duration(
                 whole_ms(step.lasts.unwrap_or(Duration::from_secs(10))).max(Duration::from_millis(1))
             ));

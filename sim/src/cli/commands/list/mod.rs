@@ -6,6 +6,7 @@ mod words;
 use crate::cli::support::{select, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::Loaded;
+use crate::systems::SystemConfig;
 use firedrill_reports::table::Table;
 use firedrill_reports::text::{plural, printable};
 use serde::Serialize;
@@ -62,14 +63,12 @@ fn named_or_searched(cli: &Cli, names: &[String]) -> Result<Vec<Loaded>, Failure
         let [word] = names else { return Err(failure) };
         let word = word.to_lowercase();
         let mut found = Vec::new();
-        for folder in [&[][..], &["museum".to_owned()]]
-            .into_iter()
-            .filter(|_| word.chars().all(|it| it.is_alphanumeric() || it == '-'))
-        {
-            found.extend(select::scenarios(cli, folder).unwrap_or_default());
+        if word.chars().all(|letter| letter.is_alphanumeric() || letter == '-') {
+            found.extend(select::scenarios(cli, &[]).unwrap_or_default());
+            found.extend(select::scenarios(cli, &["museum".to_owned()]).unwrap_or_default());
         }
         found.retain(|it| {
-            let protocol = if it.scenario.system.name() == "memgraph" { "Bolt" } else { "" };
+            let protocol = if matches!(it.scenario.system, SystemConfig::Memgraph(_)) { "Bolt" } else { "" };
             format!("{} {} {:?} {protocol}", it.scenario.name, it.scenario.story, it.scenario.tags)
                 .to_lowercase()
                 .contains(&word)

@@ -48,7 +48,8 @@ pub(super) fn must_be_free(part: &Stored, results: &Path) -> Result<(), Failure>
 pub(super) fn copy(parts: &[Stored], results: &Path, cover: &mut Cover) -> Result<(), Failure> {
     let path = results.join(DRILLS);
     for folder in parts.iter().filter_map(Stored::own_drills) {
-        let [old, new] = [folder, &path].map(|it| format!(" {})", it.display()));
+        let old = format!(" {})", folder.display());
+        let new = format!(" {})", path.display());
         cover.sources.iter_mut().for_each(|text| *text = text.replace(&old, &new));
     }
     let mut first = parts.iter().take(1).filter(|part| part.own_drills().is_some());

@@ -102,7 +102,8 @@ fn copy_runs(outputs: &Outputs<'_>, runs: &Runs, campaign: &Campaign, store: &St
             let file = format!("{}-{seed}{PACKED}", file_name(&summary.name));
             let drawn = format!("records/{file}");
             let sample = format!("records/samples/{file}");
-            match find(&drawn).or_else(|| find(&sample).filter(|_| why == SAMPLE)) {
+            let found = if why == SAMPLE { find(&drawn).or_else(|| find(&sample)) } else { find(&drawn) };
+            match found {
                 Some(bytes) => store.write(if why == SAMPLE { &sample } else { &drawn }, &bytes)?,
                 None => left_out += u64::from(why != SAMPLE),
             }

@@ -166,7 +166,9 @@ fn print_logs(job: &Job, seed: u64, wanted: Option<&str>) -> Result<Exit, Failur
     let records = job.backend.run(scenario, seed, &Detail { notes: true, ..Detail::default() }).records;
     for seen in &records.observations {
         let name = &records.topology.nodes[usize::from(seen.node.0)].name;
-        if let (Fact::Note(line), true) = (&seen.fact, nodes.contains(&name)) {
+        if let Fact::Note(line) = &seen.fact
+            && nodes.contains(&name)
+        {
             let line = format!("{:>9.3} s  {name:<width$} | {line}", seen.instant.at.as_ms() / 1e3);
             println!("{}", printable(&line.replace('\t', "    ")));
         }
@@ -441,11 +443,12 @@ fn replay(cli: &Cli, args: &Args, job: &Job, original: Option<&Original<'_>>) ->
     let seed = job.seeds[0];
     if let Some(exit) = execute(args, job, seed)? {
         // The output is for a pipe, and a command inside the world changes the run. So the check needs a run of its own.
-        let check = |original: &Original<'_>| {
+        if let Some(original) = original
+            && job.backend.repeats()
+        {
             let outcome = job.backend.run(&job.loaded.scenario, seed, &Detail::default());
             original.compare(job, &Replay::of(job, seed, &outcome)).warn();
-        };
-        original.filter(|_| job.backend.repeats()).into_iter().for_each(check);
+        }
         return Ok(exit);
     }
     let replayed = tell(cli, args, job, seed)?;

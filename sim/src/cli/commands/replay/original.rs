@@ -95,7 +95,9 @@ impl Original<'_> {
         if !job.backend.repeats() {
             println!("no run in real time equals another: only the violation is compared");
         } else if found.is_same() {
-            if let (Original::Capsule(_, Some(earlier)), Some(now)) = (self, &replay.fingerprints) {
+            if let Original::Capsule(_, Some(earlier)) = self
+                && let Some(now) = &replay.fingerprints
+            {
                 now.differences_in_files(earlier)
                     .iter()
                     .for_each(|it| warn_once(format!("since the capsule was made, {it}")));
@@ -238,7 +240,8 @@ mod tests {
 
     #[test]
     fn another_violation_is_not_the_one_of_the_capsule() {
-        let [lost, slow] = ["rpo.writes == 0", "rto <= 5s"].map(|text| vec![text.to_owned()]);
+        let lost = vec!["rpo.writes == 0".to_owned()];
+        let slow = vec!["rto <= 5s".to_owned()];
         assert_eq!(compared(&lost, &[lost.clone(), slow.clone()].concat()), "still there");
         assert_eq!(compared(&lost, &slow), "gone, but another expectation fails: rto <= 5s");
         assert_eq!(compared(&lost, &[]), "gone");

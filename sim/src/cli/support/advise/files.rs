@@ -64,7 +64,10 @@ impl Files {
     /// Returns `None` for a built-in scenario.
     pub fn of(job: &Job) -> Option<Files> {
         let path = Path::new(&job.loaded.path);
-        let drills = absolute(path).filter(|_| !path.starts_with(BUILT_IN))?.parent()?.to_owned();
+        if path.starts_with(BUILT_IN) {
+            return None;
+        }
+        let drills = absolute(path)?.parent()?.to_owned();
         let own = |it: &PathBuf| it.is_file() || it.ends_with("real");
         let mut needed: Vec<PathBuf> = entries(&drills).into_iter().filter(own).collect();
         let system = &job.loaded.scenario.system;
@@ -242,7 +245,8 @@ fn excerpts(lines: [String; 2]) -> [String; 2] {
     if lines.iter().all(|line| line.chars().count() <= SHOWN_MAX) || lines.iter().any(String::is_empty) {
         return lines;
     }
-    let [before, after]: [Vec<&str>; 2] = [0, 1].map(|at| lines[at].split(' ').collect());
+    let before: Vec<&str> = lines[0].split(' ').collect();
+    let after: Vec<&str> = lines[1].split(' ').collect();
     let start = before.iter().zip(&after).take_while(|(a, b)| a == b).count();
     let end =
         before[start..].iter().rev().zip(after[start..].iter().rev()).take_while(|(a, b)| a == b).count();

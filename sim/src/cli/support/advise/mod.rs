@@ -150,7 +150,8 @@ pub(crate) fn advice(
     interrupt: &Interrupt,
 ) -> Option<Advice> {
     let has_model = jobs.iter().any(|job| !job.loaded.scenario.system.needs_real_programs());
-    let files = Files::of_all(jobs).filter(|_| jobs.iter().all(|job| job.backend == Backend::Binary));
+    let are_all_real = jobs.iter().all(|job| job.backend == Backend::Binary);
+    let files = if are_all_real { Files::of_all(jobs) } else { None };
     let can_change = |files: &Files| {
         fitting(summaries(jobs, campaign)).iter().any(|it| matches!(files.locate(it), Located::Lines(_)))
     };

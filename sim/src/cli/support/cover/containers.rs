@@ -95,7 +95,12 @@ fn group(all: &[Node], role: NodeRole, nouns: &[&str; 2]) -> Option<String> {
     let products = listed(&distinct(nodes.iter().map(|node| node.product.clone())));
     let names = distinct(nodes.iter().map(|node| node.name.clone())).join(", ");
     let about = distinct([products, names].into_iter()).join(": ");
-    (!nodes.is_empty()).then(|| format!("{} {} ({about})", nodes.len(), nouns[usize::from(nodes.len() > 1)]))
+    let [one, several] = nouns;
+    match nodes.len() {
+        0 => None,
+        1 => Some(format!("1 {one} ({about})")),
+        count => Some(format!("{count} {several} ({about})")),
+    }
 }
 
 fn machines(config: &Config) -> String {

@@ -5,6 +5,7 @@ use crate::backends::Backend;
 use crate::campaign::Job;
 use crate::faults::{Direction, Fault};
 use crate::scenario::{Scenario, Span};
+use crate::systems::SystemConfig;
 use firedrill_reports::text::number;
 
 const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is cut off and killed, but keeps the data that it has not \
@@ -64,10 +65,10 @@ fn hardware(scenario: &Scenario) -> String {
 fn clients(job: &Job) -> String {
     let scenario = &job.loaded.scenario;
     let config = &scenario.to_value()["system"][scenario.system.name()];
-    let real = config["real"]["client"].as_str().filter(|_| job.backend == Backend::Binary);
+    let real = if job.backend == Backend::Binary { config["real"]["client"].as_str() } else { None };
     match (real, config["client"]["library"].as_str().or(config["client"]["driver"].as_str())) {
         (Some(library), _) => format!("The clients use the real library {library}."),
-        _ if scenario.system.name() == "programs" => "The clients are real programs that the scenarios name.".to_owned(),
+        _ if matches!(scenario.system, SystemConfig::Programs(_)) => "The clients are real programs that the scenarios name.".to_owned(),
         _ if super::containers::application(scenario).is_some() => "The load goes through your application, so its own clients reach the database.".to_owned(),
         _ if super::containers::tests_application(scenario) => "Checks test your application, and Firedrill's own clients measure the database.".to_owned(),
         _ if scenario.system.runs_containers() => "The load comes from Firedrill's clients. Your client library may recover later.".to_owned(),

@@ -25,26 +25,45 @@ const SECONDS_MAX: i64 = 253_402_300_799;
 
 /// Describes these jobs. The title, the date and the advice are left empty.
 pub(crate) fn of(jobs: &[Job]) -> Cover {
-    let scenarios = || jobs.iter().map(|job| &job.loaded.scenario);
-    let systems: Vec<system::Description> = scenarios().map(system::describe).collect();
     let mut cover = Cover::default();
-    cover.software = distinct(systems.iter().map(|system| system.software.clone()));
-    cover.topology = distinct(systems.iter().map(|system| system.topology.clone()));
-    cover.settings = distinct(systems.iter().map(|system| system.settings.clone()));
-    cover.load = distinct(scenarios().map(load));
-    cover.accuracy = distinct(systems.iter().map(|system| system.accuracy.clone()));
-    cover.configuration = distinct(scenarios().flat_map(containers::configuration));
-    cover.faults = Some(scenarios().map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
-    let applications = scenarios().filter_map(|it| crate::systems::servers::tested_application(&it.system));
-    cover.checks = distinct(applications.flat_map(|it| it.titles.clone()));
+    describe_systems(jobs, &mut cover);
+    describe_tests(jobs, &mut cover);
     cover.provenance = Some(provenance::of(jobs));
     origin::add(jobs, &mut cover);
     programs::add(jobs, &mut cover);
+    describe_limits(jobs, &mut cover);
+    cover
+}
+
+fn scenarios(jobs: &[Job]) -> impl Iterator<Item = &Scenario> {
+    jobs.iter().map(|job| &job.loaded.scenario)
+}
+
+/// The drills of one deployment share their system, so each description appears once.
+fn describe_systems(jobs: &[Job], cover: &mut Cover) {
+    let systems: Vec<system::Description> = scenarios(jobs).map(system::describe).collect();
+    cover.software = distinct(systems.iter().map(|system| system.software.clone()));
+    cover.topology = distinct(systems.iter().map(|system| system.topology.clone()));
+    cover.settings = distinct(systems.iter().map(|system| system.settings.clone()));
+    cover.accuracy = distinct(systems.iter().map(|system| system.accuracy.clone()));
+    cover.configuration = distinct(scenarios(jobs).flat_map(containers::configuration));
+}
+
+/// Adds the load, the kinds of faults, and the checks of the user's application.
+fn describe_tests(jobs: &[Job], cover: &mut Cover) {
+    cover.load = distinct(scenarios(jobs).map(load));
+    cover.faults = Some(scenarios(jobs).map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
+    let applications =
+        scenarios(jobs).filter_map(|scenario| crate::systems::servers::tested_application(&scenario.system));
+    cover.checks = distinct(applications.flat_map(|application| application.titles.clone()));
+}
+
+/// Adds what the runs assume, and what they leave untested.
+fn describe_limits(jobs: &[Job], cover: &mut Cover) {
     cover.assumptions.extend(limits::assumptions(jobs));
     let unlike_linux = jobs.iter().filter(|job| limits::needs_acknowledgements(job));
     cover.unlike_linux = unlike_linux.map(|job| job.loaded.scenario.name.clone()).collect();
     cover.untested.extend(limits::untested(jobs));
-    cover
 }
 
 /// Returns the kinds of a scenario's faults. A real certificate expires without a fault, so its drill has a tag.
@@ -88,20 +107,17 @@ fn load(scenario: &Scenario) -> String {
 
 /// Today's date in UTC, or that of `SOURCE_DATE_EPOCH`.
 pub(crate) fn today() -> Result<String, Failure> {
-    let seconds = match std::env::var("SOURCE_DATE_EPOCH").ok().filter(|text| !text.is_empty()) {
-        Some(text) => {
-            text.trim().parse().ok().filter(|seconds| (0..=SECONDS_MAX).contains(seconds)).ok_or_else(
-                || {
-                    let text = firedrill_reports::text::printable(&text);
-                    Failure::Usage(format!(
-                        "SOURCE_DATE_EPOCH is `{text}`: set it to the seconds since 1970, or unset it"
-                    ))
-                },
-            )?
-        }
-        None => return Ok(real_day()),
-    };
-    Ok(day_of(seconds))
+    let given = std::env::var("SOURCE_DATE_EPOCH").unwrap_or_default();
+    if given.is_empty() {
+        return Ok(real_day());
+    }
+    match given.trim().parse() {
+        Ok(seconds @ 0..=SECONDS_MAX) => Ok(day_of(seconds)),
+        _ => Err(Failure::Usage(format!(
+            "SOURCE_DATE_EPOCH is `{}`: set it to the seconds since 1970, or unset it",
+            firedrill_reports::text::printable(&given)
+        ))),
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "reports and accepted risks need the real day")]
