@@ -19,9 +19,9 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Args {
     /// Folder of a campaign (of `run --out`).
     path: PathBuf,
-    /// Output format.
-    #[arg(long, value_enum, default_value_t = Form::Human)]
-    format: Form,
+    /// Output format. Default: the one that the extension of --output names, such as .html or .md, or else human.
+    #[arg(long, value_enum)]
+    format: Option<Form>,
     /// Print every figure of every scenario instead of one screen.
     #[arg(long)]
     full: bool,
@@ -54,7 +54,25 @@ enum Form {
     Trace,
 }
 
+impl Args {
+    fn form(&self) -> Form {
+        self.format.or_else(|| Form::of_extension(self.output.as_deref()?)).unwrap_or(Form::Human)
+    }
+}
+
 impl Form {
+    fn of_extension(path: &Path) -> Option<Form> {
+        match path.extension()?.to_str()?.to_ascii_lowercase().as_str() {
+            "html" | "htm" => Some(Form::Html),
+            "md" | "markdown" => Some(Form::Markdown),
+            "json" => Some(Form::Json),
+            "jsonl" => Some(Form::Jsonl),
+            "xml" => Some(Form::Junit),
+            "hgrm" => Some(Form::Hgrm),
+            _ => None,
+        }
+    }
+
     fn write(self, campaign: &Campaign, out: &mut dyn Write) -> std::io::Result<()> {
         match self {
             Form::Human => Format::Human.write(campaign, out),
@@ -70,9 +88,10 @@ impl Form {
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
-    args.output
-        .iter()
-        .try_for_each(|path| crate::cli::support::outputs::must_not_be_an_input("--output", path))?;
+    if let Some(path) = &args.output {
+        crate::cli::support::outputs::must_not_be_an_input("--output", path)?;
+    }
+    let form = args.form();
     let folder = if args.path.is_dir() { args.path.clone() } else { folder_of(&args.path)? };
     let Stored { jobs, mut runs, mut campaign } = stored_campaign(&folder)?;
     if crate::campaign::read_plan(&folder).is_ok_and(|plan| plan.engine != crate::campaign::ENGINE) {
@@ -81,20 +100,20 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     if let Some(later) = unfinished(&folder) {
         eprintln!("note: {} has a later campaign, which is not complete", later.display());
     }
-    if matches!(args.format, Form::Html | Form::Trace) {
+    if matches!(form, Form::Html | Form::Trace) {
         add_recorded_runs(&mut campaign, &folder);
     }
-    if args.format == Form::Trace && campaign.scenarios.iter().all(|scenario| scenario.stored.is_empty()) {
+    if form == Form::Trace && campaign.scenarios.iter().all(|scenario| scenario.stored.is_empty()) {
         let folder = folder.join("records");
         return Err(Failure::Missing(format!("{} contains no recorded runs", folder.display())));
     }
-    let mut write = |out: &mut dyn Write| match args.format {
+    let mut write = |out: &mut dyn Write| match form {
         Form::Jsonl => print_runs(&jobs, &mut runs, out),
         form => form.write(&campaign, out),
     };
     match &args.output {
-        Some(folder) if args.format == Form::Hgrm && is_folder(folder) => histograms(&campaign, folder)?,
-        Some(folder) if args.format == Form::Html && is_folder(folder) => {
+        Some(folder) if form == Form::Hgrm && is_folder(folder) => histograms(&campaign, folder)?,
+        Some(folder) if form == Form::Html && is_folder(folder) => {
             for (page, text) in firedrill_reports::html::pages(&campaign) {
                 crate::cli::write_below(folder, &page, text.as_bytes())?;
             }
@@ -103,7 +122,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         }
         Some(path) => crate::files::replace(path, write)
             .map_err(|source| Failure::Unwritable { path: path.clone(), source })?,
-        None if args.format == Form::Human => show(Format::Human, args.full, &campaign, || None)?,
+        None if form == Form::Human => show(Format::Human, args.full, &campaign, || None)?,
         None => write(&mut std::io::stdout().lock())?,
     }
     Ok(if args.exit_zero { Exit::Holds } else { Exit::of(&campaign) })
@@ -225,4 +244,43 @@ fn outlines(folder: &Path, scenario: &str) -> Vec<StoredRun> {
         .filter(|path| named(path))
         .filter_map(|path| crate::campaign::unpack_outline(&std::fs::read(path).ok()?).ok())
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser;
+
+    fn form_of(options: &str) -> Form {
+        #[derive(Parser)]
+        struct Command {
+            #[command(flatten)]
+            args: Args,
+        }
+        Command::parse_from(["report", "results"].into_iter().chain(options.split_whitespace())).args.form()
+    }
+
+    #[test]
+    fn the_extension_of_the_output_chooses_the_format() {
+        for (file, form) in [
+            ("again.html", Form::Html),
+            ("AGAIN.HTM", Form::Html),
+            ("out/summary.md", Form::Markdown),
+            ("a.json", Form::Json),
+            ("a.jsonl", Form::Jsonl),
+            ("junit.xml", Form::Junit),
+            ("a.hgrm", Form::Hgrm),
+            ("a.txt", Form::Human),
+            ("/dev/stdout", Form::Human),
+        ] {
+            assert_eq!(form_of(&format!("--output {file}")), form, "{file}");
+        }
+        assert_eq!(form_of(""), Form::Human);
+    }
+
+    #[test]
+    fn a_given_format_overrides_the_extension() {
+        assert_eq!(form_of("--format human --output a.html"), Form::Human);
+        assert_eq!(form_of("--format trace --output a.json"), Form::Trace);
+    }
 }
