@@ -164,9 +164,9 @@ pub fn main() -> std::process::ExitCode {
     // Processes that end with this program would stay as zombies in a container without an init.
     crate::backends::binary::drop_snapshots();
     // The signal decides unless the command has failed for another reason, such as a full disk.
-    let stopped =
-        signals::heard().filter(|_| matches!(exit, Exit::Holds | Exit::Verdict(_) | Exit::Interrupted));
-    std::process::ExitCode::from(stopped.unwrap_or(exit).code())
+    let is_failure_of_command = !matches!(exit, Exit::Holds | Exit::Verdict(_) | Exit::Interrupted);
+    let exit = if is_failure_of_command { exit } else { signals::heard().unwrap_or(exit) };
+    std::process::ExitCode::from(exit.code())
 }
 
 /// Runs `work`, prints its error if it fails, and returns the exit status. A panic is an internal error, and the panic

@@ -183,7 +183,7 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
     let jobs = planned_jobs(&plan)?;
     let mut runs = open_runs(folder, &jobs)?;
     let partial = !runs.missing(&jobs).is_empty();
-    let mut campaign = crate::cli::support::conclude::judged(&jobs, &mut runs, None)?;
+    let mut campaign = crate::cli::support::conclude::judge_campaign(&jobs, &mut runs, None)?;
     campaign.partial = partial;
     describe_stored(&mut campaign, &jobs, folder, &plan.engine);
     // The defaults of this build need not be those of runs that another build made.

@@ -15,7 +15,7 @@ use crate::units::Bytes;
 use clap::ValueEnum;
 use firedrill_checkers::expect;
 use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
-use firedrill_reports::text::shell_word;
+use firedrill_reports::text::{plural, shell_word};
 use std::path::{Path, PathBuf};
 
 /// Arguments of `sweep`.
@@ -79,15 +79,14 @@ pub(crate) enum Format {
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let backend = args.real.for_search()?;
     let largest = largest_size(&args.vary);
-    // Sizes differ by far more than seeds do.
-    let few = largest.filter(|_| backend == Backend::Binary).map(|_| Seeds::new("1").expect("a seed"));
-    let seeds = args
-        .seeds
-        .chosen()?
-        .or(few)
-        .unwrap_or_else(|| default_seeds(&args.names, backend == Backend::Binary));
-    let compose =
-        args.compose.with_room_for(largest.filter(|_| args.compose.first_file(&args.names).is_some()));
+    let seeds = match args.seeds.chosen()? {
+        Some(chosen) => chosen,
+        // Sizes differ by far more than seeds do.
+        None if largest.is_some() && backend == Backend::Binary => Seeds::new("1").expect("a seed"),
+        None => default_seeds(&args.names, backend == Backend::Binary),
+    };
+    let names_deployment = largest.is_some() && args.compose.first_file(&args.names).is_some();
+    let compose = if names_deployment { args.compose.with_room_for(largest) } else { args.compose.clone() };
     let drills = compose.drills(&args.names, &args.real, None)?;
     let selected = select::jobs(cli, &drills.names, Some(&seeds), backend)?;
     let (mut loaded, lists): (Vec<Loaded>, Vec<Vec<u64>>) =
@@ -117,7 +116,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     points.stated = !args.target.is_empty();
     for job in &mut points.jobs {
         job.backend = backend;
-        backend.supports(&job.loaded.scenario).map_err(Failure::Usage)?;
+        backend.check_support(&job.loaded.scenario)?;
     }
     let asked = signals::listen();
     let threads = args.jobs.unwrap_or_else(cores);
@@ -152,7 +151,7 @@ fn race_with_progress(points: &Points, threads: usize, interrupt: &Interrupt) ->
     let mut tell = |done: usize, total: usize| {
         let part = done as f64 / total.max(1) as f64;
         // Settings that are beaten shorten the work: the bar never goes back.
-        bar.advance((part - shown).max(0.0), || format!("{done} runs of at most {most}"));
+        bar.advance((part - shown).max(0.0), || format!("{} of at most {most}", plural(done as u64, "run")));
         shown = part.max(shown);
     };
     Ok(race(points, threads, interrupt, &mut tell)?)
@@ -171,11 +170,11 @@ fn largest_size(vary: &[Values]) -> Option<Bytes> {
 /// The drills of containers wait only as long as their own size needs.
 fn check_room(scenario: &Scenario, largest: Option<Bytes>) -> Result<(), Failure> {
     let own = scenario.system.topology().unwrap_or_default().size.data_size;
-    match largest.filter(|_| scenario.system.runs_containers() && largest > own) {
-        Some(size) => Err(Failure::Usage(format!(
+    match largest {
+        Some(size) if scenario.system.runs_containers() && largest > own => Err(Failure::Usage(format!(
             "these drills would end before {size} have been copied\n  help: name the deployment's files, or run `firedrill new --update --real --data-size {size} --out DIR`"
         ))),
-        None => Ok(()),
+        _ => Ok(()),
     }
 }
 

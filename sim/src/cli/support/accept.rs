@@ -37,7 +37,10 @@ pub(crate) fn add_from(path: &Path, jobs: &mut [Job]) -> Result<(), Failure> {
 /// Compares the results with their risks as of today. An old `SOURCE_DATE_EPOCH` or an old campaign must not keep a risk alive.
 pub(crate) fn judge(jobs: &[Job], campaign: &mut Campaign) {
     let day = super::cover::real_day();
-    for (job, result) in jobs.iter().zip(&mut campaign.scenarios).filter(|(_, it)| it.summary.runs > 0) {
+    for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
+        if result.summary.runs == 0 {
+            continue;
+        }
         let Some(risk) = risk_of(job) else { continue };
         let acceptance = risk_terms::judge(&risk, result, &day);
         if acceptance.applies {

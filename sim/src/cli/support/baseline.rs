@@ -12,7 +12,7 @@ use firedrill_import::detection_of_run;
 use firedrill_reports::compare::{Change, Comparison, Gate, compare_with_more};
 use firedrill_reports::json::{read_lines, write_line};
 use firedrill_reports::result::{Campaign, RunLine, Verdict};
-use firedrill_reports::text::printable;
+use firedrill_reports::text::{plural, printable};
 use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
@@ -40,7 +40,9 @@ pub(crate) fn read(path: &Path) -> Result<Vec<RunLine>, Failure> {
     };
     let read = read_lines(text.as_bytes()).map_err(|error| bad(format!("is damaged: {error}")))?;
     match read.lines.len() {
-        runs if read.torn => Err(bad(format!("is cut off in the middle of a line, after {runs} runs"))),
+        runs if read.torn => {
+            Err(bad(format!("is cut off in the middle of a line, after {}", plural(runs as u64, "run"))))
+        }
         0 => Err(bad("contains no runs".to_owned())),
         _ => Ok(read
             .lines
@@ -55,25 +57,27 @@ pub(crate) fn detection_of(jobs: &[Job]) -> Option<u64> {
     detection_of_run(Path::new(&jobs.first()?.loaded.path).parent()?)
 }
 
-/// Store the runs of all jobs of a whole campaign, but for those of `new` seeds. A part of one never takes the place of what is
-/// there.
+/// Stores the runs of all jobs as a baseline, without those of the `new` seeds. If runs are `missing`, the file stays as it is.
 pub(crate) fn save(
     path: &Path,
-    (jobs, detection_ms): (usize, Option<u64>),
+    jobs: &[Job],
     runs: &mut Runs,
     new: &Range<u64>,
     missing: usize,
 ) -> Result<(), Failure> {
     if missing > 0 {
-        eprintln!("{} was not written: {missing} runs of this campaign are missing", path.display());
+        let runs = plural(missing as u64, "run");
+        let are = if missing == 1 { "is" } else { "are" };
+        eprintln!("{} was not written: {runs} of this campaign {are} missing", path.display());
         return Ok(());
     }
+    let detection_ms = detection_of(jobs);
     let written = replace(path, |out| {
         let mut write = |line: io::Result<RunLine>| {
             let line = RunLine { cpu_seconds: None, detection_ms, ..line? };
             if new.contains(&line.seed.0) { Ok(()) } else { write_line(&line, out) }
         };
-        (0..jobs).try_for_each(|job| runs.of(job).try_for_each(&mut write))
+        (0..jobs.len()).try_for_each(|job| runs.of(job).try_for_each(&mut write))
     });
     written.map_err(|source| Failure::Unwritable { path: path.to_owned(), source })
 }
@@ -108,9 +112,11 @@ pub(crate) fn compare_with(
     accept_new_risks(&mut baseline, &lines, campaign);
     let compare = |more: &[RunLine]| compare_with_more(&baseline, &lines, more, gate);
     // A campaign that fails anyway needs no decision.
-    let comparison = match threads.filter(|_| campaign.verdict() == Verdict::Ok) {
-        Some(threads) => decided(&compare, &baseline, (gate, threads), jobs, campaign),
-        None => compare(&[]),
+    let comparison = match threads {
+        Some(threads) if campaign.verdict() == Verdict::Ok => {
+            decided(&compare, &baseline, (gate, threads), jobs, campaign)
+        }
+        _ => compare(&[]),
     };
     let verdict = verdict_of(&comparison);
     // A certain regression says more than one further seed does, unless that has broken safety.
@@ -201,9 +207,10 @@ fn decided(
         let open = comparison.undecided(gate).into_iter();
         let mut open = open.filter_map(|name| jobs.iter().position(|job| job.loaded.scenario.name == name));
         let next = open.find(|at| made[*at] < MORE_SEEDS_MAX && jobs[*at].backend.repeats());
-        let Some(at) = next.filter(|_| signals::heard().is_none()) else {
+        let Some(at) = next else { return comparison };
+        if signals::heard().is_some() {
             return comparison;
-        };
+        }
         let job = &jobs[at];
         let summary = &mut campaign.scenarios[at].summary;
         let compared = comparison.scenarios.iter().find(|it| it.name == summary.name);
@@ -266,13 +273,19 @@ mod tests {
         (folder, path)
     }
 
+    fn one_job() -> [Job; 1] {
+        let loaded =
+            crate::scenario::load_text(r#"{"name": "a", "system": {"raft": {}}}"#, "a.json").unwrap();
+        [Job { loaded, seeds: Vec::new(), own_seeds: true, backend: Default::default() }]
+    }
+
     #[test]
     fn a_part_of_a_campaign_does_not_replace_a_whole_baseline() {
         let (_folder, path) = file("whole.json");
-        save(&path, (1, None), &mut campaign(30), &(0..0), 0).expect("it is written");
-        save(&path, (1, None), &mut campaign(4), &(0..0), 26).expect("nothing to write");
+        save(&path, &one_job(), &mut campaign(30), &(0..0), 0).expect("it is written");
+        save(&path, &one_job(), &mut campaign(4), &(0..0), 26).expect("nothing to write");
         assert_eq!(read(&path).expect("it is whole").len(), 30);
-        save(&path, (1, None), &mut campaign(4), &(0..0), 0).expect("it is replaced");
+        save(&path, &one_job(), &mut campaign(4), &(0..0), 0).expect("it is replaced");
         assert_eq!(read(&path).expect("it is whole").len(), 4);
         assert!(!path.with_extension("json.new").exists());
     }
@@ -295,7 +308,7 @@ mod tests {
     #[test]
     fn a_baseline_that_an_editor_saved_is_read() {
         let (_folder, path) = file("edited.json");
-        save(&path, (1, None), &mut campaign(2), &(0..0), 0).expect("it is written");
+        save(&path, &one_job(), &mut campaign(2), &(0..0), 0).expect("it is written");
         let text = std::fs::read_to_string(&path).expect("it is there").replace('\n', "\r\n");
         let wide: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [format!("\u{feff}{text}").into_bytes(), wide] {
@@ -307,14 +320,14 @@ mod tests {
     #[test]
     fn the_folder_of_a_campaign_is_a_baseline() {
         let (folder, runs) = file("runs.jsonl");
-        save(&runs, (1, None), &mut campaign(3), &(0..0), 0).expect("it is written");
+        save(&runs, &one_job(), &mut campaign(3), &(0..0), 0).expect("it is written");
         assert_eq!(read(folder.path()).expect("it has runs").len(), 3);
     }
 
     #[test]
     fn a_baseline_that_is_cut_off_or_empty_is_refused() {
         let (_folder, path) = file("cut.json");
-        save(&path, (1, None), &mut campaign(3), &(0..0), 0).expect("it is written");
+        save(&path, &one_job(), &mut campaign(3), &(0..0), 0).expect("it is written");
         let bytes = std::fs::read(&path).expect("it is there");
         std::fs::write(&path, &bytes[..bytes.len() - 20]).expect("it is written");
         let why = read(&path).expect_err("it is cut").to_string();

@@ -18,7 +18,7 @@ pub(crate) struct Budget {
 }
 
 impl Budget {
-    /// From now on. The new seeds follow a number that differs from call to call: each call looks where none has looked yet.
+    /// The time counts from now. The first new seed is random, so that each call tries seeds that no other has tried.
     #[expect(clippy::disallowed_methods, reason = "the user says how long it may take in real time")]
     pub(crate) fn new(time: Span, jobs: usize) -> Budget {
         let first = select::entropy() >> 11;
@@ -30,13 +30,13 @@ impl Budget {
         self.began.elapsed() >= self.time
     }
 
-    /// Runs of the new seeds, with each of which all scenarios are run before the next.
+    /// Returns the runs of the new seeds. All scenarios run with one seed before the next seed begins.
     pub(crate) fn tasks(&self, jobs: usize) -> impl Iterator<Item = Task> {
         self.new.clone().flat_map(move |seed| (0..jobs).map(move |job| Task { job, seed }))
     }
 
-    /// The jobs with the seeds that were run.
-    pub(crate) fn made(&self, jobs: &mut [Job], runs: &Runs) {
+    /// Adds to each job those of the new seeds that have a result.
+    pub(crate) fn add_seeds_that_ran(&self, jobs: &mut [Job], runs: &Runs) {
         for (at, job) in jobs.iter_mut().enumerate() {
             job.seeds.extend(runs.seeds(at).into_iter().filter(|seed| self.new.contains(seed)));
         }

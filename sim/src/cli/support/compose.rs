@@ -73,7 +73,7 @@ fn time_or_zero(text: &str) -> Result<Span, String> {
 }
 
 impl ImportArgs {
-    /// Imports with these options added.
+    /// Adds the user's options to those of the command, and lets the importer write the drills.
     pub(crate) fn import(&self, mut options: Options, images: &ImageArgs) -> Result<Report, Failure> {
         options.version = self.version.as_deref().and_then(|it| it.parse().ok());
         options.chart = self.chart.as_deref().and_then(|it| it.parse().ok());
@@ -139,8 +139,8 @@ pub(crate) struct Drills {
 }
 
 impl Drills {
-    /// Keeps temporary drills, because the output has commands that name them.
-    pub(crate) fn kept(self) -> Vec<String> {
+    /// Returns the names, and keeps the files of temporary drills, because the output has commands that name them.
+    pub(crate) fn keep_files(self) -> Vec<String> {
         drop(self.temporary.map(TempDir::keep));
         self.names
     }
@@ -152,7 +152,7 @@ impl ComposeArgs {
     }
 
     /// Lets the short faults last as long as in a baseline.
-    pub(crate) fn like(&self, baseline: &[RunLine]) -> ComposeArgs {
+    pub(crate) fn with_fault_lengths_of(&self, baseline: &[RunLine]) -> ComposeArgs {
         let least_detection_ms = baseline.iter().find_map(|line| line.detection_ms).unwrap_or(0);
         ComposeArgs { least_detection_ms, ..self.clone() }
     }
@@ -164,51 +164,55 @@ impl ComposeArgs {
         all
     }
 
-    /// Returns the first name that is a file of a deployment. Only the options can tell that of a pipe.
+    /// Returns the first name that is a file of a deployment. A pipe counts as one if an option for deployments is given.
     pub(crate) fn first_file<'a>(&self, names: &'a [String]) -> Option<&'a String> {
-        names.iter().find(|name| {
-            is_file(name) || is_pipe(name) && (self.import != ImportArgs::default() || !self.drill.is_empty())
-        })
+        let has_deployment_options = self.import != ImportArgs::default() || !self.drill.is_empty();
+        names.iter().find(|name| is_file(name) || (is_pipe(name) && has_deployment_options))
     }
 
-    /// Writes the standard drills below `results` if the names are the files of a deployment. Other names stay as they are.
+    /// Returns the scenarios that `names` stand for. If they are the files of a deployment, this writes its standard drills below
+    /// `results`, or else into a temporary folder. Other names stay as they are.
     pub(crate) fn drills(
         &self,
         names: &[String],
         real: &BackendArgs,
         results: Option<&Path>,
     ) -> Result<Drills, Failure> {
-        let Some(first) = self.first_file(names) else {
-            return self.among_scenarios(names).map(|names| Drills { names, temporary: None });
+        let Some(first_file) = self.first_file(names) else {
+            return Ok(Drills { names: self.among_scenarios(names)?, temporary: None });
         };
-        check(first, names)?;
-        let (out, temporary) = match results {
-            Some(results) => (results.join(DRILLS), None),
-            None => {
-                let unusable = |error| Trouble::of_unusable(&std::env::temp_dir(), &error).report();
-                TempDir::with_prefix("firedrill-drills-")
-                    .map(|made| (made.path().to_owned(), Some(made)))
-                    .map_err(unusable)?
+        must_be_one_deployment(first_file, names)?;
+        let (folder, temporary) = folder_for_drills(results)?;
+        let report = match self.write_drills(names, real, &folder) {
+            Ok(report) => report,
+            // The user has not chosen the temporary folder, so its error is a trouble of the host.
+            Err(Failure::Unwritable { path, source }) if temporary.is_some() => {
+                return Err(in_file(&path)(source).into());
             }
+            Err(other) => return Err(other),
         };
+        eprintln!("{}", report.findings());
+        Ok(Drills { names: self.chosen_drills(&folder, Some(&report))?, temporary })
+    }
+
+    /// Reads the files of a deployment, and writes its drills into `folder`. With real programs, this starts the deployment
+    /// once to discover its servers and their roles.
+    fn write_drills(&self, files: &[String], real: &BackendArgs, folder: &Path) -> Result<Report, Failure> {
         let mut options = Options::default();
-        options.from = names.iter().map(PathBuf::from).collect();
-        options.out = out.clone();
+        options.from = files.iter().map(PathBuf::from).collect();
+        options.out = folder.to_owned();
         options.real = real.backend().has_programs();
+        // The folder may hold the drills of an earlier command, whose options must not apply again.
         options.update = true;
         options.forget_options = true;
         options.least_detection_ms = Some(self.least_detection_ms);
-        let import = self.import.clone();
+        if real.backend() != Backend::Binary {
+            return self.import.import(options, &real.images);
+        }
+        // The first run can continue from the started deployment, if the discovery runs on the thread that keeps it.
+        let import_args = self.import.clone();
         let images = real.images.clone();
-        let import = move || import.import(options, &images);
-        let report =
-            if real.backend() == Backend::Binary { binary::keeping_survey(import) } else { import() };
-        let report = report.map_err(|failure| match failure {
-            Failure::Unwritable { path, source } if temporary.is_some() => in_file(&path)(source).into(),
-            other => other,
-        })?;
-        eprintln!("{}", report.findings());
-        Ok(Drills { names: self.chosen(&out, Some(&report))?, temporary })
+        binary::keeping_discovery(move || import_args.import(options, &images))
     }
 
     /// `--drill` also chooses from one folder of drills. The other options shape drills, so they cannot apply to written ones.
@@ -219,30 +223,30 @@ impl ComposeArgs {
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
-            [folder] if Path::new(folder).is_dir() => self.chosen(Path::new(folder), None),
+            [folder] if Path::new(folder).is_dir() => self.chosen_drills(Path::new(folder), None),
             _ => Err(Failure::Usage(
                 "--drill needs the files of a deployment, or one folder of drills\n  help: name the scenarios' files, and leave out --drill".to_owned(),
             )),
         }
     }
 
-    fn chosen(&self, folder: &Path, report: Option<&Report>) -> Result<Vec<String>, Failure> {
+    /// Returns the files of the drills that `--drill` names, or without that option the whole folder.
+    fn chosen_drills(&self, folder: &Path, report: Option<&Report>) -> Result<Vec<String>, Failure> {
         if self.drill.is_empty() {
             return Ok(vec![folder.display().to_string()]);
         }
         let stem = |path: PathBuf| Some(path.file_stem()?.to_str()?.to_owned());
-        let known: Vec<String> = crate::gallery::scenarios(folder).into_iter().filter_map(stem).collect();
-        let reason = |name: &str| Some(format!(": {}", printable(report?.reason_to_omit(name)?)));
-        let path = |name: &String| match known.contains(name) {
-            true => Ok(folder.join(format!("{name}.json")).display().to_string()),
-            false => Err(Failure::Usage(format!(
+        let written: Vec<String> = crate::gallery::scenarios(folder).into_iter().filter_map(stem).collect();
+        if let Some(unknown) = self.drill.iter().find(|name| !written.contains(name)) {
+            let reason = report.and_then(|report| report.reason_to_omit(unknown));
+            return Err(Failure::Usage(format!(
                 "--drill: this project has no drill `{}`{}\n  help: choose from {}",
-                printable(name),
-                reason(name).unwrap_or_default(),
-                known.join(", ")
-            ))),
-        };
-        self.drill.iter().map(path).collect()
+                printable(unknown),
+                reason.map(|reason| format!(": {}", printable(reason))).unwrap_or_default(),
+                written.join(", ")
+            )));
+        }
+        Ok(self.drill.iter().map(|name| folder.join(format!("{name}.json")).display().to_string()).collect())
     }
 
     /// The same options for another invocation of this program.
@@ -280,7 +284,18 @@ impl ComposeArgs {
     }
 }
 
-fn check(first: &str, names: &[String]) -> Result<(), Failure> {
+/// Returns the folder for the drills of a deployment. Without a folder for results it is temporary, and comes with its guard.
+fn folder_for_drills(results: Option<&Path>) -> Result<(PathBuf, Option<TempDir>), Failure> {
+    if let Some(results) = results {
+        return Ok((results.join(DRILLS), None));
+    }
+    let temporary = TempDir::with_prefix("firedrill-drills-")
+        .map_err(|error| Trouble::of_unusable(&std::env::temp_dir(), &error).report())?;
+    Ok((temporary.path().to_owned(), Some(temporary)))
+}
+
+/// Refuses scenarios beside the files of a deployment, and a first file that does not exist.
+fn must_be_one_deployment(first: &str, names: &[String]) -> Result<(), Failure> {
     let file = printable(&shell_word(first));
     let may_belong = |name: &str| {
         is_file(name)
@@ -305,31 +320,44 @@ pub(crate) fn is_pipe(name: &str) -> bool {
 
 /// Whether an argument names a file of a deployment. Scenarios are JSON, whatever their files are called.
 pub(crate) fn is_file(name: &str) -> bool {
-    const BEGINNING: u64 = 4_096;
     let path = Path::new(name);
-    let mut beginning = Vec::new();
-    let ends_in =
-        |all: &[&str]| path.extension().is_some_and(|end| all.iter().any(|it| end.eq_ignore_ascii_case(it)));
-    if ends_in(&["yaml", "yml", "conf", "cfg"]) {
-        return is_pipe(name) || !path.is_dir() && crate::scenario::load(path).is_err();
+    if has_extension(path, &["yaml", "yml", "conf", "cfg"]) {
+        return is_pipe(name) || (!path.is_dir() && crate::scenario::load(path).is_err());
     }
-    if name == "-" {
-        // The bytes stay in the buffer for their reader.
-        beginning.extend_from_slice(std::io::stdin().lock().fill_buf().unwrap_or_default());
-    } else if path.is_file() && !ends_in(&["gz", "capsule", "jsonl"]) {
-        _ = std::fs::File::open(path).and_then(|file| file.take(BEGINNING).read_to_end(&mut beginning));
-    }
-    let is_binary = beginning.first().is_some_and(|it| it.is_ascii_control() && !it.is_ascii_whitespace());
-    // This drops the byte-order marks and the zeros of UTF-16.
+    let beginning = first_bytes(name);
+    let is_binary =
+        beginning.first().is_some_and(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
+    // This drops the white space, the byte-order marks and the zeros of UTF-16.
     let text = String::from_iter(beginning.into_iter().filter(u8::is_ascii_graphic).map(char::from));
     match text.chars().next() {
+        // Manifests and Compose files can be JSON too, but only a scenario has a system.
         Some('{') => {
-            ["\"apiVersion\":", "\"services\":{"].iter().any(|key| text.contains(key))
-                && !text.contains("\"system\":")
+            let has_key_of_deployment = text.contains("\"apiVersion\":") || text.contains("\"services\":{");
+            has_key_of_deployment && !text.contains("\"system\":")
         }
+        // A slash begins a comment in a scenario.
         None | Some('/') => false,
-        _ => !is_binary && !text.starts_with("#!") && !ends_in(&["json"]),
+        _ => !is_binary && !text.starts_with("#!") && !has_extension(path, &["json"]),
     }
+}
+
+fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension().is_some_and(|own| extensions.iter().any(|extension| own.eq_ignore_ascii_case(extension)))
+}
+
+/// Returns the beginning of a file or of the standard input. It is empty for folders, and for files of results.
+fn first_bytes(name: &str) -> Vec<u8> {
+    const LENGTH: u64 = 4_096;
+    let path = Path::new(name);
+    let mut bytes = Vec::new();
+    if name == "-" {
+        // The bytes stay in the buffer for their reader.
+        bytes.extend_from_slice(std::io::stdin().lock().fill_buf().unwrap_or_default());
+    } else if path.is_file() && !has_extension(path, &["gz", "capsule", "jsonl"]) {
+        // If the file cannot be read, the command that opens it next reports the reason.
+        _ = std::fs::File::open(path).and_then(|file| file.take(LENGTH).read_to_end(&mut bytes));
+    }
+    bytes
 }
 
 /// Returns the command that tests the deployment in the working folder, if it has one.

@@ -2,7 +2,7 @@
 //! the results.
 
 use super::format::{Format, show_with};
-use super::keep::{Keeper, shelf};
+use super::keep::{RunArchive, shelf};
 use super::signals;
 use crate::backends::Backend;
 use crate::campaign::{COVER, Job, Keep, MadeRuns, REPORTS, Runs, Store, checked_replay, replay_command};
@@ -11,6 +11,8 @@ use firedrill_checkers::CompactSort;
 use firedrill_reports::Report;
 use firedrill_reports::json::write_line;
 use firedrill_reports::result::{Campaign, ScenarioResult};
+use firedrill_reports::text::plural;
+use std::borrow::Cow;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -27,8 +29,12 @@ pub(crate) struct Outputs<'a> {
     pub(crate) resume: &'a str,
 }
 
-/// Sorts the runs and evaluates each scenario. If the campaign has a folder, its `runs.jsonl` is sorted too.
-pub(crate) fn judged(jobs: &[Job], runs: &mut Runs, store: Option<&Store>) -> Result<Campaign, Failure> {
+/// Sorts the runs, gives each scenario its verdict, and applies the accepted risks. If the campaign has a folder, its `runs.jsonl` is sorted too.
+pub(crate) fn judge_campaign(
+    jobs: &[Job],
+    runs: &mut Runs,
+    store: Option<&Store>,
+) -> Result<Campaign, Failure> {
     match store {
         Some(store) => store.put_in_order(runs, jobs)?,
         None => runs.sort(jobs),
@@ -47,7 +53,11 @@ pub(crate) fn judged(jobs: &[Job], runs: &mut Runs, store: Option<&Store>) -> Re
 /// Prints each run as a line of JSON.
 pub(crate) fn print_runs(jobs: &[Job], runs: &mut Runs, out: &mut dyn Write) -> std::io::Result<()> {
     let mut out = std::io::BufWriter::new(out);
-    (0..jobs.len()).try_for_each(|job| runs.of(job).try_for_each(|line| write_line(&line?, &mut out)))?;
+    for job in 0..jobs.len() {
+        for line in runs.of(job) {
+            write_line(&line?, &mut out)?;
+        }
+    }
     out.flush()
 }
 
@@ -59,35 +69,52 @@ pub(crate) fn conclude(
     campaign: &Campaign,
     store: Option<&Store>,
 ) -> Result<(), Failure> {
-    let asked = signals::listen();
+    let stop = signals::listen();
     // The user sees the results even if the folder has no room for the reports, so that error is returned later.
-    let written = store.map(|store| {
-        let made = MadeRuns::of(store.folder());
-        let seeds = (0..jobs.len()).map(|job| runs.seeds(job)).collect();
-        let keeper = Keeper { store, made: &made, seeds, keep: outputs.keep, parts: outputs.parts };
-        write_reports(
-            &keeper,
-            jobs,
-            Campaign { shelf: shelf(store.folder()), ..campaign.clone() },
-            outputs.threads,
-        )?;
-        if !campaign.partial {
-            made.clear();
-        }
-        Ok(files(store, campaign, outputs.resume))
-    });
-    let stopped = asked.exit().map(|exit| Campaign { exit: Some(exit.code()), ..campaign.clone() });
-    let campaign = stopped.as_ref().unwrap_or(campaign);
-    let files = written.as_ref().and_then(|written| written.as_deref().ok()).unwrap_or_default();
-    let shown = match outputs.format {
-        Format::Jsonl => print_runs(jobs, runs, &mut std::io::stdout().lock()),
-        format => show_with(format, outputs.full, campaign, slowest_recovery(jobs, campaign), files),
+    let written = match store {
+        Some(store) => fill_folder(outputs, jobs, runs, campaign, store),
+        None => Ok(String::new()),
     };
-    written.transpose().and_then(|_| shown.map_err(Failure::from))
+
+    // A signal may have arrived while the reports were written.
+    let mut campaign = Cow::Borrowed(campaign);
+    if let Some(exit) = stop.exit() {
+        campaign.to_mut().exit = Some(exit.code());
+    }
+    let list_of_files = written.as_deref().unwrap_or_default();
+    let printed = match outputs.format {
+        Format::Jsonl => print_runs(jobs, runs, &mut std::io::stdout().lock()),
+        format => {
+            show_with(format, outputs.full, &campaign, slowest_recovery(jobs, &campaign), list_of_files)
+        }
+    };
+    written?;
+    Ok(printed?)
 }
 
-/// The lines that say what the campaign's folder holds.
-fn files(store: &Store, campaign: &Campaign, resume: &str) -> String {
+/// Writes the reports, records and capsules into the campaign's folder, and returns the lines that tell the user about them.
+fn fill_folder(
+    outputs: &Outputs<'_>,
+    jobs: &[Job],
+    runs: &Runs,
+    campaign: &Campaign,
+    store: &Store,
+) -> Result<String, Failure> {
+    let made = MadeRuns::of(store.folder());
+    let seeds = (0..jobs.len()).map(|job| runs.seeds(job)).collect();
+    let archive = RunArchive { store, made: &made, seeds, keep: outputs.keep, parts: outputs.parts };
+    // The shelf lets the reports read the records of a run from the folder when they draw it.
+    let with_records = Campaign { shelf: shelf(store.folder()), ..campaign.clone() };
+    write_reports(&archive, jobs, with_records, outputs.threads)?;
+    // A campaign that is resumed still needs the stored runs.
+    if !campaign.partial {
+        made.clear();
+    }
+    Ok(list_files(store, campaign, outputs.resume))
+}
+
+/// Returns the lines that say what the campaign's folder holds.
+fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     let is_stopped = signals::heard().is_some();
     let lacks = if is_stopped { "   # without the pictures that need a replay" } else { "" };
     let mut lines = format!("report   {}{lacks}\n", store.folder().join("report.html").display());
@@ -107,21 +134,25 @@ fn files(store: &Store, campaign: &Campaign, resume: &str) -> String {
 
 /// Returns the command that replays the slowest recovery, and a description of that run.
 fn slowest_recovery(jobs: &[Job], campaign: &Campaign) -> Option<(String, String)> {
-    let runs = jobs.iter().zip(&campaign.scenarios).filter_map(|(job, scenario)| {
-        let gathered = scenario.summary.gathered.as_ref()?;
+    let slowest_of_each = jobs.iter().zip(&campaign.scenarios).filter_map(|(job, result)| {
+        let gathered = result.summary.gathered.as_ref()?;
         let (ms, seed) = gathered.longest?;
-        Some((ms, job, seed.0, gathered.slowest.iter().find(|line| line.seed == seed)))
+        Some((ms, seed, job, gathered))
     });
-    let (ms, job, seed, line) = runs.max_by(|a, b| a.0.total_cmp(&b.0))?;
-    let shows = format!("the slowest recovery, {}", firedrill_reports::text::ms(ms));
-    Some((line.map_or_else(|| replay_command(job, seed), |line| checked_replay(job, line)), shows))
+    let (ms, seed, job, gathered) = slowest_of_each.max_by(|(one, ..), (other, ..)| one.total_cmp(other))?;
+    // With the run's line, the command can include the digest that the replay must have.
+    let command = match gathered.slowest.iter().find(|line| line.seed == seed) {
+        Some(line) => checked_replay(job, line),
+        None => replay_command(job, seed.0),
+    };
+    Some((command, format!("the slowest recovery, {}", firedrill_reports::text::ms(ms))))
 }
 
 /// Writes the reports, recorded runs and capsules of a campaign. The files contain the date but no time of day or CPU
 /// time, so equal campaigns give equal bytes. Recorded runs are by far the largest files, and the reports are written
 /// even if there is no room for them.
 fn write_reports(
-    keeper: &Keeper<'_>,
+    archive: &RunArchive<'_>,
     jobs: &[Job],
     mut campaign: Campaign,
     threads: usize,
@@ -130,12 +161,15 @@ fn write_reports(
     if campaign.partial || jobs.iter().any(|job| job.backend == Backend::Binary) {
         // Write the reports first. A user who interrupted the campaign may not wait for its capsules, and a CI service
         // may kill the job during the replays of real programs, which can take minutes.
-        write_campaign(keeper.store, &campaign.clone().reproducible())?;
+        write_campaign(archive.store, &campaign.clone().reproducible())?;
     }
-    let no_room = keeper.keep_runs(jobs, &mut campaign.scenarios, threads)?;
-    write_campaign(keeper.store, &campaign.reproducible())?;
-    keeper.store.remove_others()?;
-    no_room.map_or(Ok(()), |error| Err(error.into()))
+    let no_room = archive.keep_runs(jobs, &mut campaign.scenarios, threads)?;
+    write_campaign(archive.store, &campaign.reproducible())?;
+    archive.store.remove_others()?;
+    match no_room {
+        Some(error) => Err(error.into()),
+        None => Ok(()),
+    }
 }
 
 /// Returns the heading of a stored report, which gives the build id, the numbers of runs and scenarios, and the
@@ -146,17 +180,20 @@ pub(crate) fn heading(engine: &str, campaign: &Campaign) -> Vec<String> {
     let mut backends: Vec<&str> = summaries().map(|summary| summary.backend.as_str()).collect();
     backends.compact_sort();
     backends.dedup();
-    let count = campaign.scenarios.len();
+    let runs = plural(runs, "run");
+    let scenarios = plural(campaign.scenarios.len() as u64, "scenario");
     let backends = backends.join(", ");
-    vec![format!("Build {engine}: {runs} runs of {count} scenarios on {backends}")]
+    vec![format!("Build {engine}: {runs} of {scenarios} on {backends}")]
 }
 
+/// Writes the cover of a campaign, and its report in every format.
 pub(crate) fn write_campaign(store: &Store, campaign: &Campaign) -> Result<(), Failure> {
     use firedrill_reports::{annotations, html, human, json, junit, markdown, text};
     for (page, text) in html::pages(campaign) {
         store.write(&page, text.as_bytes())?;
     }
-    store.write(html::STYLE_SHEET.0, html::STYLE_SHEET.1.as_bytes())?;
+    let (style_sheet, rules) = html::STYLE_SHEET;
+    store.write(style_sheet, rules.as_bytes())?;
     store.write(COVER, &serde_json::to_vec_pretty(&campaign.cover).expect("a cover is JSON"))?;
     let reports: [(&str, &dyn Report); REPORTS.len() - 1] = [
         ("summary.json", &json::Json),
@@ -172,4 +209,25 @@ pub(crate) fn write_campaign(store: &Store, campaign: &Campaign) -> Result<(), F
         store.write(name, &bytes)?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_heading_counts_one_run_and_one_scenario_in_the_singular() {
+        let heading_of = |runs_of_each: &[u64]| {
+            let mut campaign = Campaign::default();
+            for &runs in runs_of_each {
+                let mut result = ScenarioResult::default();
+                result.summary.runs = runs;
+                result.summary.backend = "binary".to_owned();
+                campaign.scenarios.push(result);
+            }
+            heading("b", &campaign)
+        };
+        assert_eq!(heading_of(&[1]), ["Build b: 1 run of 1 scenario on binary"]);
+        assert_eq!(heading_of(&[1, 2]), ["Build b: 3 runs of 2 scenarios on binary"]);
+    }
 }

@@ -6,6 +6,7 @@ use crate::backends::Backend;
 use crate::campaign::{ENGINE, Interrupt, Job, Runs, cross_check};
 use crate::cli::Failure;
 use firedrill_reports::result::{Campaign, CrossCheck, RunLine, Verdict};
+use firedrill_reports::text::plural;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -23,7 +24,7 @@ pub(crate) fn check(
 ) -> Result<(), Failure> {
     for (at, (job, result)) in jobs.iter().zip(&mut campaign.scenarios).enumerate() {
         let name = &job.loaded.scenario.name;
-        if let Err(why) = Backend::Turmoil.supports(&job.loaded.scenario) {
+        if let Err(why) = Backend::Turmoil.check_support(&job.loaded.scenario) {
             eprintln!("{name}: not cross-checked, {why}");
             continue;
         }
@@ -33,12 +34,12 @@ pub(crate) fn check(
             return Ok(());
         }
         eprintln!(
-            "{name}: {} of {} verdicts equal on turmoil, median recovery {} against {}, {} seeds alike{}",
+            "{name}: {} of {} equal on turmoil, median recovery {} against {}, {} alike{}",
             check.agree,
-            check.runs,
+            plural(check.runs as u64, "verdict"),
             span(check.p50_here),
             span(check.p50_there),
-            check.close,
+            plural(check.close as u64, "seed"),
             if check.equal { "" } else { "  DIFFERENT" }
         );
         if let Some(path) = table {

@@ -1,5 +1,6 @@
 //! Defines the exit codes and the errors that lead to them.
 
+use crate::backends::Unsupported;
 use crate::campaign::{CapsuleError, StoreError};
 use crate::scenario::{LoadError, SeedsError};
 use firedrill_calibration::measured::ReadError;
@@ -164,6 +165,12 @@ impl From<std::io::Error> for Failure {
     /// A campaign passes on only I/O errors, so another failure of one of its runs arrives inside one.
     fn from(error: std::io::Error) -> Failure {
         error.downcast().unwrap_or_else(Failure::Io)
+    }
+}
+
+impl From<Unsupported> for Failure {
+    fn from(why: Unsupported) -> Failure {
+        Failure::Usage(why.to_string())
     }
 }
 

@@ -14,7 +14,7 @@ use crate::scenario::{Loaded, Scenario, Seeds};
 use clap::ValueEnum;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
-use firedrill_reports::text::shell_word;
+use firedrill_reports::text::{plural, shell_word};
 use std::path::Path;
 use std::sync::Mutex;
 
@@ -39,8 +39,8 @@ impl Progress {
     pub(crate) fn show(&self, runs: u64) {
         if let Ok(mut bar) = self.0.lock() {
             let text = match bar.total() {
-                0.0 => format!("{runs} runs"),
-                total => format!("{runs} of about {} runs", total.max(runs as f64)),
+                0.0 => plural(runs, "run"),
+                total => format!("{runs} of about {}", plural(runs.max(total as u64), "run")),
             };
             bar.advance(1.0, || text);
         }
@@ -151,7 +151,7 @@ pub(crate) fn failing(
         return Err(Failure::Usage(format!("`{name}` names {} scenarios; name one", loaded.len())));
     }
     let mut loaded = loaded.remove(0);
-    real.put_into(&mut loaded)?;
+    real.apply_to(&mut loaded)?;
     let seeds = match (seed, seeds) {
         (Some(seed), _) => vec![seed],
         (None, seeds) => seeds.unwrap_or(&loaded.scenario.seeds).list(select::entropy())?,
@@ -174,7 +174,7 @@ fn first_failing(
     some_seeds(seeds)?;
     select::warn_if_shortened(std::slice::from_ref(&loaded));
     let scenario = &loaded.scenario;
-    lab.backend().supports(scenario).map_err(Failure::Usage)?;
+    lab.backend().check_support(scenario)?;
     for some in seeds.chunks(lab.threads.max(1)) {
         let ran = lab.each(some, |seed| lab.run(scenario, *seed, &Detail::default()));
         for (seed, ran) in some.iter().zip(ran) {

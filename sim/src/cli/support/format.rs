@@ -52,8 +52,8 @@ pub(crate) fn show(
     show_with(format, full, campaign, next(), "")
 }
 
-/// The same, where the human format also has the lines `more`. Its last line is the verdict, which readers of a log look
-/// for at the end.
+/// Works as [`show`]. The human format also gets the advice and the lines `more`. Its last line is the verdict, which readers
+/// of a log look for at the end.
 pub(crate) fn show_with(
     format: Format,
     full: bool,
@@ -62,20 +62,29 @@ pub(crate) fn show_with(
     more: &str,
 ) -> std::io::Result<()> {
     let out = &mut std::io::stdout().lock();
+    if format != Format::Human {
+        return format.write(campaign, out);
+    }
     let mut screen = Vec::new();
-    match format {
-        Format::Human if full => format.write(campaign, &mut screen)?,
-        Format::Human => {
-            Screen { style: terminal::style(), width: terminal::width(), next }
-                .write(campaign, &mut screen)?;
-        }
-        _ => return format.write(campaign, out),
+    if full {
+        format.write(campaign, &mut screen)?;
+    } else {
+        Screen { style: terminal::style(), width: terminal::width(), next }.write(campaign, &mut screen)?;
     }
     let screen = String::from_utf8_lossy(&screen);
-    let mut lines: Vec<&str> = screen.split_inclusive('\n').collect();
-    let exit = format!("   exit {}", campaign.exit());
-    let verdict = lines.iter().rposition(|line| line.contains(&exit)).map_or("", |at| lines.remove(at));
+    let (results, verdict) = split_off_verdict(&screen, campaign.exit());
     let advice = campaign.cover.advice.as_ref().map(|advice| advice.text(terminal::width()));
     let more = firedrill_reports::text::harmless(&(advice.unwrap_or_default() + more), Style::Plain);
-    write!(out, "{}{more}{verdict}", lines.concat())
+    write!(out, "{results}{more}{verdict}")
+}
+
+/// Returns the screen without its last line that states the exit code, and that line.
+fn split_off_verdict(screen: &str, exit: u8) -> (String, &str) {
+    let mut lines: Vec<&str> = screen.split_inclusive('\n').collect();
+    let mark = format!("   exit {exit}");
+    let verdict = match lines.iter().rposition(|line| line.contains(&mark)) {
+        Some(index) => lines.remove(index),
+        None => "",
+    };
+    (lines.concat(), verdict)
 }

@@ -21,15 +21,17 @@ use std::sync::{Arc, Mutex};
 /// The folder with the logs of programs that did not work.
 pub(crate) const LOGS: &str = "start-logs";
 
-/// Failing seeds of a scenario that get a capsule.
+/// At most this many failing seeds of a scenario get a capsule.
 const CAPSULES_MAX: usize = 10;
 
-/// Where in a campaign's folder the capsule of a run lies.
+const NOT_POISONED: &str = "no thread panics while it holds the lock";
+
+/// Returns the path of a run's capsule within a campaign's folder.
 pub(crate) fn capsule_name(scenario: &str, seed: Seed) -> String {
     format!("capsules/{}-{seed}.json", file_name(scenario))
 }
 
-/// The recorded runs of a campaign's folder.
+/// Returns a reader for the recorded runs in a campaign's folder.
 pub(crate) fn shelf(folder: &Path) -> Shelf {
     let folder = folder.join("records");
     let take = move |scenario: &str, seed| {
@@ -41,9 +43,9 @@ pub(crate) fn shelf(folder: &Path) -> Shelf {
     Shelf(Some(Arc::new(take)))
 }
 
-/// Warns if the repetition of a failed run differs from it.
-fn is_another_run(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
-    let differs = RunDigest::of_failure(failure).is_some_and(|it| it.trace() != outcome.trace.hex());
+/// Returns whether the replay of a failed run has another digest than that run, and warns if it has.
+fn replay_differs(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
+    let differs = RunDigest::of_failure(failure).is_some_and(|digest| digest.trace() != outcome.trace.hex());
     if differs {
         let name = &job.loaded.scenario.name;
         let FailureLine { seed, replay, .. } = failure;
@@ -54,8 +56,8 @@ fn is_another_run(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
     differs
 }
 
-/// What is kept, and where.
-pub(crate) struct Keeper<'a> {
+/// Stores the runs that are worth keeping in a campaign's folder.
+pub(crate) struct RunArchive<'a> {
     pub(crate) store: &'a Store,
     pub(crate) made: &'a MadeRuns,
     pub(crate) keep: Keep,
@@ -65,50 +67,52 @@ pub(crate) struct Keeper<'a> {
     pub(crate) parts: &'a [PathBuf],
 }
 
-impl Keeper<'_> {
-    /// Keep the runs of all scenarios, each of which is made again where that is possible: as long as a run of each takes.
-    /// Gives why records are missing, if there was no room for all. After an interrupt, no run is replayed for its record.
+impl RunArchive<'_> {
+    /// Writes the capsules and records of all scenarios, on several threads, and adds them to the results. A run that is not
+    /// stored is replayed for that. If the folder has no room for a record, that error is the returned value, so that the
+    /// caller can still write the reports.
     pub(crate) fn keep_runs(
         &self,
         jobs: &[Job],
         results: &mut [ScenarioResult],
         threads: usize,
     ) -> Result<Option<StoreError>, Failure> {
-        let total = results.len();
-        let needs_replay = |(job, seeds): (&Job, &Vec<u64>)| {
-            job.backend == Backend::Binary && seeds.iter().any(|seed| !self.made.has(job, *seed))
-        };
-        if jobs.iter().zip(&self.seeds).any(needs_replay) && signals::heard().is_none() {
+        if self.needs_replays_of_programs(jobs) && signals::heard().is_none() {
             progress::say("all runs are done; replaying the worst ones for the pictures of the report");
         }
-        let no_room = Mutex::new(None);
-        let planned = jobs.iter().zip(&self.seeds);
-        let work = Mutex::new((planned.zip(results).enumerate(), ProgressBar::new(total as f64)));
-        let next = || {
-            let (rest, bar) = &mut *work.lock().expect("no thread panics while holding the lock");
-            let (done, ((job, seeds), result)) = rest.next()?;
-            let status = || format!("replays for pictures, scenario {} of {total}", done + 1);
-            bar.advance(if done == 0 { 0.0 } else { 1.0 }, status);
-            Some((job, seeds, result))
+        let total = results.len();
+        let queue = Mutex::new((results.iter_mut().enumerate(), ProgressBar::new(total as f64)));
+        let next_scenario = || {
+            let (remaining, bar) = &mut *queue.lock().expect(NOT_POISONED);
+            let (index, result) = remaining.next()?;
+            let completed = if index == 0 { 0.0 } else { 1.0 };
+            bar.advance(completed, || format!("replays for pictures, scenario {} of {total}", index + 1));
+            Some((index, result))
         };
-        let keep_some = || -> Result<(), Failure> {
-            while let Some((job, seeds, result)) = next() {
+
+        let no_room = Mutex::new(None);
+        let work = || -> Result<(), Failure> {
+            while let Some((index, result)) = next_scenario() {
+                let job = &jobs[index];
+                // A signal stops a replay of real programs. The runs that need no replay are still written.
                 activity::unless_stopped(|| self.write_capsules(job, result)).transpose()?;
-                activity::unless_stopped(|| self.write_records(job, seeds, result, &no_room)).transpose()?;
+                activity::unless_stopped(|| self.write_records(job, &self.seeds[index], result, &no_room))
+                    .transpose()?;
             }
             Ok(())
         };
-        std::thread::scope(|scope| {
-            let workers: Vec<_> =
-                (0..threads.clamp(1, total.max(1))).map(|_| scope.spawn(keep_some)).collect();
-            let join = |worker: std::thread::ScopedJoinHandle<'_, _>| {
-                worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            };
-            workers.into_iter().try_for_each(join)
-        })?;
-        Ok(no_room.into_inner().expect("no thread panicked while holding the lock"))
+        on_threads(threads.min(total).max(1), &work)?;
+        Ok(no_room.into_inner().expect(NOT_POISONED))
     }
 
+    fn needs_replays_of_programs(&self, jobs: &[Job]) -> bool {
+        jobs.iter().zip(&self.seeds).any(|(job, seeds)| {
+            job.backend == Backend::Binary && seeds.iter().any(|seed| !self.made.has(job, *seed))
+        })
+    }
+
+    /// Writes the records of a scenario's worst runs and samples. After the first error, which goes to `no_room`, no thread
+    /// writes further records.
     fn write_records(
         &self,
         job: &Job,
@@ -120,39 +124,51 @@ impl Keeper<'_> {
             // A report reads and draws what lies in `records/`, not the samples below it.
             let folder = if why == SAMPLE { "records/samples" } else { "records" };
             let name = format!("{folder}/{}-{seed}{PACKED}", file_name(&result.summary.name));
-            let bytes = if let Some(bytes) = (why == SAMPLE).then(|| self.of_parts(&name)).flatten() {
-                bytes
-            } else if job.backend.repeats() && signals::heard().is_some() && !self.made.has(job, seed.0) {
-                continue;
-            } else {
-                let told = Detail { notes: true, ..Detail::default() };
-                let outcome = whole_run(job, seed.0, &told, self.made)?;
-                if result
-                    .summary
-                    .failures
-                    .iter()
-                    .any(|it| it.seed == seed && is_another_run(job, it, &outcome))
-                {
-                    continue;
-                }
-                let mut stored = record_of(job, seed, why, outcome);
-                let bytes = pack_run(&stored, &name);
-                if !stored.measurement.problems().is_empty() {
-                    self.write_logs(&result.summary.name, &stored)?;
-                }
-                if stored.why != SAMPLE {
-                    // The reports read them from the folder, one after the other.
-                    stored.records = Records::default();
-                    result.stored.push(stored);
-                }
-                bytes
-            };
-            let mut no_room = no_room.lock().expect("no thread panics while holding the lock");
+            let Some(bytes) = self.packed_record(job, seed, why, &name, result)? else { continue };
+            let mut no_room = no_room.lock().expect(NOT_POISONED);
             if no_room.is_none() {
                 *no_room = self.store.write(&name, &bytes).err();
             }
         }
         Ok(())
+    }
+
+    /// Returns the contents of the file `name` for one run, and adds the run to `result` if the report draws it. Returns `None`
+    /// if the run needs a replay after an interrupt, or if its replay is another run.
+    fn packed_record(
+        &self,
+        job: &Job,
+        seed: Seed,
+        why: String,
+        name: &str,
+        result: &mut ScenarioResult,
+    ) -> Result<Option<Vec<u8>>, Failure> {
+        let is_sample = why == SAMPLE;
+        if is_sample && let Some(bytes) = self.read_from_parts(name) {
+            return Ok(Some(bytes));
+        }
+        let is_interrupted = signals::heard().is_some();
+        if is_interrupted && job.backend.repeats() && !self.made.has(job, seed.0) {
+            return Ok(None);
+        }
+        let outcome = whole_run(job, seed.0, &Detail { notes: true, ..Detail::default() }, self.made)?;
+        if let Some(failure) = result.summary.failures.iter().find(|failure| failure.seed == seed)
+            && replay_differs(job, failure, &outcome)
+        {
+            return Ok(None);
+        }
+
+        let mut stored = record_of(job, seed, why, outcome);
+        let bytes = pack_run(&stored, name);
+        if !stored.measurement.problems().is_empty() {
+            self.write_logs(&result.summary.name, &stored)?;
+        }
+        if !is_sample {
+            // To save memory, the reports read the records from the folder, one run after the other.
+            stored.records = Records::default();
+            result.stored.push(stored);
+        }
+        Ok(Some(bytes))
     }
 
     /// Writes the log of each program, because a run that could not start has no timeline worth reading.
@@ -163,23 +179,25 @@ impl Keeper<'_> {
                 *logs.entry(seen.node).or_default() += &format!("{}\n", printable(line));
             }
         }
-        logs.into_iter().try_for_each(|(node, log)| {
+        for (node, log) in logs {
             let name = format!("{scenario}-{}-{}", run.seed, node_name(&run.records, node));
-            self.store.write(&format!("{LOGS}/{}.start.log", file_name(&name)), log.as_bytes())
-        })
+            self.store.write(&format!("{LOGS}/{}.start.log", file_name(&name)), log.as_bytes())?;
+        }
+        Ok(())
     }
 
-    /// A file of a run, as the machine that made the run kept it.
-    fn of_parts(&self, name: &str) -> Option<Vec<u8>> {
+    /// Reads a file of a run from the folder of the part that has made the run.
+    fn read_from_parts(&self, name: &str) -> Option<Vec<u8>> {
         self.parts.iter().find_map(|folder| std::fs::read(folder.join(name)).ok())
     }
 
+    /// Writes a capsule for each of the first failing runs, and notes its path in the result.
     fn write_capsules(&self, job: &Job, result: &mut ScenarioResult) -> Result<(), Failure> {
         let scenario = &job.loaded.scenario;
         for failure in result.summary.failures.iter_mut().take(CAPSULES_MAX) {
             let name = capsule_name(&scenario.name, failure.seed);
             // The machine that made the run knows its circumstances.
-            if let Some(capsule) = self.of_parts(&name)
+            if let Some(capsule) = self.read_from_parts(&name)
                 && RunDigest::of_failure(failure).is_some()
             {
                 self.store.write(&name, &capsule)?;
@@ -187,7 +205,7 @@ impl Keeper<'_> {
                 continue;
             }
             let outcome = whole_run(job, failure.seed.0, &Detail::default(), self.made)?;
-            if is_another_run(job, failure, &outcome) {
+            if replay_differs(job, failure, &outcome) {
                 continue;
             }
             let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
@@ -199,4 +217,15 @@ impl Keeper<'_> {
         }
         Ok(())
     }
+}
+
+/// Calls `work` once on each of several threads, and returns the first error.
+fn on_threads(threads: usize, work: &(dyn Fn() -> Result<(), Failure> + Sync)) -> Result<(), Failure> {
+    std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
+        for worker in workers {
+            worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+        }
+        Ok(())
+    })
 }

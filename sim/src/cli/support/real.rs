@@ -89,50 +89,53 @@ impl BackendArgs {
         let backend = self.backend.map(|backend| format!("--backend={}", backend.name()));
         let backend = backend.or(self.real.then(|| "--real".to_owned()));
         let with = self.with.iter().map(|name| format!("--with={name}"));
-        let images = self.images.images.iter().filter(|_| self.images.has_paths_from_command_line());
+        let images = if self.images.has_paths_from_command_line() { &self.images.images[..] } else { &[] };
         backend
             .into_iter()
             .chain(self.run.as_ref().map(|program| format!("--run={program}")))
             .chain(with)
-            .chain(images.map(|path| format!("--images={}", path.display())))
+            .chain(images.iter().map(|path| format!("--images={}", path.display())))
             .chain(self.images.pull.then(|| "--pull".to_owned()))
             .collect()
     }
 
-    /// Writes the program into a scenario, so that results and capsules name it.
-    pub(crate) fn put_into(&self, loaded: &mut Loaded) -> Result<(), Failure> {
-        let before = loaded.scenario.system.clone();
+    /// Adapts a scenario to these flags. The programs are written into its text, so that results and capsules name them.
+    pub(crate) fn apply_to(&self, loaded: &mut Loaded) -> Result<(), Failure> {
         if self.backend().has_programs() {
             check_host()?;
         } else if !self.with.is_empty() && self.chosen().is_none() {
             return Err(Failure::Usage("--with needs real programs: add --real".to_owned()));
         }
-        match (self.backend(), &self.run) {
-            (Backend::Binary, None) => loaded.scenario.system = before.with_usual_program(),
-            (_, None) => {}
-            (Backend::Binary | Backend::Tcp, Some(program)) => {
-                if !loaded.scenario.system.run(program) {
-                    let name = &loaded.scenario.name;
-                    let system = before.name();
-                    let what = format!(
-                        "{name}: --run cannot start servers of the system `{system}`: leave it out here"
-                    );
-                    return Err(Failure::Usage(what));
-                }
-                // Hints would say `--real` for the usual name, and that runs the program which the file names.
-                if !installation::is_usual(&before)
-                    && installation::is_usual(&loaded.scenario.system)
-                    && let Some(path) = installation::path_of(program)
-                {
-                    loaded.scenario.system.run(&path);
-                }
-            }
-            (Backend::Docker, Some(_)) => {
+        let original_system = loaded.scenario.system.clone();
+        if let Some(program) = &self.run {
+            self.set_program(&mut loaded.scenario, program)?;
+        } else if self.backend() == Backend::Binary {
+            loaded.scenario.system = original_system.with_usual_program();
+        }
+        self.add_companions(loaded)?;
+        if self.backend() == Backend::Binary {
+            self.remove_what_only_models_need(loaded);
+        }
+        self.renew_digests(loaded, "the drills were written");
+        if loaded.scenario.system != original_system {
+            loaded.renew_text();
+        }
+        if let Some(warning) = self.other_release(&loaded.scenario) {
+            warn_once(warning);
+        }
+        Ok(())
+    }
+
+    /// Implements `--run PROGRAM`.
+    fn set_program(&self, scenario: &mut Scenario, program: &str) -> Result<(), Failure> {
+        match self.backend() {
+            Backend::Binary | Backend::Tcp => {}
+            Backend::Docker => {
                 return Err(Failure::Usage(
                     "Docker runs the programs of its images: leave out --run".to_owned(),
                 ));
             }
-            (other, Some(_)) => {
+            other => {
                 let what = format!(
                     "the backend {} runs no real programs: leave out --backend or --run",
                     other.name()
@@ -140,23 +143,37 @@ impl BackendArgs {
                 return Err(Failure::Usage(what));
             }
         }
-        self.add_companions(loaded)?;
-        // The long absence is there to show for how long a client library hangs.
-        if self.backend() == Backend::Binary && self.with.is_empty() {
+        let was_usual = installation::is_usual(&scenario.system);
+        let takes_program = scenario.system.run(program);
+        if !takes_program {
+            let name = &scenario.name;
+            let system = scenario.system.name();
+            let what =
+                format!("{name}: --run cannot start servers of the system `{system}`: leave it out here");
+            return Err(Failure::Usage(what));
+        }
+        // Hints would say `--real` for the usual name, and that runs the program which the file names. A path avoids that.
+        if !was_usual
+            && installation::is_usual(&scenario.system)
+            && let Some(path) = installation::path_of(program)
+        {
+            scenario.system.run(&path);
+        }
+        Ok(())
+    }
+
+    fn remove_what_only_models_need(&self, loaded: &mut Loaded) {
+        // The long absence of a machine shows for how long a client library hangs, so it stays for a real library.
+        if self.with.is_empty() {
             super::fit_to_programs::shorten(loaded);
         }
-        if self.backend() == Backend::Binary && loaded.scenario.system.remove_quirks() {
+        let had_quirks = loaded.scenario.system.remove_quirks();
+        if had_quirks {
             let name = printable(&loaded.scenario.name);
             eprintln!(
                 "{name}: `quirks` and `rules` are left out, because the real program has the bugs of its own release"
             );
         }
-        self.renew_digests(loaded, "the drills were written");
-        if loaded.scenario.system != before {
-            loaded.renew_text();
-        }
-        self.other_release(&loaded.scenario).into_iter().for_each(warn_once);
-        Ok(())
     }
 
     fn add_companions(&self, loaded: &mut Loaded) -> Result<(), Failure> {
@@ -237,10 +254,10 @@ impl BackendArgs {
         }
     }
 
-    /// The same for a scenario that must run.
+    /// Works as [`Self::apply_to`], and fails if the backend cannot run the scenario.
     pub(crate) fn prepare(&self, loaded: &mut Loaded) -> Result<(), Failure> {
-        self.put_into(loaded)?;
-        self.backend().supports(&loaded.scenario).map_err(Failure::Usage)
+        self.apply_to(loaded)?;
+        self.backend().check_support(&loaded.scenario).map_err(Failure::from)
     }
 }
 
@@ -272,15 +289,10 @@ pub(crate) fn tell_changes<'a>(programs: impl Iterator<Item = &'a Programs>) {
 /// configuration. Further seeds would only wait for the same error.
 pub(crate) fn must_have_started(line: &firedrill_reports::result::RunLine) -> Result<(), Failure> {
     let has_no_containers = line.backend == Backend::Docker.name() && line.sim_seconds == 0.0;
-    match line
-        .measurement
-        .problems()
-        .first()
-        .filter(|_| has_no_containers || line.backend == Backend::Tcp.name())
+    if (has_no_containers || line.backend == Backend::Tcp.name())
+        && let Some(problem) = line.measurement.problems().first()
     {
-        Some(problem) => {
-            Err(Failure::Node(std::io::Error::other(format!("real processes cannot run: {problem}"))))
-        }
-        None => Ok(()),
+        return Err(Failure::Node(std::io::Error::other(format!("real processes cannot run: {problem}"))));
     }
+    Ok(())
 }

@@ -63,6 +63,7 @@ pub(crate) fn warn_if_incomplete(scenarios: &[Loaded]) -> bool {
     !all.is_empty() || !stand_ins.is_empty()
 }
 
+/// Returns the files of the scenarios that the arguments name, in their order.
 pub(crate) fn paths(cli: &Cli, names: &[String]) -> Result<Vec<PathBuf>, Failure> {
     if names.is_empty() {
         return everything(&cli.scenarios);
@@ -72,18 +73,21 @@ pub(crate) fn paths(cli: &Cli, names: &[String]) -> Result<Vec<PathBuf>, Failure
         if super::compose::is_file(name) && Path::new(name).exists() {
             return Err(super::compose::needs_drills(name, "this command"));
         }
-        paths.extend(named(&cli.scenarios, name).map_err(|failure| match failure {
-            Failure::Nothing(_) => only_described(&cli.scenarios, name).unwrap_or(failure),
-            other => other,
-        })?);
+        match named(&cli.scenarios, name) {
+            Ok(found) => paths.extend(found),
+            Err(nothing @ Failure::Nothing(_)) => {
+                return Err(only_described(&cli.scenarios, name).unwrap_or(nothing));
+            }
+            Err(other) => return Err(other),
+        }
     }
-    // Named twice, by its folder and by itself: it is one scenario.
+    // A scenario that is named twice, such as by its folder and by itself, runs once.
     let mut seen = std::collections::BTreeSet::new();
     paths.retain(|path| seen.insert(path.clone()));
     Ok(paths)
 }
 
-/// Results, records and capsules go by the names of scenarios: two that share a file name could not be told apart.
+/// Refuses two scenarios whose names give the same file name, because their results, records and capsules would collide.
 pub(crate) fn tell_apart<'a>(scenarios: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), Failure> {
     let mut paths = std::collections::BTreeMap::new();
     for (name, path) in scenarios {
@@ -97,7 +101,7 @@ pub(crate) fn tell_apart<'a>(scenarios: impl Iterator<Item = (&'a str, &'a str)>
     Ok(())
 }
 
-/// The same, with the seeds to run.
+/// Loads the named scenarios, and gives each its seeds: `seeds` if the command line has any, or else the scenario's own.
 pub(crate) fn jobs(
     cli: &Cli,
     names: &[String],
@@ -151,9 +155,13 @@ pub(crate) fn museum(cli: &Cli, names: &[String]) -> Result<Vec<Loaded>, Failure
 }
 
 fn must_be_there(root: &Path) -> Result<(), Failure> {
-    let help = "name a folder of scenarios with --scenarios";
-    let missing = || Failure::Missing(format!("no folder {} here; {help}", root.display()));
-    gallery::is_folder(root).then_some(()).ok_or_else(missing)
+    if gallery::is_folder(root) {
+        return Ok(());
+    }
+    Err(Failure::Missing(format!(
+        "no folder {} here; name a folder of scenarios with --scenarios",
+        root.display()
+    )))
 }
 
 fn everything(root: &Path) -> Result<Vec<PathBuf>, Failure> {
@@ -184,7 +192,7 @@ fn only_described(root: &Path, name: &str) -> Option<Failure> {
     })
 }
 
-/// What one argument names: a file, a folder, a scenario by name, a pattern over names, or with `-` the standard input.
+/// Returns the files that one argument names. It can be a file, a folder, a scenario by name, a pattern over names, or with `-` the standard input.
 fn named(root: &Path, name: &str) -> Result<Vec<PathBuf>, Failure> {
     let direct = Path::new(name);
     if name == "-" {
@@ -206,18 +214,24 @@ fn named(root: &Path, name: &str) -> Result<Vec<PathBuf>, Failure> {
         return Err(Failure::Missing(format!("cannot read {name}: no such file or folder")));
     }
     must_be_there(root)?;
-    if name.contains(['*', '?', '[']) {
-        let pattern = glob::Pattern::new(name).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
-        let matching = |path: &PathBuf| names_of(root, path).iter().any(|name| pattern.matches(name));
-        let found: Vec<PathBuf> = folder(root).into_iter().filter(matching).collect();
-        return if found.is_empty() { Err(Failure::Nothing(name.to_owned())) } else { Ok(found) };
-    }
+    if name.contains(['*', '?', '[']) { by_pattern(root, name) } else { Ok(vec![by_name(root, name)?]) }
+}
+
+fn by_pattern(root: &Path, name: &str) -> Result<Vec<PathBuf>, Failure> {
+    let pattern = glob::Pattern::new(name).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
+    let matching = |path: &PathBuf| names_of(root, path).iter().any(|name| pattern.matches(name));
+    let found: Vec<PathBuf> = folder(root).into_iter().filter(matching).collect();
+    if found.is_empty() { Err(Failure::Nothing(name.to_owned())) } else { Ok(found) }
+}
+
+/// Finds the scenario that has this name. The error suggests the nearest name that exists.
+fn by_name(root: &Path, name: &str) -> Result<PathBuf, Failure> {
     let known: Vec<(String, PathBuf)> = folder(root)
         .into_iter()
         .flat_map(|path| names_of(root, &path).into_iter().map(move |name| (name, path.clone())))
         .collect();
     if let Some((_, path)) = known.iter().find(|(known, _)| known == name) {
-        return Ok(vec![path.clone()]);
+        return Ok(path.clone());
     }
     match crate::nearest::nearest(name, known.iter().map(|(name, _)| name.as_str())) {
         Some(near) => Err(Failure::Nothing(format!("`{name}`; did you mean `{near}`?"))),
@@ -244,20 +258,21 @@ pub(crate) fn has_model(job: &Job) -> bool {
     !job.loaded.scenario.system.needs_real_programs()
 }
 
-/// Returns the jobs that their backend can run. The other jobs are reported on stderr and skipped.
+/// Returns the jobs that their backend can run. The other jobs are reported on stderr and skipped, unless no other backend
+/// could run them either, which is an error.
 pub(crate) fn supported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
-    let is_needed = |job: &Job| match job.backend {
+    let needs_this_backend = |job: &Job| match job.backend {
         Backend::Docker => crate::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
         other => other == Backend::Binary && !has_model(job),
     };
     let mut kept = Vec::new();
     let mut reasons = Vec::new();
     for job in jobs {
-        match job.backend.supports(&job.loaded.scenario) {
+        match job.backend.check_support(&job.loaded.scenario) {
             Ok(()) => kept.push(job),
             // No other backend can run this scenario, so skipping it would let a CI job pass although its programs are
             // missing.
-            Err(why) if is_needed(&job) => {
+            Err(why) if needs_this_backend(&job) => {
                 return Err(Failure::Usage(format!("{}: {why}", job.loaded.scenario.name)));
             }
             Err(why) => reasons.push(format!("{}: skipped, {why}", job.loaded.scenario.name)),

@@ -1,23 +1,25 @@
 //! Runs scenarios on real programs in virtual time. The crate `firedrill-binary` provides the world, and each system
 //! decides which programs run in it.
 
-pub(crate) use super::keepers::drop_start;
-pub use super::keepers::{drop_snapshots, keeping_survey, lack_of_memory};
+pub(crate) use super::snapshot_threads::drop_start;
+pub use super::snapshot_threads::{drop_snapshots, keeping_discovery, lack_of_memory};
 pub(crate) use super::starts::{expect_runs_of, first_fault, seed_of as seed_of_start};
 #[doc(hidden)]
 pub use firedrill_binary::{ASSERTIONS, DurableStep, Reuse};
 
-use super::keepers::{self, Kept};
-use super::{masking, starts};
+use super::masking;
+use super::snapshot_threads::{self, StartCache};
+use super::starts::{self, Start};
 use crate::faults::Fault;
+use crate::run::time::{Moment, START, moment};
 use crate::run::{Detail, Injected, Outcome, Setup, drive_with_plans, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
 use crate::world::Layout;
 use firedrill_binary::roll_call::Question;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
+use firedrill_checkers::record::NodeIndex;
 use firedrill_checkers::record::programs::{Crash, Programs};
-use firedrill_checkers::record::{NodeIndex, SimTime};
 use firedrill_deployments::roll_call;
 use firedrill_protocols::contract::System;
 use firedrill_secrets::run::mask;
@@ -58,19 +60,22 @@ pub struct Cost {
 
 /// How a world is run, beyond what [`Detail`] says.
 #[derive(Clone, Default)]
-struct Extras {
+struct RunOptions {
     /// A shell command, its moment and its node.
     inspection: Option<(String, Span, String)>,
     measures_memory: bool,
     without_fast_path: bool,
+    /// Whether the run neither uses nor leaves a snapshot.
     from_beginning: bool,
+    /// Whether the start gets a snapshot even if no other run is likely to use it.
     keeps_any_start: bool,
+    /// The moment at which the run ends early.
     until: Option<Span>,
     reuse: Reuse,
     busy_loops: Vec<KnownLoop>,
 }
 
-struct Ran {
+struct FinishedRun {
     outcome: Outcome,
     report: Report,
     cost: Cost,
@@ -93,7 +98,7 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
 /// Whether real programs can run a scenario here; if not, why.
 pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
     super::installation::check_host()?;
-    keepers::budget()?;
+    snapshot_threads::budget()?;
     if scenario.network.tls.is_some() {
         return Err(
             "real programs get no certificates from `network.tls`: leave it out, or run the model".to_owned()
@@ -105,14 +110,10 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
     }
     let modelled = programs_of(scenario)?.modelled_commands;
     for fault in &scenario.faults {
-        if let Fault::Command(command) = fault
-            && command
-                .words
-                .split_whitespace()
-                .next()
-                .is_some_and(|first| modelled.contains(&&*first.to_ascii_lowercase()))
-        {
-            let words = &command.words;
+        let Fault::Command(command) = fault else { continue };
+        let words = &command.words;
+        let Some(name) = words.split_whitespace().next() else { continue };
+        if modelled.contains(&name.to_ascii_lowercase().as_str()) {
             return Err(format!(
                 "`{words}` says how long a server computes, which takes no virtual time: use `pause`"
             ));
@@ -123,19 +124,20 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
 
 /// Runs one seed. If the programs cannot be started, the records say why.
 pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
-    run_with(scenario, seed, detail, Extras::default()).outcome
+    run_with(scenario, seed, detail, RunOptions::default()).outcome
 }
 
 /// Makes the same run as [`run`], and also returns the faults that began.
 #[doc(hidden)]
 pub fn injected(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Injected>) {
-    let Ran { outcome, injected, .. } = run_with(scenario, seed, &Detail::default(), Extras::default());
+    let FinishedRun { outcome, injected, .. } =
+        run_with(scenario, seed, &Detail::default(), RunOptions::default());
     (outcome, injected)
 }
 
 /// Makes the same run as [`run`] without any snapshot.
 pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
-    run_with(scenario, seed, detail, Extras { from_beginning: true, ..Extras::default() }).outcome
+    run_with(scenario, seed, detail, RunOptions { from_beginning: true, ..RunOptions::default() }).outcome
 }
 
 /// Makes the same run as [`run`] from a snapshot, even if no other run is likely to use that.
@@ -143,18 +145,37 @@ pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Ou
 /// # Errors
 /// Says why there can be no snapshot.
 pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, String> {
-    let Ran { outcome, cost, .. } =
-        run_with(scenario, seed, detail, Extras { keeps_any_start: true, ..Extras::default() });
-    let has_problems = outcome.records.programs.as_ref().is_some_and(|it| !it.problems.is_empty());
-    if cost.snapshots_memory > 0 && !(has_problems && outcome.records.end.0 == 0) {
+    try_run_from_snapshot(scenario, seed, detail).map_err(|error| error.to_string())
+}
+
+/// The reason why a run has not come from a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[doc(hidden)]
+pub enum NoSnapshot {
+    #[error("{0}")]
+    NotCopied(String),
+    #[error("{0}")]
+    ProgramsFailed(String),
+    #[error("snapshots are switched off")]
+    SwitchedOff,
+}
+
+/// Works as [`run_from_snapshot`], with a typed error.
+#[doc(hidden)]
+pub fn try_run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, NoSnapshot> {
+    let options = RunOptions { keeps_any_start: true, ..RunOptions::default() };
+    let FinishedRun { outcome, cost, .. } = run_with(scenario, seed, detail, options);
+    let has_problems =
+        outcome.records.programs.as_ref().is_some_and(|programs| !programs.problems.is_empty());
+    let has_failed_to_start = has_problems && outcome.records.end == START;
+    if cost.snapshots_memory > 0 && !has_failed_to_start {
         return Ok(outcome);
     }
     let Programs { not_copied, problems, .. } = outcome.records.programs.unwrap_or_default();
-    Err(not_copied
-        .into_iter()
-        .chain(problems)
-        .next()
-        .unwrap_or_else(|| "snapshots are switched off".to_owned()))
+    if let Some(why) = not_copied {
+        return Err(NoSnapshot::NotCopied(why));
+    }
+    Err(problems.into_iter().next().map_or(NoSnapshot::SwitchedOff, NoSnapshot::ProgramsFailed))
 }
 
 /// Whether several seeds of this scenario branch from the same start of its servers.
@@ -171,7 +192,7 @@ pub(crate) fn run_timed(scenario: &Scenario, seed: u64, detail: &Detail) -> (Out
 /// Runs one seed, and also returns its cost.
 #[doc(hidden)]
 pub fn run_with_cost(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost) {
-    let Ran { outcome, cost, .. } = run_with(scenario, seed, detail, Extras::default());
+    let FinishedRun { outcome, cost, .. } = run_with(scenario, seed, detail, RunOptions::default());
     (outcome, cost)
 }
 
@@ -191,42 +212,42 @@ pub fn run_for_search(
     until: Option<Span>,
 ) -> (Outcome, Cost, Vec<DurableStep>) {
     // A search makes several runs with each seed.
-    let extras = Extras { keeps_any_start: true, reuse, until, ..Extras::default() };
-    let Ran { outcome, cost, report, .. } = run_with(scenario, seed, detail, extras);
+    let options = RunOptions { keeps_any_start: true, reuse, until, ..RunOptions::default() };
+    let FinishedRun { outcome, cost, report, .. } = run_with(scenario, seed, detail, options);
     (outcome, cost, report.durable_steps)
 }
 
 /// Runs one seed for a benchmark, with the fast path or without it. The calling thread makes the run from its beginning.
 pub fn run_measured(scenario: &Scenario, seed: u64, with_fast_path: bool) -> (Outcome, Cost) {
-    let extras = Extras {
+    let options = RunOptions {
         measures_memory: true,
         without_fast_path: !with_fast_path,
         from_beginning: true,
-        ..Extras::default()
+        ..RunOptions::default()
     };
-    let Ran { outcome, cost, .. } = run_with(scenario, seed, &Detail::default(), extras);
+    let FinishedRun { outcome, cost, .. } = run_with(scenario, seed, &Detail::default(), options);
     (outcome, cost)
 }
 
 /// Runs one seed for a benchmark as a campaign would, from a snapshot if there is one.
 /// With `until`, the run ends at that moment.
 pub fn branch_measured(scenario: &Scenario, seed: u64, until: Option<Span>) -> (Outcome, Cost) {
-    let extras = Extras { measures_memory: until.is_none(), until, ..Extras::default() };
-    let Ran { outcome, cost, .. } = run_with(scenario, seed, &Detail::default(), extras);
+    let options = RunOptions { measures_memory: until.is_none(), until, ..RunOptions::default() };
+    let FinishedRun { outcome, cost, .. } = run_with(scenario, seed, &Detail::default(), options);
     (outcome, cost)
 }
 
 /// Repeats a run until a moment, and then runs a shell command on one of its nodes while the run goes on.
 pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &str) -> Inspected {
-    let extras = Extras {
+    let options = RunOptions {
         inspection: Some((command.to_owned(), at, node.to_owned())),
         from_beginning: true,
-        ..Extras::default()
+        ..RunOptions::default()
     };
-    let Ran { outcome, mut report, .. } = run_with(scenario, seed, &Detail::default(), extras);
+    let FinishedRun { outcome, mut report, .. } = run_with(scenario, seed, &Detail::default(), options);
     let (exit, output) = report.inspections.pop().unwrap_or_default();
     let problem = outcome.records.programs.and_then(|programs| programs.problems.into_iter().next());
-    let end = Span(Duration::from_micros(outcome.records.end.0));
+    let end = Span(outcome.records.end.time_since(START));
     let failure = problem.or_else(|| match exit {
         Some(Exit::Code(0)) => None,
         Some(exit) => Some(format!("it ended with {exit}")),
@@ -236,61 +257,187 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     Inspected { output, failure }
 }
 
-fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> Ran {
-    // A copy would show none of the events and system calls before its snapshot.
-    let shows_all = !detail.events.is_empty() || tracing::enabled!(tracing::Level::TRACE);
+/// Makes one run, from a snapshot of its start if that is possible and useful, and otherwise from its beginning.
+fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut options: RunOptions) -> FinishedRun {
+    let request = RunRequest { scenario, seed, detail };
     let start = starts::of(scenario, seed, detail);
-    let branches = !(extras.from_beginning || shows_all || keepers::budget() == Ok(0))
-        && (extras.keeps_any_start || starts::is_worth_keeping(&scenario.system, start));
-    let mut failure = keepers::failure(start).filter(|_| branches);
-    if branches && failure.is_none() {
-        let scenario = scenario.clone();
-        let detail = detail.clone();
-        let extras = extras.clone();
-        let ran = keepers::with_start(start, move |kept| {
-            let began = cpu_time::ThreadTime::now();
-            let mut ran = run_here(&scenario, seed, &detail, extras, kept);
-            ran.cost.supervisor_cpu = began.elapsed();
-            ran.cost.snapshots_memory = kept.snapshots.bytes();
-            ran
-        });
-        let Some(error) = ran.report.failed_copy else { return ran };
-        keepers::give_up(start, failure.insert(error));
+    let mut why_not_copied = None;
+    if should_use_snapshot(request, start, &options) {
+        // A deployment that the host has failed to copy is not tried again.
+        why_not_copied = snapshot_threads::failed_copy(start);
+        if why_not_copied.is_none() {
+            let finished = run_on_snapshot_thread(request, start, options.clone());
+            let Some(error) = finished.report.failed_copy else { return finished };
+            snapshot_threads::remember_failed_copy(start, &error);
+            why_not_copied = Some(error);
+        }
     }
-    let mut ran =
-        run_here(scenario, seed, detail, Extras { from_beginning: true, ..extras }, &mut Kept::default());
-    ran.outcome.records.programs.get_or_insert_default().not_copied = failure;
-    ran
+    options.from_beginning = true;
+    let mut finished = run_on_this_thread(request, options, &mut StartCache::default());
+    finished.outcome.records.programs.get_or_insert_default().not_copied = why_not_copied;
+    finished
 }
 
-/// A run begins again for each busy loop that counts its turns. Later runs know that loop from the start.
-fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras, kept: &mut Kept) -> Ran {
-    let _listed = super::stoppable::begin(scenario, seed);
-    let _masking = masking::begin(scenario);
+/// The run that the caller has asked for.
+#[derive(Clone, Copy)]
+struct RunRequest<'a> {
+    scenario: &'a Scenario,
+    seed: u64,
+    detail: &'a Detail,
+}
+
+fn should_use_snapshot(request: RunRequest<'_>, start: Start, options: &RunOptions) -> bool {
+    // A copy would show none of the events and system calls before its snapshot.
+    let must_show_start = !request.detail.events.is_empty() || tracing::enabled!(tracing::Level::TRACE);
+    if options.from_beginning || must_show_start || snapshot_threads::budget() == Ok(0) {
+        return false;
+    }
+    options.keeps_any_start || starts::is_worth_keeping(&request.scenario.system, start)
+}
+
+fn run_on_snapshot_thread(request: RunRequest<'_>, start: Start, options: RunOptions) -> FinishedRun {
+    // That thread outlives this call, so it needs copies.
+    let scenario = request.scenario.clone();
+    let detail = request.detail.clone();
+    let seed = request.seed;
+    snapshot_threads::with_start(start, move |cache| {
+        let thread_cpu = cpu_time::ThreadTime::now();
+        let request = RunRequest { scenario: &scenario, seed, detail: &detail };
+        let mut finished = run_on_this_thread(request, options, cache);
+        finished.cost.supervisor_cpu = thread_cpu.elapsed();
+        finished.cost.snapshots_memory = cache.snapshots.bytes();
+        finished
+    })
+}
+
+/// Makes the run, and begins it again whenever it finds a new busy loop that counts its turns. The next attempt knows that
+/// loop from the start.
+fn run_on_this_thread(
+    request: RunRequest<'_>,
+    mut options: RunOptions,
+    cache: &mut StartCache,
+) -> FinishedRun {
+    let _listed = super::stoppable::begin(request.scenario, request.seed);
+    let _masking = masking::begin(request.scenario);
     loop {
-        let mut ran = attempt(scenario, seed, detail, extras.clone(), kept);
+        let mut finished = attempt(request, &options, cache);
         // A run in which the host had trouble has stopped all runs, and must not become a result itself.
         super::activity::leave_if_stopped();
-        let Some(found) = ran.report.known_loop.take().filter(|found| found.is_new_among(&extras.busy_loops))
-        else {
-            let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
-            let programs = ran.outcome.records.programs.get_or_insert_default();
-            programs.busy_loops = places.collect();
-            programs.starts = starts::count(&scenario.system);
-            programs.not_copied = ran.report.not_copied.take();
-            crate::systems::servers::add_releases(&scenario.system, programs);
-            masking::apply(scenario, &mut ran.outcome);
-            ran.report.inspections.iter_mut().for_each(|(_, output)| *output = mask(output));
-            return ran;
-        };
-        extras.busy_loops.push(found);
+        if let Some(busy_loop) = finished.report.known_loop.take()
+            && busy_loop.is_new_among(&options.busy_loops)
+        {
+            options.busy_loops.push(busy_loop);
+            continue;
+        }
+        finished.complete_records(request.scenario);
+        finished.mask_passwords(request.scenario);
+        return finished;
     }
 }
 
-/// Returns the questions of the roll calls for programs outside containers.
+impl FinishedRun {
+    fn not_started(problem: String) -> FinishedRun {
+        let outcome = super::not_started(problem);
+        FinishedRun { outcome, report: Report::default(), cost: Cost::default(), injected: Vec::new() }
+    }
+
+    /// Adds the facts about the programs that only the last attempt needs.
+    fn complete_records(&mut self, scenario: &Scenario) {
+        let programs = self.outcome.records.programs.get_or_insert_default();
+        programs.busy_loops = self.report.slept_in.iter().map(KnownLoop::to_string).collect();
+        programs.starts = starts::count(&scenario.system);
+        programs.not_copied = self.report.not_copied.take();
+        crate::systems::servers::add_releases(&scenario.system, programs);
+    }
+
+    fn mask_passwords(&mut self, scenario: &Scenario) {
+        masking::apply(scenario, &mut self.outcome);
+        for (_, output) in &mut self.report.inspections {
+            *output = mask(output);
+        }
+    }
+}
+
+/// Makes one attempt at a run. If the programs cannot be started, the records say why.
+fn attempt(request: RunRequest<'_>, options: &RunOptions, cache: &mut StartCache) -> FinishedRun {
+    // The visitor gives the attempt the concrete type of the scenario's system.
+    struct Attempt<'a> {
+        request: RunRequest<'a>,
+        options: &'a RunOptions,
+        cache: &'a mut StartCache,
+    }
+    impl Visit for Attempt<'_> {
+        type Out = Result<FinishedRun, String>;
+        fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
+            start_and_drive(system, self.request, self.options, self.cache)
+        }
+    }
+    let system = request.scenario.system.with_usual_program();
+    system.visit(Attempt { request, options, cache }).unwrap_or_else(FinishedRun::not_started)
+}
+
+/// Finds the programs of a system, gets a world in which they have started, and drives that world through the scenario.
+fn start_and_drive<T: SystemUnderTest>(
+    system: &T,
+    request: RunRequest<'_>,
+    options: &RunOptions,
+    cache: &mut StartCache,
+) -> Result<FinishedRun, String> {
+    let RunRequest { scenario, seed, detail } = request;
+    let layout = layout_of(scenario, system, SIMULATED);
+    let RealPrograms { software, changes, mut deployment, findings, .. } = system.programs(&layout)?;
+    fit_to_scenario(&mut deployment, scenario, &layout);
+    options.add_to(&mut deployment, &layout)?;
+
+    let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
+    // The world begins with the seed of its start, which several runs share. The run's own seed applies from `branching.at`.
+    let settings = kernel_settings(scenario, &layout, starts::seed_of(&scenario.system, seed), detail);
+    let wire = system.wire_of(&layout);
+    let mut branching = branching_of(request, options)?;
+    if !options.from_beginning {
+        // The snapshot thread was chosen by the scenario, but the files that it names may have changed since.
+        branching.deployment = Some(format!("{software} {:?}", findings.borrow().digests));
+    }
+
+    // The start can find further passwords, and even its error must not show any.
+    findings.borrow().mask_passwords();
+    let world = cache.snapshots.start(layout, &settings, wire, deployment, &branching);
+    findings.borrow().mask_passwords();
+    masking::share(&mut cache.passwords);
+    let world = world.map_err(|error| error.to_string())?;
+
+    let mut finished = drive_to_end(world, setup, request, options);
+
+    // A run from a snapshot has skipped the discovery, so it reports the findings of the run that made the snapshot.
+    if !finished.report.is_from_snapshot {
+        cache.findings = findings.take();
+    }
+    let programs = finished.outcome.records.programs.get_or_insert_default();
+    programs.software = software + &cache.findings.software;
+    programs.changes = changes;
+    super::fingerprints::add_deployment(&mut programs.fingerprints, &cache.findings);
+    programs.disk_mode = scenario.disk.mode.name().to_owned();
+    Ok(finished)
+}
+
+/// Gives a deployment the scenario's values, disks and network, and its part of the recovery checks.
+fn fit_to_scenario<S: System>(deployment: &mut Deployment, scenario: &Scenario, layout: &Layout<S>) {
+    let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
+    deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
+    deployment.disk_mode = scenario.disk.mode;
+    deployment.mtu = scenario.network.mtu;
+    // Containers get their questions from the discovery.
+    if !scenario.system.runs_containers() {
+        let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
+        deployment.questions = questions_of(scenario, deployment, &port);
+        deployment.consoles = roll_call::consoles_for_programs(deployment, &port);
+    }
+}
+
+/// Returns the questions that recovery checks ask programs outside containers.
 fn questions_of(scenario: &Scenario, deployment: &Deployment, port: &dyn Fn(usize) -> u16) -> Vec<Question> {
     let mut questions = roll_call::questions_for_programs(deployment, port);
-    // No copy of a queue can be read, so a member that hangs in its start would count as whole.
+    // No copy of a queue can be read, so a member that hangs in its start would count as healthy.
     if matches!(scenario.workload, Workload::Queue(_)) {
         let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
         questions.extend(servers.map(|(node, _)| roll_call::takes_connections(*node, port(*node))));
@@ -298,63 +445,18 @@ fn questions_of(scenario: &Scenario, deployment: &Deployment, port: &dyn Fn(usiz
     questions
 }
 
-fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept: &mut Kept) -> Ran {
-    struct Go<'a>(&'a Scenario, u64, &'a Detail, Extras, &'a mut Kept);
-    impl Visit for Go<'_> {
-        type Out = Result<Ran, String>;
-        fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            let Go(scenario, seed, detail, extras, kept) = self;
-            let layout = layout_of(scenario, system, SIMULATED);
-            let RealPrograms { software, changes, mut deployment, findings, .. } =
-                system.programs(&layout)?;
-            let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
-            deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
-            deployment.disk_mode = scenario.disk.mode;
-            deployment.mtu = scenario.network.mtu;
-            if !scenario.system.runs_containers() {
-                let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
-                deployment.questions = questions_of(scenario, &deployment, &port);
-                deployment.consoles = roll_call::consoles_for_programs(&deployment, &port);
-            }
-            extras.add_to(&mut deployment, &layout)?;
-            let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
-            let settings =
-                kernel_settings(scenario, &layout, starts::seed_of(&scenario.system, seed), detail);
-            let wire = system.wire_of(&layout);
-            let mut branching = Branching::default();
-            branching.seed = seed;
-            branching.at = load_begins(scenario).0;
-            branching.bytes_max = keepers::budget()? / keepers::IDLE_KEEPERS_MAX as u64;
-            branching.shares_first_fault = starts::shares_first_fault(scenario);
-            branching.reuse = extras.reuse;
-            // The keeper was chosen by the scenario, but the files that it names may have changed since.
-            branching.deployment =
-                (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));
-            findings.borrow().mask_passwords();
-            let world = kept.snapshots.start(layout, &settings, wire, deployment, &branching);
-            findings.borrow().mask_passwords();
-            masking::share(&mut kept.passwords);
-            let world = world.map_err(|error| error.to_string())?;
-            let mut ran = complete(world, (scenario, setup, seed), detail, &extras);
-            if !ran.report.is_from_snapshot {
-                kept.findings = findings.take();
-            }
-            let programs = ran.outcome.records.programs.get_or_insert_default();
-            programs.software = software + &kept.findings.software;
-            programs.changes = changes;
-            super::fingerprints::add_deployment(&mut programs.fingerprints, &kept.findings);
-            programs.disk_mode = scenario.disk.mode.name().to_owned();
-            Ok(ran)
-        }
-    }
-    let system = scenario.system.with_usual_program();
-    system.visit(Go(scenario, seed, detail, extras, kept)).unwrap_or_else(|problem| {
-        let outcome = super::not_started(problem);
-        Ran { outcome, report: Report::default(), cost: Cost::default(), injected: Vec::new() }
-    })
+/// Says where the run leaves the start that it shares with other seeds, and how much memory the snapshots may take.
+fn branching_of(request: RunRequest<'_>, options: &RunOptions) -> Result<Branching, String> {
+    let mut branching = Branching::default();
+    branching.seed = request.seed;
+    branching.at = load_begins(request.scenario).0;
+    branching.bytes_max = snapshot_threads::budget()? / snapshot_threads::IDLE_THREADS_MAX as u64;
+    branching.shares_first_fault = starts::shares_first_fault(request.scenario);
+    branching.reuse = options.reuse;
+    Ok(branching)
 }
 
-impl Extras {
+impl RunOptions {
     fn add_to<S: System>(&self, deployment: &mut Deployment, layout: &Layout<S>) -> Result<(), String> {
         deployment.without_fast_path = self.without_fast_path;
         deployment.known_loops = self.busy_loops.clone();
@@ -374,31 +476,41 @@ impl Extras {
 /// Drives a started world to its end.
 pub(super) fn outcome_of(
     world: Box<dyn ProgramWorld>,
-    run: (&Scenario, Setup<'_>, u64),
-    detail: &Detail,
-) -> Outcome {
-    complete(world, run, detail, &Extras::default()).outcome
-}
-
-fn complete(
-    mut world: Box<dyn ProgramWorld + '_>,
     (scenario, setup, seed): (&Scenario, Setup<'_>, u64),
     detail: &Detail,
-    extras: &Extras,
-) -> Ran {
+) -> Outcome {
+    drive_to_end(world, setup, RunRequest { scenario, seed, detail }, &RunOptions::default()).outcome
+}
+
+/// Lets the harness drive a started world, ends its programs, and collects the records and the cost.
+fn drive_to_end(
+    mut world: Box<dyn ProgramWorld + '_>,
+    setup: Setup<'_>,
+    request: RunRequest<'_>,
+    options: &RunOptions,
+) -> FinishedRun {
+    let RunRequest { scenario, seed, detail } = request;
     if !detail.events.is_empty() {
         world.keep_events(detail.events.clone());
     }
-    extras.until.into_iter().for_each(|at| crate::run::end_at(&mut *world, SimTime(at.micros())));
+    if let Some(until) = options.until {
+        crate::run::end_at(&mut *world, moment(until));
+    }
     let (mut records, injected) = drive_with_plans(scenario, setup, &mut *world, seed);
+
     let report = world.report();
     // Nobody can look into real programs, and an empty truth would be taken for a loss of all data.
     records.truth = None;
-    records.programs.insert(programs_in(&report)).witnessed =
-        (!scenario.probe.evidence.is_empty()).then(|| report.witnessed.clone());
+    let mut programs = programs_in(&report);
+    if !scenario.probe.evidence.is_empty() {
+        programs.witnessed = Some(report.witnessed.clone());
+    }
+    records.programs = Some(programs);
     let trace = world.trace().expect("the world of programs traces");
     let outcome = Outcome { records, trace, events: world.kept_events(), starved: None };
-    let programs_memory = if extras.measures_memory { world.memory() } else { 0 };
+
+    // The memory is known only while the programs run, and their CPU time only after they have exited.
+    let programs_memory = if options.measures_memory { world.memory() } else { 0 };
     world.end_programs();
     let usage = world.report().usage;
     let cost = Cost {
@@ -408,13 +520,13 @@ fn complete(
         fast_calls: usage.fast_calls,
         servers_user: usage.servers_user,
         clients_user: usage.clients_user,
-
         is_from_snapshot: report.is_from_snapshot,
         ..Cost::default()
     };
-    Ran { outcome, report, cost, injected }
+    FinishedRun { outcome, report, cost, injected }
 }
 
+/// Converts the world's report into the form that the records store.
 fn programs_in(report: &Report) -> Programs {
     let mut programs = Programs::default();
     programs.problems = report.problems.clone();
@@ -432,7 +544,7 @@ fn programs_in(report: &Report) -> Programs {
     for found in &report.crashes {
         let mut crash = Crash::default();
         crash.node = found.node.clone();
-        crash.at = SimTime(found.at.as_micros() as u64);
+        crash.at = START.later_by(found.at);
         crash.how = found.exit.to_string();
         crash.last_lines = found.last_lines.clone();
         programs.crashes.push(crash);

@@ -13,8 +13,8 @@ pub(crate) mod fingerprints;
 pub mod images;
 #[doc(hidden)]
 pub mod installation;
-mod keepers;
 mod masking;
+mod snapshot_threads;
 mod starts;
 pub(crate) mod stoppable;
 mod support;
@@ -23,9 +23,9 @@ pub mod turmoil;
 
 pub use choose::Backend;
 #[doc(hidden)]
-pub use support::Unsupported;
-#[doc(hidden)]
 pub use firedrill_binary::{activity, file_fingerprint, host};
+#[doc(hidden)]
+pub use support::Unsupported;
 
 use crate::run::Outcome;
 use crate::trace::TraceHash;

@@ -22,7 +22,10 @@ pub(super) fn count(system: &SystemConfig) -> u32 {
 
 /// The seed of a run's start. Consecutive seeds take turns.
 pub(crate) fn seed_of(system: &SystemConfig, seed: u64) -> u64 {
-    seed.wrapping_sub(1).checked_rem(count(system).into()).map_or(seed, |turn| turn + 1)
+    match count(system) {
+        0 => seed,
+        starts => seed.wrapping_sub(1) % u64::from(starts) + 1,
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,13 +35,15 @@ pub(super) struct Start {
     pub(super) seed: u64,
 }
 
+/// Returns the start of a run. Runs with equal starts can continue from the same snapshot.
 pub(super) fn of(scenario: &Scenario, seed: u64, detail: &Detail) -> Start {
     let Scenario { system, network, zones, disk, timer_lateness, .. } = scenario;
     let described = serde_json::json!([system, network, zones, disk, timer_lateness]).to_string();
     // The variables decide which programs are found, and fill in Compose files.
     let variables: Vec<_> = std::env::vars_os().collect();
     let notes = detail.notes || crate::scenario::logs::are_read(scenario);
-    let parts = (described, (count(system) == 0).then_some(seed), notes, detail.messages, variables);
+    let unshared_seed = (count(system) == 0).then_some(seed);
+    let parts = (described, unshared_seed, notes, detail.messages, variables);
     Start { deployment: StableHasher::digest(&parts), seed: seed_of(system, seed) }
 }
 
@@ -64,12 +69,14 @@ pub(crate) fn first_fault(scenario: &Scenario) -> u64 {
     StableHasher::digest(&serde_json::json!([scenario.system, scenario.faults.first()]).to_string())
 }
 
+/// Announces the scenarios of a campaign, for [`shares_first_fault`].
 pub(crate) fn expect_runs_of<'a>(scenarios: impl Iterator<Item = &'a Scenario>) {
     *FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner) = scenarios.map(first_fault).collect();
 }
 
+/// Whether another scenario of the campaign has the same first fault, so that a snapshot at its end is of use.
 pub(super) fn shares_first_fault(scenario: &Scenario) -> bool {
     let own = first_fault(scenario);
     let all = FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner);
-    all.iter().filter(|it| **it == own).count() > 1
+    all.iter().filter(|other| **other == own).count() > 1
 }

@@ -1,6 +1,7 @@
 //! Lists runs of real programs in [`activity`], and lets an interrupt stop those that run in real time.
 
 use super::activity::{self, Activity, Phase};
+use crate::run::time::{Moment, START};
 use crate::scenario::Scenario;
 use crate::trace::TraceHash;
 use crate::world::{Action, FaultId, Happening, Traffic, World};
@@ -9,7 +10,7 @@ use firedrill_protocols::contract::{BackupEvidence, Inspection, Op, RequestId, U
 use std::time::Duration;
 
 /// A world in real time looks for an interrupt this often, even while nothing happens in it.
-const TICK_MICROS: u64 = 200_000;
+const TICK_EVERY: Duration = Duration::from_millis(200);
 /// Neither the harness nor a world uses this tag for an alarm.
 const TICK: u64 = 1 << 61;
 
@@ -25,7 +26,7 @@ pub(super) struct Stoppable<'a>(&'a mut dyn World);
 impl<'a> Stoppable<'a> {
     pub(super) fn new(world: &'a mut dyn World) -> Self {
         activity::enter(Phase::Running);
-        world.alarm(SimTime(world.now().0 + TICK_MICROS), TICK);
+        world.alarm(world.now().later_by(TICK_EVERY), TICK);
         Stoppable(world)
     }
 }
@@ -37,10 +38,10 @@ impl World for Stoppable<'_> {
             if !self.0.advance(happenings) {
                 return false;
             }
-            let now = self.0.now().0;
-            activity::reach(Duration::from_micros(now));
+            let now = self.0.now();
+            activity::reach(now.time_since(START));
             if happenings.pop_if(|last| matches!(last, Happening::Alarm(TICK))).is_some() {
-                self.0.alarm(SimTime(now + TICK_MICROS), TICK);
+                self.0.alarm(now.later_by(TICK_EVERY), TICK);
             }
         }
         true

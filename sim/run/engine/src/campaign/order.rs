@@ -1,111 +1,187 @@
 //! Decides the order of a campaign's runs: one seed of every scenario first, and then the others with as few starts as possible.
+//!
+//! A *start* is the start-up of a deployment's real programs. Several seeds share one, and their runs continue from its snapshot.
+//! A start is named by its own seed.
 
 use super::{Job, Task};
 use crate::backends::{Backend, binary};
 use firedrill_checkers::CompactSort;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
-/// The standard drills that deployments and applications have failed most often. The order is a judgement, and changes no result.
-const FAIL_MOST: [&str; 10] = [
-    "long-cut",
-    "process-killed",
-    "machine-lost",
-    "volume-lost",
-    "all-restart",
-    "frozen",
-    "planned-restart",
-    "switchover",
-    "primary-read-only",
-    "primary-silent",
-];
+/// The place of a task in a campaign. The variants are in the order in which they run.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum TaskOrder {
+    FirstSeed {
+        job: JobOrder,
+    },
+    /// Models have no starts, so these tasks keep their order.
+    LaterSeedOfModel,
+    LaterSeedOfPrograms {
+        start: u64,
+        seed: u64,
+        job: JobOrder,
+    },
+}
 
-/// Moves the first seed of each job to the front.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct JobOrder {
+    /// The best priority among the jobs with the same first fault.
+    group: Priority,
+    own: Priority,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Priority {
+    rank: usize,
+    /// Jobs of equal rank keep the order of the command line.
+    job: usize,
+}
+
+/// Moves the first seed of each job to the front, and sorts the other runs of real programs by their start.
+/// `failure_rank` says how likely a job is to fail. Rank 0 runs first, and jobs without a rank run last.
 #[doc(hidden)]
-pub fn breadth_first(jobs: &[Job], tasks: &mut [Task]) {
-    let rank = |job: &Job| {
-        let name = job.loaded.scenario.name.rsplit('/').next();
-        FAIL_MOST.iter().position(|it| Some(*it) == name).unwrap_or(FAIL_MOST.len())
-    };
-    let own = Vec::from_iter(jobs.iter().map(rank).zip(0..));
-    let is_real = |job: usize| jobs[job].backend == Backend::Binary;
-    // Drills with the same first fault follow each other, because a run shares most with the one before it.
-    let faults = Vec::from_iter(
-        (0..jobs.len()).map(|at| is_real(at).then(|| binary::first_fault(&jobs[at].loaded.scenario))),
-    );
-    let leader = |at: usize| {
-        let alike =
-            (0..jobs.len()).filter(|other| *other == at || is_real(at) && faults[*other] == faults[at]);
-        alike.map(|other| own[other]).min()
-    };
-    let places: Vec<(_, (usize, usize))> = (0..jobs.len()).map(|at| (leader(at), own[at])).collect();
-    let is_first = |task: &Task| jobs[task.job].seeds.first() == Some(&task.seed);
-    let by_start = |task: &Task| (start_of(jobs, task), task.seed);
-    tasks.compact_sort_by_key(|task| match (is_first(task), is_real(task.job)) {
-        (true, _) => (false, None, Some(&places[task.job])),
-        (false, true) => (true, Some(by_start(task)), Some(&places[task.job])),
-        (false, false) => (true, None, None),
+pub fn breadth_first(jobs: &[Job], tasks: &mut [Task], failure_rank: &dyn Fn(&Job) -> Option<usize>) {
+    let job_orders = order_jobs(jobs, failure_rank);
+    tasks.compact_sort_by_key(|task| {
+        let job = job_orders[task.job];
+        if jobs[task.job].seeds.first() == Some(&task.seed) {
+            TaskOrder::FirstSeed { job }
+        } else if jobs[task.job].backend == Backend::Binary {
+            TaskOrder::LaterSeedOfPrograms { start: start_of(jobs, task), seed: task.seed, job }
+        } else {
+            TaskOrder::LaterSeedOfModel
+        }
     });
+}
+
+/// Drills with the same first fault follow each other, because a run shares most with the one before it.
+fn order_jobs(jobs: &[Job], failure_rank: &dyn Fn(&Job) -> Option<usize>) -> Vec<JobOrder> {
+    let mut priorities = Vec::new();
+    let mut best_by_first_fault = BTreeMap::<u64, Priority>::new();
+    for (index, job) in jobs.iter().enumerate() {
+        let own = Priority { rank: failure_rank(job).unwrap_or(usize::MAX), job: index };
+        // Models share nothing between runs, so they belong to no group.
+        let first_fault = (job.backend == Backend::Binary).then(|| binary::first_fault(&job.loaded.scenario));
+        if let Some(first_fault) = first_fault {
+            let best = best_by_first_fault.entry(first_fault).or_insert(own);
+            *best = own.min(*best);
+        }
+        priorities.push((own, first_fault));
+    }
+    let with_group = |(own, first_fault): (Priority, Option<u64>)| JobOrder {
+        group: first_fault.map_or(own, |first_fault| best_by_first_fault[&first_fault]),
+        own,
+    };
+    priorities.into_iter().map(with_group).collect()
 }
 
 fn start_of(jobs: &[Job], task: &Task) -> u64 {
     binary::seed_of_start(&jobs[task.job].loaded.scenario.system, task.seed)
 }
 
-/// Hands out the tasks of real programs. Every thread needs a start of its own, so it pays to give each another seed.
-pub(super) struct Queue {
-    /// The seed of each task's start.
+/// Hands out the tasks of real programs. Two threads cannot use one snapshot at the same time, so each thread gets a start
+/// of its own if possible, and stays with it.
+pub(super) struct StartQueue {
+    /// The start of each task.
     starts: Vec<u64>,
-    /// The tasks that must begin in their order.
-    first: std::ops::Range<usize>,
-    groups: BTreeMap<u64, Group>,
+    /// The remaining tasks of those that must begin in their order, whatever their start is.
+    in_order: Range<usize>,
+    /// The starts that have tasks which have not begun.
+    needed: BTreeMap<u64, NeededStart>,
 }
 
 #[derive(Default)]
-struct Group {
-    later: VecDeque<usize>,
-    not_begun: usize,
+struct NeededStart {
+    /// Its tasks that have not begun, without those that are handed out in order.
+    free_tasks: VecDeque<usize>,
+    /// The number of all its tasks that have not begun.
+    tasks_left: usize,
+    /// The number of threads whose present task has this start.
     threads: usize,
 }
 
-impl Queue {
-    /// Returns `None` for models, which have no starts.
-    pub(super) fn of(jobs: &[Job], tasks: &[Task], first: usize) -> Option<Queue> {
-        jobs.iter().all(|job| job.backend == Backend::Binary).then(|| {
-            binary::expect_runs_of(jobs.iter().map(|job| &job.loaded.scenario));
-            Queue::new(tasks.iter().map(|task| start_of(jobs, task)).collect(), first)
-        })
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Assignment {
+    pub(super) task: usize,
+    /// The start of the thread's previous task, if no task that is still to begin needs its snapshots.
+    pub(super) finished_start: Option<u64>,
+}
+
+impl StartQueue {
+    /// The first `in_order` tasks begin in their order. Returns `None` if any job runs a model, which has no starts.
+    pub(super) fn of(jobs: &[Job], tasks: &[Task], in_order: usize) -> Option<StartQueue> {
+        if jobs.iter().any(|job| job.backend != Backend::Binary) {
+            return None;
+        }
+        binary::expect_runs_of(jobs.iter().map(|job| &job.loaded.scenario));
+        Some(StartQueue::new(tasks.iter().map(|task| start_of(jobs, task)).collect(), in_order))
     }
 
-    fn new(starts: Vec<u64>, first: usize) -> Queue {
-        let mut groups = BTreeMap::<u64, Group>::new();
-        for (at, start) in starts.iter().enumerate() {
-            let group = groups.entry(*start).or_default();
-            group.not_begun += 1;
-            group.later.extend((at >= first).then_some(at));
+    fn new(starts: Vec<u64>, in_order: usize) -> StartQueue {
+        assert!(in_order <= starts.len(), "only tasks that exist can begin in order");
+        let mut needed = BTreeMap::<u64, NeededStart>::new();
+        for (task, start) in starts.iter().enumerate() {
+            let start = needed.entry(*start).or_default();
+            start.tasks_left += 1;
+            if task >= in_order {
+                start.free_tasks.push_back(task);
+            }
         }
-        Queue { starts, first: 0..first, groups }
+        StartQueue { starts, in_order: 0..in_order, needed }
     }
 
-    /// Returns the task for a thread that has done `last`, and the start that it leaves if no other task needs that.
-    pub(super) fn next(&mut self, last: Option<usize>) -> Option<(usize, Option<u64>)> {
-        let own = last.map(|at| self.starts[at]);
-        if let Some(group) = own.and_then(|own| self.groups.get_mut(&own)) {
-            group.threads -= 1;
+    /// Returns the next task for a thread that has just completed the task `previous`, or `None` if all tasks have begun.
+    pub(super) fn next(&mut self, previous: Option<usize>) -> Option<Assignment> {
+        // The thread leaves its start. It prefers that start again if tasks still need it.
+        let mut preferred_start = None;
+        let mut finished_start = None;
+        if let Some(previous) = previous {
+            let start = self.starts[previous];
+            if let Some(needed) = self.needed.get_mut(&start) {
+                assert!(needed.threads > 0, "a thread is counted from the beginning of its task");
+                needed.threads -= 1;
+                preferred_start = Some(start);
+            } else {
+                finished_start = Some(start);
+            }
         }
-        let finished = own.filter(|own| !self.groups.contains_key(own));
-        let at = self.first.next().or_else(|| {
-            let free = || self.groups.iter().find(|(_, it)| it.threads == 0);
-            let longest = || self.groups.iter().max_by_key(|(_, it)| it.later.len() / it.threads);
-            let start = own.filter(|_| finished.is_none()).or_else(|| Some(*free().or_else(longest)?.0))?;
-            self.groups.get_mut(&start)?.later.pop_front()
-        })?;
-        let group = self.groups.get_mut(&self.starts[at])?;
-        group.threads += 1;
-        group.not_begun -= 1;
-        if group.not_begun == 0 {
-            self.groups.remove(&self.starts[at]);
+
+        let task = match self.in_order.next() {
+            Some(task) => task,
+            None => {
+                let start = preferred_start.or_else(|| self.start_most_in_need())?;
+                self.take_free_task(start)
+            }
+        };
+        self.begin(task);
+        Some(Assignment { task, finished_start })
+    }
+
+    /// Returns a start without a thread, or else the one with the most tasks for each of its threads.
+    fn start_most_in_need(&self) -> Option<u64> {
+        if let Some((start, _)) = self.needed.iter().find(|(_, needed)| needed.threads == 0) {
+            return Some(*start);
         }
-        Some((at, finished))
+        let (start, _) =
+            self.needed.iter().max_by_key(|(_, needed)| needed.free_tasks.len() / needed.threads)?;
+        Some(*start)
+    }
+
+    fn take_free_task(&mut self, start: u64) -> usize {
+        let needed = self.needed.get_mut(&start).expect("only a needed start is chosen");
+        assert_eq!(needed.free_tasks.len(), needed.tasks_left, "all tasks that have an order have begun");
+        needed.free_tasks.pop_front().expect("a start without tasks is removed")
+    }
+
+    fn begin(&mut self, task: usize) {
+        let start = self.starts[task];
+        let needed = self.needed.get_mut(&start).expect("a start stays until its last task begins");
+        needed.threads += 1;
+        needed.tasks_left -= 1;
+        if needed.tasks_left == 0 {
+            self.needed.remove(&start);
+        }
     }
 }
 
@@ -115,15 +191,41 @@ mod tests {
 
     #[test]
     fn after_the_first_pass_each_thread_takes_a_start_of_its_own_and_then_helps_another() {
-        let mut queue = Queue::new(vec![1, 1, 2, 2, 2, 2, 3, 3], 2);
+        let mut queue = StartQueue::new(vec![1, 1, 2, 2, 2, 2, 3, 3], 2);
         let mut last = [None; 2];
         let taken = [0, 1, 0, 1, 1, 0, 1, 0, 0].map(|thread| {
             let next = queue.next(last[thread]);
-            last[thread] = next.map(|(at, _)| at);
-            next
+            last[thread] = next.map(|next| next.task);
+            next.map(|next| (next.task, next.finished_start))
         });
         let expected =
             [(0, None), (1, None), (2, Some(1)), (6, Some(1)), (7, None), (3, None), (4, Some(3)), (5, None)];
         assert_eq!((&taken[..8], taken[8]), (&expected.map(Some)[..], None));
+    }
+
+    /// Orders two seeds of three jobs, of which `b` and `c` have a rank, and `a` and `c` the same first fault.
+    fn ordered(backend: Backend) -> Vec<String> {
+        let job = |(name, at): (&str, &str)| {
+            let crash = serde_json::json!({"crash": {"target": "primary", "at": at}});
+            let text = serde_json::json!({"name": name, "system": {"sentinel": {}}, "faults": [crash]});
+            let loaded = crate::scenario::load_text(&text.to_string(), name).expect("the scenario is valid");
+            Job { loaded, seeds: vec![1, 2], own_seeds: true, backend }
+        };
+        let jobs = [("a", "20s"), ("b", "21s"), ("c", "20s")].map(job);
+        let mut tasks: Vec<Task> = (0..3).flat_map(|job| [1, 2].map(|seed| Task { job, seed })).collect();
+        breadth_first(&jobs, &mut tasks, &|job| {
+            ["c", "b"].iter().position(|name| *name == job.loaded.scenario.name)
+        });
+        tasks.iter().map(|task| format!("{}{}", jobs[task.job].loaded.scenario.name, task.seed)).collect()
+    }
+
+    #[test]
+    fn first_seeds_run_in_the_order_of_their_ranks() {
+        assert_eq!(ordered(Backend::Kernel), ["c1", "b1", "a1", "a2", "b2", "c2"]);
+    }
+
+    #[test]
+    fn real_programs_with_the_same_first_fault_follow_each_other() {
+        assert_eq!(ordered(Backend::Binary), ["c1", "a1", "b1", "c2", "a2", "b2"]);
     }
 }

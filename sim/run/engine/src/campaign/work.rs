@@ -1,6 +1,6 @@
 //! Runs tasks on worker threads, which take them from one queue and send the results back to the calling thread.
 
-use super::order::Queue;
+use super::order::StartQueue;
 use super::{Job, lines_of, replay_command};
 use crate::backends::activity;
 use crate::run::beginning;
@@ -59,29 +59,49 @@ pub fn execute(
     make: &(dyn Fn(&Job, u64) -> RunLine + Sync),
     progress: &mut dyn Progress,
 ) -> std::io::Result<()> {
-    let one = |tasks: &[Task], done: &mut Done<'_>| {
-        done(make(&jobs[tasks[0].job], tasks[0].seed));
-    };
-    let work = Work { jobs, tasks, together: &|_| 1, make: &one, queue: None };
-    work.execute(threads, interrupt, progress)
+    execute_singly(jobs, tasks, Schedule::in_order(&|_| 1), threads, interrupt, make, progress)
 }
 
-/// Works as [`execute`]. After the `first` tasks, each thread stays with one start of the real programs for as long as it can.
+/// Works as [`execute`], but avoids repeating the start-up of real programs. The first `in_order` tasks begin in their order.
+/// After those, each thread takes the tasks that continue from the same start for as long as there are any.
 ///
 /// # Errors
 /// Fails if `progress` cannot store a result.
 #[doc(hidden)]
 pub fn execute_by_start(
     jobs: &[Job],
-    (tasks, first): (&[Task], usize),
+    tasks: &[Task],
+    in_order: usize,
     threads: usize,
     interrupt: &Interrupt,
     make: &(dyn Fn(&Job, u64) -> RunLine + Sync),
     progress: &mut dyn Progress,
 ) -> std::io::Result<()> {
-    let one = |tasks: &[Task], done: &mut Done<'_>| _ = done(make(&jobs[tasks[0].job], tasks[0].seed));
-    let queue = Queue::of(jobs, tasks, if progress.in_order() { tasks.len() } else { first }).map(Mutex::new);
-    Work { jobs, tasks, together: &|_| 1, make: &one, queue }.execute(threads, interrupt, progress)
+    // If the results must arrive in order, a task that begins early would only wait for those before it.
+    let in_order = if progress.in_order() { tasks.len() } else { in_order };
+    let schedule = match StartQueue::of(jobs, tasks, in_order) {
+        Some(queue) => Schedule::ByStart(Mutex::new(queue)),
+        None => Schedule::in_order(&|_| 1),
+    };
+    execute_singly(jobs, tasks, schedule, threads, interrupt, make, progress)
+}
+
+/// Executes the tasks of a schedule whose batches have one task each.
+fn execute_singly(
+    jobs: &[Job],
+    tasks: &[Task],
+    schedule: Schedule<'_>,
+    threads: usize,
+    interrupt: &Interrupt,
+    make: &(dyn Fn(&Job, u64) -> RunLine + Sync),
+    progress: &mut dyn Progress,
+) -> std::io::Result<()> {
+    let run_batch = |batch: &[Task], report: &mut Report<'_>| {
+        debug_assert_eq!(batch.len(), 1);
+        let Task { job, seed } = batch[0];
+        report(make(&jobs[job], seed));
+    };
+    Pool::new(jobs, tasks, &schedule, &run_batch, interrupt).execute(threads, progress)
 }
 
 /// Executes tasks whose runs on the kernel may be identical until the first fault. Consecutive tasks with the same
@@ -97,18 +117,19 @@ pub fn execute_alike(
     progress: &mut dyn Progress,
 ) -> std::io::Result<()> {
     let beginnings = beginnings(jobs);
-    // Limit the size of a group, so that every thread gets work even if all runs share a prefix.
-    let share = tasks.len().div_ceil(threads.max(1)).max(1);
-    let together = |tasks: &[Task]| {
-        let alike =
-            |task: &&Task| task.seed == tasks[0].seed && beginnings[task.job] == beginnings[tasks[0].job];
-        tasks.iter().take(share).take_while(alike).count()
+    // Limit the size of a batch, so that every thread gets work even if all runs share a prefix.
+    let batch_max = tasks.len().div_ceil(threads.max(1)).max(1);
+    let batch_size = |left: &[Task]| {
+        let first = left[0];
+        let is_alike =
+            |task: &&Task| task.seed == first.seed && beginnings[task.job] == beginnings[first.job];
+        left.iter().take(batch_max).take_while(is_alike).count()
     };
-    let make = |tasks: &[Task], done: &mut Done<'_>| {
-        let group: Vec<&Job> = tasks.iter().map(|task| &jobs[task.job]).collect();
-        lines_of(&group, tasks[0].seed, done);
+    let run_batch = |batch: &[Task], report: &mut Report<'_>| {
+        let jobs_of_batch: Vec<&Job> = batch.iter().map(|task| &jobs[task.job]).collect();
+        lines_of(&jobs_of_batch, batch[0].seed, report);
     };
-    Work { jobs, tasks, together: &together, make: &make, queue: None }.execute(threads, interrupt, progress)
+    Pool::new(jobs, tasks, &Schedule::in_order(&batch_size), &run_batch, interrupt).execute(threads, progress)
 }
 
 /// Returns a group number for each job. Jobs have the same number if their runs are identical until the first fault.
@@ -118,87 +139,130 @@ pub fn beginnings(jobs: &[Job]) -> Vec<usize> {
     jobs.iter().enumerate().map(number).collect()
 }
 
-/// A callback that takes the line of a run and returns whether to continue.
-type Done<'a> = dyn FnMut(RunLine) -> bool + 'a;
+/// Takes the line of a run, and returns whether to continue.
+type Report<'a> = dyn FnMut(RunLine) -> bool + 'a;
 
-/// A function that executes some tasks and passes on each line as soon as it is ready.
-type Make<'a> = dyn Fn(&[Task], &mut Done<'_>) + Sync + 'a;
+/// Executes consecutive tasks, and reports each line as soon as it is ready.
+type RunBatch<'a> = dyn Fn(&[Task], &mut Report<'_>) + Sync + 'a;
 
-/// The tasks of the workers, and the functions that execute them.
-struct Work<'a> {
-    jobs: &'a [Job],
-    tasks: &'a [Task],
-    /// Returns how many tasks from the front of the slice one worker takes as a group.
-    together: &'a (dyn Fn(&[Task]) -> usize + Sync),
-    make: &'a Make<'a>,
-    /// Chooses the tasks, unless they are taken in their order.
-    queue: Option<Mutex<Queue>>,
+/// Returns how many tasks from the front of the slice one worker takes at once.
+type BatchSize<'a> = dyn Fn(&[Task]) -> usize + Sync + 'a;
+
+/// The line of a run, with the index of its task.
+type TaskResult = (usize, RunLine);
+
+/// Workers wait when this many results are unread, so that a slow disk cannot fill the memory.
+const UNREAD_RESULTS_MAX: usize = 256;
+
+/// Decides which tasks a worker takes next.
+enum Schedule<'a> {
+    InOrder { next_task: Mutex<usize>, batch_size: &'a BatchSize<'a> },
+    ByStart(Mutex<StartQueue>),
 }
 
-impl Work<'_> {
-    fn execute(
-        &self,
-        threads: usize,
-        interrupt: &Interrupt,
-        progress: &mut dyn Progress,
-    ) -> std::io::Result<()> {
-        let tasks = self.tasks;
-        let next = Mutex::new(0);
-        let stop = AtomicBool::new(false);
-        let (sender, results) = mpsc::sync_channel::<(usize, RunLine)>(256);
-        std::thread::scope(|scope| {
-            for _ in 0..threads.clamp(1, tasks.len().max(1)) {
-                let sender = sender.clone();
-                let next = &next;
-                let stop = &stop;
-                scope.spawn(move || {
-                    let mut last = None;
-                    while !interrupt.load(Ordering::Relaxed) && !stop.load(Ordering::Relaxed) {
-                        let Some(group) = self.next(next, last) else { return };
-                        last = Some(group.start);
-                        let mut at = group.start;
-                        let mut send = |line| {
-                            // After an error the receiver is gone, and `stop` is set.
-                            let _ = sender.send((at, line));
-                            at += 1;
-                            !interrupt.load(Ordering::Relaxed) && !stop.load(Ordering::Relaxed)
-                        };
-                        let made = catch_unwind(AssertUnwindSafe(|| (self.make)(&tasks[group], &mut send)));
-                        if let Err(panic) = made {
-                            if activity::is_stop(&*panic) {
-                                return;
-                            }
-                            let Task { job, seed } = tasks[at];
-                            eprintln!(
-                                "internal error; reproduce it with: {}",
-                                replay_command(&self.jobs[job], seed)
-                            );
-                            resume_unwind(panic);
-                        }
-                    }
-                });
+impl<'a> Schedule<'a> {
+    fn in_order(batch_size: &'a BatchSize<'a>) -> Self {
+        Schedule::InOrder { next_task: Mutex::new(0), batch_size }
+    }
+
+    /// Returns the indices of the next tasks for a worker whose last batch began with the task `previous`.
+    fn next_batch(&self, tasks: &[Task], previous: Option<usize>) -> Option<Range<usize>> {
+        const NOT_POISONED: &str = "no worker fails while it takes tasks";
+        match self {
+            Schedule::InOrder { next_task, batch_size } => {
+                let mut next_task = next_task.lock().expect(NOT_POISONED);
+                let first = *next_task;
+                if first == tasks.len() {
+                    return None;
+                }
+                *next_task += batch_size(&tasks[first..]);
+                debug_assert!(
+                    first < *next_task && *next_task <= tasks.len(),
+                    "a batch has some of the tasks left"
+                );
+                Some(first..*next_task)
             }
+            Schedule::ByStart(queue) => {
+                let assignment = queue.lock().expect(NOT_POISONED).next(previous)?;
+                // This waits for processes to exit, so it happens outside the lock.
+                if let Some(start) = assignment.finished_start {
+                    crate::backends::binary::drop_start(start);
+                }
+                Some(assignment.task..assignment.task + 1)
+            }
+        }
+    }
+}
+
+/// Everything that the worker threads share.
+struct Pool<'a> {
+    jobs: &'a [Job],
+    tasks: &'a [Task],
+    schedule: &'a Schedule<'a>,
+    run_batch: &'a RunBatch<'a>,
+    interrupt: &'a Interrupt,
+    /// Set when the calling thread takes no more results.
+    is_closed: AtomicBool,
+}
+
+impl<'a> Pool<'a> {
+    fn new(
+        jobs: &'a [Job],
+        tasks: &'a [Task],
+        schedule: &'a Schedule<'a>,
+        run_batch: &'a RunBatch<'a>,
+        interrupt: &'a Interrupt,
+    ) -> Self {
+        Pool { jobs, tasks, schedule, run_batch, interrupt, is_closed: AtomicBool::new(false) }
+    }
+
+    /// Starts the workers, and passes their results to `progress` on the calling thread.
+    fn execute(&self, threads: usize, progress: &mut dyn Progress) -> std::io::Result<()> {
+        let (sender, results) = mpsc::sync_channel(UNREAD_RESULTS_MAX);
+        std::thread::scope(|scope| {
+            for _ in 0..threads.min(self.tasks.len()).max(1) {
+                let sender = sender.clone();
+                scope.spawn(move || self.work(&sender));
+            }
+            // The results end when the last worker drops its sender.
             drop(sender);
-            let ended = deliver(tasks, &results, &stop, progress);
-            stop.store(true, Ordering::Relaxed);
+            let delivered = deliver(self.tasks, &results, progress);
+            self.is_closed.store(true, Ordering::Relaxed);
             // Dropping the receiver unblocks the workers that wait for room in the channel.
             drop(results);
-            ended
+            delivered
         })
     }
 
-    /// Takes the next group of tasks from the queue, for a worker that has just done the task `last`.
-    fn next(&self, next: &Mutex<usize>, last: Option<usize>) -> Option<Range<usize>> {
-        if let Some(queue) = &self.queue {
-            let (at, finished) = queue.lock().expect("no worker fails while it takes tasks").next(last)?;
-            finished.into_iter().for_each(crate::backends::binary::drop_start);
-            return Some(at..at + 1);
+    fn should_continue(&self) -> bool {
+        !self.interrupt.load(Ordering::Relaxed) && !self.is_closed.load(Ordering::Relaxed)
+    }
+
+    /// Executes one batch after another on a worker thread, until none is left or the campaign stops.
+    fn work(&self, results: &mpsc::SyncSender<TaskResult>) {
+        let mut previous = None;
+        while self.should_continue() {
+            let Some(batch) = self.schedule.next_batch(self.tasks, previous) else { return };
+            previous = Some(batch.start);
+
+            let mut current_task = batch.start;
+            let mut report = |line| {
+                // Sending fails only after the pool has closed, which the next line notices.
+                let _ = results.send((current_task, line));
+                current_task += 1;
+                self.should_continue()
+            };
+            let ran = catch_unwind(AssertUnwindSafe(|| (self.run_batch)(&self.tasks[batch], &mut report)));
+            if let Err(panic) = ran {
+                // A signal stops real programs by unwinding their run, which is no bug.
+                if activity::is_stop(&*panic) {
+                    return;
+                }
+                let Task { job, seed } = self.tasks[current_task];
+                eprintln!("internal error; reproduce it with: {}", replay_command(&self.jobs[job], seed));
+                resume_unwind(panic);
+            }
         }
-        let mut next = next.lock().expect("no worker fails while it takes tasks");
-        let from = *next;
-        let left = self.tasks.get(*next..)?;
-        *next += if left.is_empty() { return None } else { (self.together)(left) };
-        Some(from..*next)
     }
 }
 
@@ -227,33 +291,33 @@ pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Passes results to `progress`. If it wants them in order, early results are buffered.
+/// Passes results to `progress`, until the workers have ended or `progress` has enough. If it wants them in order, a result
+/// waits for those of all earlier tasks.
 fn deliver(
     tasks: &[Task],
-    results: &mpsc::Receiver<(usize, RunLine)>,
-    stop: &AtomicBool,
+    results: &mpsc::Receiver<TaskResult>,
     progress: &mut dyn Progress,
 ) -> std::io::Result<()> {
-    let mut early = BTreeMap::new();
-    let mut due = 0;
-    for (at, line) in results {
-        if !progress.in_order() {
-            progress.done(tasks[at], line)?;
-        } else {
-            early.insert(at, line);
-            while let Some(line) = early.remove(&due) {
-                progress.done(tasks[due], line)?;
-                due += 1;
+    let mut waiting = BTreeMap::new();
+    let mut next_in_order = 0;
+    for (task, line) in results {
+        if progress.in_order() {
+            debug_assert!(task >= next_in_order && !waiting.contains_key(&task), "each task has one result");
+            waiting.insert(task, line);
+            while let Some(line) = waiting.remove(&next_in_order) {
+                progress.done(tasks[next_in_order], line)?;
+                next_in_order += 1;
             }
+        } else {
+            progress.done(tasks[task], line)?;
         }
         if progress.enough() {
-            stop.store(true, Ordering::Relaxed);
             return Ok(());
         }
     }
     // After an interrupt, a run in the middle may be missing. The results after the gap are still delivered.
-    for (at, line) in early {
-        progress.done(tasks[at], line)?;
+    for (task, line) in waiting {
+        progress.done(tasks[task], line)?;
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ use crate::campaign::cores;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::select;
 use crate::cli::{Cli, Exit, Failure};
+use crate::faults::Fault;
 use crate::scenario::{Loaded, Seeds};
 use firedrill_calibration::measured::{Measured, Set, Values};
 use firedrill_calibration::{described, leases, runs};
@@ -180,14 +181,16 @@ fn model(
     loaded: &Loaded,
     set: &Set,
 ) -> Result<(Option<Values>, usize), Failure> {
-    if let Err(why) = backend.supports(&loaded.scenario) {
+    if let Err(why) = backend.check_support(&loaded.scenario) {
         eprintln!("{}: not on {}, {why}", loaded.scenario.name, backend.name());
         return Ok((None, 0));
     }
     let threads = args.jobs.unwrap_or_else(cores);
     let mut loaded = loaded.clone();
     // Only the sets with a cut were measured between network namespaces. The others had the large packets of loopback.
-    if backend == Backend::Binary && !loaded.scenario.faults.iter().any(|fault| fault.kind() == "cut") {
+    if backend == Backend::Binary
+        && !loaded.scenario.faults.iter().any(|fault| matches!(fault, Fault::Cut(_)))
+    {
         loaded.scenario.network.mtu.get_or_insert(u16::MAX);
     }
     let (figures, runs) = runs::figures_of(set, &loaded, backend, &seeds.list(0)?, args.all_seeds, threads);

@@ -179,7 +179,7 @@ impl Side {
             let all = self.settings();
             // Of a pair with two names there is one scenario.
             let scenario = all.iter().find(|scenario| scenario.name == line.scenario).or(all.first())?;
-            Backend::Kernel.supports(scenario).ok()?;
+            Backend::Kernel.check_support(scenario).ok()?;
             let outcome = run(scenario, line.seed.0, &Detail::default());
             (outcome.trace.hex() == line.trace_hash).then_some(outcome.records)
         })
@@ -225,7 +225,8 @@ impl Side {
 /// Returns a note for each expectation of B that was replaced.
 pub(super) fn use_same_faults(a: &mut Side, b: &mut Side) -> Result<Vec<String>, Failure> {
     let mut notes = Vec::new();
-    let (From::Scenarios(of_a), From::Scenarios(of_b)) = (&mut a.from, &mut b.from) else { return Ok(notes) };
+    let From::Scenarios(of_a) = &mut a.from else { return Ok(notes) };
+    let From::Scenarios(of_b) = &mut b.from else { return Ok(notes) };
     for first in of_a.iter_mut().map(|job| &mut job.loaded.scenario) {
         let Some(second) =
             of_b.iter_mut().map(|job| &mut job.loaded.scenario).find(|it| it.name == first.name)
@@ -327,7 +328,12 @@ impl Progress for Collector<'_> {
     fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
         crate::cli::support::real::must_have_started(&line).map_err(std::io::Error::other)?;
         (self.tell)(&line.scenario);
-        self.lines[usize::from(task.job >= self.of_a)].push(line);
+        let [lines_of_a, lines_of_b] = &mut self.lines;
+        if task.job < self.of_a {
+            lines_of_a.push(line);
+        } else {
+            lines_of_b.push(line);
+        }
         Ok(())
     }
 }

@@ -11,7 +11,7 @@ use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Seeds, load};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect;
-use firedrill_reports::text::printable;
+use firedrill_reports::text::{plural, printable};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
@@ -137,7 +137,7 @@ fn check_runs(cli: &Cli, args: &Args, jobs: &[Job]) -> Result<Exit, Failure> {
         }
         sound &= difference.is_none();
     };
-    println!("{} runs of {} scenarios", here.len(), jobs.len());
+    println!("{} of {}", plural(here.len() as u64, "run"), plural(jobs.len() as u64, "scenario"));
     tell("the same runs in another process, shuffled on 4 threads", difference(&here, &same?));
     if args.real.backend() == Backend::Binary {
         match other_way(jobs, args) {
@@ -170,7 +170,7 @@ fn turmoil_agrees(jobs: &[Job]) -> Result<bool, Failure> {
     let mut agrees = true;
     for job in jobs {
         let scenario = &job.loaded.scenario;
-        if Backend::Turmoil.supports(scenario).is_err() || !systems.insert(scenario.system.name()) {
+        if Backend::Turmoil.check_support(scenario).is_err() || !systems.insert(scenario.system.name()) {
             continue;
         }
         let job = Job { seeds: (1..=CROSS_CHECKED as u64).collect(), ..job.clone() };
@@ -179,12 +179,19 @@ fn turmoil_agrees(jobs: &[Job]) -> Result<bool, Failure> {
         if check.agree < check.runs {
             let agree = check.agree;
             let runs = check.runs;
-            println!("{:<58} {agree} of {runs} verdicts equal", format!("on turmoil, {}", scenario.name));
+            println!(
+                "{:<58} {agree} of {} equal",
+                format!("on turmoil, {}", scenario.name),
+                plural(runs as u64, "verdict")
+            );
             agrees = false;
         }
     }
     if agrees {
-        println!("{:<58} equal", format!("verdicts of {} systems on turmoil", systems.len()));
+        println!(
+            "{:<58} equal",
+            format!("verdicts of {} on turmoil", plural(systems.len() as u64, "system"))
+        );
     }
     Ok(agrees)
 }
@@ -214,7 +221,7 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
     let seeds = Seeds::new(&seeds(args))?.list(0)?;
     let mut jobs = Vec::new();
     for mut loaded in select::scenarios(cli, &names)? {
-        args.real.put_into(&mut loaded)?;
+        args.real.apply_to(&mut loaded)?;
         jobs.push(Job { loaded, seeds: seeds.clone(), own_seeds: false, backend });
     }
     select::supported(jobs)
@@ -229,10 +236,13 @@ fn other_way(jobs: &[Job], args: &Args) -> Result<Digests, String> {
         let shares = binary::shares_starts(scenario);
         // The first seed shows whether the runs that were made could use snapshots at all.
         let copy = (!shares || seed == job.seeds[0])
-            .then(|| binary::run_from_snapshot(scenario, seed, &detail))
-            .transpose()?;
-        let outcome =
-            copy.filter(|_| !shares).unwrap_or_else(|| binary::run_from_beginning(scenario, seed, &detail));
+            .then(|| binary::try_run_from_snapshot(scenario, seed, &detail))
+            .transpose()
+            .map_err(|why| why.to_string())?;
+        let outcome = match copy {
+            Some(outcome) if !shares => outcome,
+            _ => binary::run_from_beginning(scenario, seed, &detail),
+        };
         Ok(format!("{} {seed} {}", scenario.name, outcome.trace.hex()))
     };
     spread(&runs, args.jobs.unwrap_or_else(cores).max(1), repeat).into_iter().collect()
@@ -278,7 +288,7 @@ fn digests(jobs: &[Job], threads: usize, shuffled: bool) -> Digests {
 
 fn difference(here: &Digests, there: &Digests) -> Option<String> {
     if here.len() != there.len() {
-        return Some(format!("{} runs against {}", here.len(), there.len()));
+        return Some(format!("{} against {}", plural(here.len() as u64, "run"), there.len()));
     }
     here.iter().zip(there).find(|(a, b)| a != b).map(|(a, b)| format!("{a} against {b}"))
 }

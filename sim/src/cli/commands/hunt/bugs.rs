@@ -135,7 +135,7 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
             printable(&file.to_string_lossy())
         );
     }
-    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.kept();
+    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.keep_files();
     let several = || {
         Failure::Usage(format!(
             "--bugs searches one system at a time\n  help: name one scenario, or one {DEPLOYMENT}"

@@ -19,7 +19,7 @@ use crate::scenario::{Scenario, Seeds, Span};
 use firedrill_reports::confirmation::Confirmation;
 use firedrill_reports::hunt as report;
 use firedrill_reports::result::Seed;
-use firedrill_reports::text::shell_word;
+use firedrill_reports::text::{plural, shell_word};
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
@@ -80,7 +80,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if args.bugs.bugs || args.bugs.crashes {
         return bugs::main(cli, args);
     }
-    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.kept();
+    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.keep_files();
     let mut loaded = select::scenarios(cli, &names)?;
     let seeds = args.seeds.list(select::entropy())?;
     failing_run::some_seeds(&seeds)?;
@@ -98,14 +98,17 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let time_over =
         || time.map_or(0.0, |time| began.elapsed().as_secs_f64() / time.0.as_secs_f64().max(0.001));
     let asked = signals::listen();
-    let total = args.runs.filter(|_| time.is_none()).map_or(1.0, |runs| runs as f64);
+    let total = match args.runs {
+        Some(runs) if time.is_none() => runs as f64,
+        _ => 1.0,
+    };
     let bar = Mutex::new((ProgressBar::new(total), 0.0));
     let told = |runs: u64| {
         let Ok(mut bar) = bar.lock() else { return };
         let done = if time.is_some() { time_over() } else { runs as f64 };
         let by = (done - bar.1).max(0.0);
         bar.1 += by;
-        bar.0.advance(by, || format!("{runs} runs"));
+        bar.0.advance(by, || plural(runs, "run"));
     };
     let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
     let hunt = Hunt {

@@ -75,7 +75,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         let shown = show(entry);
         let (done, bar) = &mut *bar.lock().expect("no thread panics while holding the lock");
         *done += 1;
-        bar.advance(1.0, || format!("{done} of {} known bugs", entries.len()));
+        bar.advance(1.0, || format!("{done} of {}", plural(entries.len() as u64, "known bug")));
         shown
     });
     drop(bar);
@@ -98,7 +98,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
             bad += 1;
         }
     }
-    println!("{} of {} known bugs reproduced", shown.len() - bad, shown.len());
+    println!("{} of {} reproduced", shown.len() - bad, plural(shown.len() as u64, "known bug"));
     Ok(if bad == 0 { Exit::Holds } else { Exit::Verdict(8) })
 }
 
@@ -113,7 +113,7 @@ fn on_real_programs(entries: Vec<Loaded>, args: &Args, threads: usize) -> Result
         seeds.truncate(if args.seeds.is_some() { usize::MAX } else { REAL_RUNS });
         // Among all entries, those of another system are named as skipped below.
         args.real
-            .put_into(&mut loaded)
+            .apply_to(&mut loaded)
             .or_else(|error| if args.names.is_empty() { Ok(()) } else { Err(error) })?;
         jobs.push(Job { loaded, seeds, own_seeds: false, backend: Backend::Binary });
     }
@@ -160,14 +160,22 @@ fn on_real_programs(entries: Vec<Loaded>, args: &Args, threads: usize) -> Result
             printable(&software),
             plural(summary.runs, "run")
         );
-        let affects = scenario.affects.iter().map(|affected| format!("affects {affected}"));
-        let fix = fixes.get(&scenario.name).and_then(Option::as_ref);
-        let notes = summary.notes.into_iter().filter(|_| has_problems || summary.inert > 0);
-        affects
-            .chain(fix.filter(|_| code == 0).map(|fix| format!("fix: {fix}")))
-            .chain(caught.err().filter(|_| !has_problems))
-            .chain(notes)
-            .for_each(|line| println!("    {}", printable(&line)));
+        let mut details: Vec<String> =
+            scenario.affects.iter().map(|affected| format!("affects {affected}")).collect();
+        if code == 0
+            && let Some(Some(fix)) = fixes.get(&scenario.name)
+        {
+            details.push(format!("fix: {fix}"));
+        }
+        if !has_problems && let Err(why) = caught {
+            details.push(why);
+        }
+        if has_problems || summary.inert > 0 {
+            details.extend(summary.notes);
+        }
+        for line in details {
+            println!("    {}", printable(&line));
+        }
         if code != 0 && exit.code() != 6 {
             exit = Exit::Verdict(code);
         }

@@ -5,13 +5,14 @@ mod other_build;
 
 use super::report::planned_jobs;
 use crate::campaign::{ENGINE, Interrupt, Keep, Plan, Runs, cores, open_runs, read_plan, unfinished};
-use crate::cli::support::conclude::{Outputs, conclude, judged};
+use crate::cli::support::conclude::{Outputs, conclude, judge_campaign};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::format::Format;
 use crate::cli::support::outputs::{Kind, must_be_free};
 use crate::cli::support::{advise, baseline, cover, stdout};
 use crate::cli::{Exit, Failure};
 use firedrill_reports::compare::Gate;
+use firedrill_reports::text::plural;
 use firedrill_search::Folder;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -126,7 +127,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     store.replace_earlier()?;
     drop(runs);
     drills::copy(&parts, &args.out, &mut cover)?;
-    let mut campaign = judged(&jobs, &mut all, Some(&store))?;
+    let mut campaign = judge_campaign(&jobs, &mut all, Some(&store))?;
     let threads = args.jobs.unwrap_or_else(cores);
     baseline::compare_with(
         earlier,
@@ -153,7 +154,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
         false => other_build::conclude(&outputs, &jobs, &mut all, &mut campaign, &store, &plan.engine),
     };
     if let Some(path) = &args.save_baseline {
-        baseline::save(path, (jobs.len(), baseline::detection_of(&jobs)), &mut all, &(0..0), 0)?;
+        baseline::save(path, &jobs, &mut all, &(0..0), 0)?;
     }
     concluded.map(|()| Exit::of(&campaign))
 }
@@ -239,7 +240,7 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
         if let Some(part) = plan.part
             && lacks > 0
         {
-            missing.push(format!("{lacks} runs of {part} in {}", folder.display()));
+            missing.push(format!("{} of {part} in {}", plural(lacks as u64, "run"), folder.display()));
         }
         all.push(runs);
     }

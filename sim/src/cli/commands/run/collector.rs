@@ -4,7 +4,7 @@ use crate::backends::binary;
 use crate::campaign::{Job, Progress, Runs, Store, Task};
 use crate::cli::Failure;
 use crate::cli::support::budget::Budget;
-use crate::cli::support::conclude::{judged, write_campaign};
+use crate::cli::support::conclude::{judge_campaign, write_campaign};
 use crate::cli::support::progress::{ProgressBar, say};
 use crate::cli::support::{accept, real};
 use firedrill_reports::result::cause::{Cause, Symptom};
@@ -17,137 +17,191 @@ use std::time::Duration;
 
 /// The time that a campaign will take is estimated from this many runs.
 const ESTIMATE_AFTER: usize = 3;
-/// Models that have less work left than this go straight to their result.
-const WORTH_NEWS: Duration = Duration::from_secs(20);
+/// Models that have less work left than this go straight to their result, without messages on the way.
+const LONG_WAIT: Duration = Duration::from_secs(20);
 
 pub(super) struct Collector<'a> {
     jobs: &'a [Job],
-    runs: Runs,
+    runs: &'a mut Runs,
     store: Option<&'a Store>,
     cover: &'a Cover,
-    /// The time budget of `--for`. New seeds run until it is used up.
-    pub(super) budget: Option<&'a Budget>,
-    total: usize,
-    pub(super) done: usize,
-    failed: usize,
-    /// The number of tasks up to the last that has the first seed of its job.
-    pub(super) first_pass: usize,
-    /// The jobs whose first seed has no result yet.
-    untried: BTreeSet<usize>,
-    /// The jobs that have had a failure printed.
-    told: BTreeSet<usize>,
+    fail_fast: bool,
+    /// The time limit of `--for`. It is set only while the seeds that it adds are running.
+    budget: Option<&'a Budget>,
+    runs_planned: usize,
+    runs_done: usize,
+    runs_failed: usize,
+    tasks_in_first_pass: usize,
+    /// The jobs whose first seed has no result yet. The first pass is over when none is left.
+    jobs_in_first_pass: BTreeSet<usize>,
+    jobs_with_printed_failure: BTreeSet<usize>,
     has_warned_of_memory: bool,
+    /// Dropping the collector removes this bar from the terminal.
     bar: ProgressBar,
     /// The estimated work of one run of each job.
-    work: Vec<f64>,
+    work_per_run: Vec<f64>,
     /// Whether each job has an accepted risk. Only all its runs together show whether it has failed.
-    may_fail: Vec<bool>,
-    fail_fast: bool,
+    has_accepted_risk: Vec<bool>,
 }
 
-fn is_first(jobs: &[Job], task: &Task) -> bool {
+fn has_first_seed(jobs: &[Job], task: &Task) -> bool {
     jobs[task.job].seeds.first() == Some(&task.seed)
 }
 
 impl<'a> Collector<'a> {
     pub(super) fn new(
         jobs: &'a [Job],
-        remaining: &[Task],
-        runs: Runs,
+        tasks: &[Task],
+        runs: &'a mut Runs,
+        store: Option<&'a Store>,
+        cover: &'a Cover,
         fail_fast: bool,
-        (store, cover): (Option<&'a Store>, &'a Cover),
     ) -> Self {
-        let work: Vec<f64> = jobs.iter().map(work).collect();
-        let status = format!("0 of {} runs", remaining.len());
+        let work_per_run: Vec<f64> = jobs.iter().map(estimate_work).collect();
+        let total_work = tasks.iter().map(|task| work_per_run[task.job]).sum();
+        let last_of_first_pass = tasks.iter().rposition(|task| has_first_seed(jobs, task));
         Collector {
             jobs,
             runs,
             store,
             cover,
-            budget: None,
-            total: remaining.len(),
-            done: 0,
-            failed: 0,
-            first_pass: remaining.iter().rposition(|task| is_first(jobs, task)).map_or(0, |last| last + 1),
-            untried: remaining.iter().filter(|task| is_first(jobs, task)).map(|task| task.job).collect(),
-            told: BTreeSet::new(),
-            has_warned_of_memory: false,
-            bar: ProgressBar::saying(remaining.iter().map(|task| work[task.job]).sum(), status),
-            work,
-            may_fail: jobs.iter().map(|job| accept::risk_of(job).is_some()).collect(),
             fail_fast,
+            budget: None,
+            runs_planned: tasks.len(),
+            runs_done: 0,
+            runs_failed: 0,
+            tasks_in_first_pass: last_of_first_pass.map_or(0, |last| last + 1),
+            jobs_in_first_pass: tasks
+                .iter()
+                .filter(|task| has_first_seed(jobs, task))
+                .map(|task| task.job)
+                .collect(),
+            jobs_with_printed_failure: BTreeSet::new(),
+            has_warned_of_memory: false,
+            bar: ProgressBar::saying(total_work, format!("0 of {}", plural(tasks.len() as u64, "run"))),
+            work_per_run,
+            has_accepted_risk: jobs.iter().map(|job| accept::risk_of(job).is_some()).collect(),
         }
     }
 
-    /// Returns all results. Dropping the collector removes the progress bar.
-    pub(super) fn finish(self) -> Runs {
-        self.runs
+    /// Returns the number of tasks up to the last one that has the first seed of its job.
+    pub(super) fn tasks_in_first_pass(&self) -> usize {
+        self.tasks_in_first_pass
     }
 
-    /// Whether the result is so far away that the user wants news before it.
-    fn is_long(&self, task: Task) -> bool {
-        let is_slow = self.jobs[task.job].backend.has_programs() || self.bar.time_left() > WORTH_NEWS;
-        (self.done < self.total && is_slow || self.budget.is_some()) && !self.enough()
+    pub(super) fn runs_done(&self) -> usize {
+        self.runs_done
+    }
+
+    /// Accepts further runs after the planned ones, until the time is up.
+    pub(super) fn continue_within(&mut self, budget: &'a Budget) {
+        self.budget = Some(budget);
+    }
+
+    /// Whether the final result is so far away that the user wants to hear what is known so far.
+    fn is_end_far_away(&self, task: Task) -> bool {
+        if self.enough() {
+            return false;
+        }
+        if self.budget.is_some() {
+            return true;
+        }
+        let is_slow = self.jobs[task.job].backend.has_programs() || self.bar.time_left() > LONG_WAIT;
+        is_slow && self.runs_done < self.runs_planned
+    }
+
+    fn advance_bar(&mut self, task: Task) {
+        let done = self.runs_done;
+        let failed = self.runs_failed;
+        self.bar.advance(self.work_per_run[task.job], || match self.budget {
+            Some(_) => {
+                format!("{}, {failed} failed; new seeds until the time is up", plural(done as u64, "run"))
+            }
+            None => format!("{done} of {}, {failed} failed", plural(self.runs_planned as u64, "run")),
+        });
+    }
+
+    /// Prints only the first failure of each job, because the later ones mostly repeat it.
+    fn print_first_failure(&mut self, task: Task, line: &RunLine) {
+        let is_first = self.jobs_with_printed_failure.insert(task.job);
+        if is_first {
+            say(&harmless(&describe_failure(line), Style::Plain));
+        }
+    }
+
+    fn print_time_left(&self) {
+        let runs = plural((self.runs_planned - self.runs_done) as u64, "run");
+        let time = HumanDuration(self.bar.time_left());
+        say(&format!("progress: the remaining {runs} will take about {time}"));
+    }
+
+    fn warn_once_of_lacking_memory(&mut self) {
+        if !self.has_warned_of_memory
+            && let Some(warning) = binary::lack_of_memory()
+        {
+            self.has_warned_of_memory = true;
+            say(&format!("warning: {warning}"));
+        }
+    }
+
+    /// Counts a finished task towards the first pass, and returns whether it was the last one of that pass.
+    fn count_for_first_pass(&mut self, task: Task) -> bool {
+        if !has_first_seed(self.jobs, &task) {
+            return false;
+        }
+        let was_awaited = self.jobs_in_first_pass.remove(&task.job);
+        was_awaited && self.jobs_in_first_pass.is_empty()
     }
 
     /// Says how the first seeds went, and writes the report that stays if the command is killed.
     fn conclude_first_pass(&mut self) -> Result<(), Failure> {
         // A scenario's `min_runs` is for all its seeds.
         let jobs = Vec::from_iter(self.jobs.iter().map(|job| Job { own_seeds: false, ..job.clone() }));
-        let mut campaign = judged(&jobs, &mut self.runs, None)?;
-        let passed = campaign.scenarios.iter().filter(|it| it.summary.verdict == Verdict::Ok).count();
-        let mut line =
+        let mut campaign = judge_campaign(&jobs, self.runs, None)?;
+        let passed = campaign.scenarios.iter().filter(|result| result.summary.verdict == Verdict::Ok).count();
+        let mut message =
             format!("first pass: {passed} of {} passed with one seed", plural(jobs.len() as u64, "scenario"));
         if let Some(store) = self.store {
-            campaign.heading = vec![format!("The {line}. The final report takes the place of this one.")];
+            campaign.heading = vec![format!("The {message}. The final report takes the place of this one.")];
+            // One seed can show a failure, but proves no pass.
             campaign.exit = Some(campaign.verdict().worst(Verdict::Inconclusive).exit());
             campaign.cover = self.cover.clone();
             campaign.partial = true;
             write_campaign(store, &campaign.reproducible())?;
             store.mark_as_provisional();
-            line += &format!("; until the end, see {}", store.folder().join("report.html").display());
+            message += &format!("; until the end, see {}", store.folder().join("report.html").display());
         }
-        say(&printable(&format!(
-            "{line}; the other seeds take about {}",
-            HumanDuration(self.bar.time_left())
-        )));
+        let time_left = HumanDuration(self.bar.time_left());
+        say(&printable(&format!("{message}; the other seeds take about {time_left}")));
         Ok(())
     }
 }
 
 impl Progress for Collector<'_> {
+    /// Stores and counts the result of one run. During a long campaign, it also prints what is known so far.
     fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
         real::must_have_started(&line).map_err(std::io::Error::other)?;
         self.runs.append(task.job, &line)?;
-        let has_failed = line.failed() && !self.may_fail[task.job];
-        self.done = self.done + 1;
-        self.failed = self.failed + usize::from(has_failed);
-        let done = self.done;
-        let total = self.total;
-        let failed = self.failed;
-        let is_open = self.budget.is_some();
-        self.bar.advance(self.work[task.job], || match is_open {
-            true => format!("{done} runs, {failed} failed; new seeds until the time is up"),
-            false => format!("{done} of {total} runs, {failed} failed"),
-        });
-        if has_failed && self.is_long(task) && self.told.insert(task.job) {
-            say(&harmless(&failure(&line), Style::Plain));
+
+        self.runs_done += 1;
+        let has_failed = line.failed() && !self.has_accepted_risk[task.job];
+        if has_failed {
+            self.runs_failed += 1;
         }
-        if done == ESTIMATE_AFTER && done < total && self.is_long(task) {
-            let runs = plural((total - done) as u64, "run");
-            let time = HumanDuration(self.bar.time_left());
-            say(&format!("progress: the remaining {runs} will take about {time}"));
+        let has_ended_first_pass = self.count_for_first_pass(task);
+        self.advance_bar(task);
+
+        let is_end_far_away = self.is_end_far_away(task);
+        if is_end_far_away && has_failed {
+            self.print_first_failure(task, &line);
         }
-        if let Some(warning) = binary::lack_of_memory()
-            && !self.has_warned_of_memory
-        {
-            self.has_warned_of_memory = true;
-            say(&format!("warning: {warning}"));
+        if is_end_far_away && self.runs_done == ESTIMATE_AFTER && self.runs_done < self.runs_planned {
+            self.print_time_left();
         }
-        let ends_pass =
-            is_first(self.jobs, &task) && self.untried.remove(&task.job) && self.untried.is_empty();
-        if ends_pass
-            && self.is_long(task)
+        self.warn_once_of_lacking_memory();
+        // The campaign continues without this report, because the final one may still succeed.
+        if is_end_far_away
+            && has_ended_first_pass
             && let Err(failure) = self.conclude_first_pass()
         {
             say(&format!("warning: the first pass has no report: {failure}"));
@@ -156,7 +210,7 @@ impl Progress for Collector<'_> {
     }
 
     fn enough(&self) -> bool {
-        self.fail_fast && self.failed > 0 || self.budget.is_some_and(Budget::is_over)
+        (self.fail_fast && self.runs_failed > 0) || self.budget.is_some_and(Budget::is_over)
     }
 
     /// With `--fail-fast`, the set of runs before the first failure must not depend on the number of threads.
@@ -166,25 +220,30 @@ impl Progress for Collector<'_> {
 }
 
 /// Estimates the number of operations in one run of a job. The time that a run takes is nearly proportional to it.
-fn work(job: &Job) -> f64 {
-    /// A drill that ends when the deployment is whole takes about as long as this many, whatever its `duration` allows.
-    const UNTIL_WHOLE: f64 = 1_000.0;
+fn estimate_work(job: &Job) -> f64 {
+    /// A drill that ends when the deployment is healthy takes about as long as this many, whatever its `duration` allows.
+    const OPERATIONS_UNTIL_HEALTHY: f64 = 1_000.0;
     let scenario = &job.loaded.scenario;
-    let load = job.loaded.scenario.workload.load();
+    let load = scenario.workload.load();
+    if load.until_whole.is_some() {
+        return OPERATIONS_UNTIL_HEALTHY;
+    }
     let per_second = |interval: Duration| 1.0 / interval.as_secs_f64().max(1e-3);
     let rate = per_second(load.rate.interval()) + per_second(scenario.probe.every.0);
-    if load.until_whole.is_some() { UNTIL_WHOLE } else { scenario.duration.0.as_secs_f64() * rate }
+    scenario.duration.0.as_secs_f64() * rate
 }
 
 /// Formats a failed run for display while other runs are still in progress.
-fn failure(line: &RunLine) -> String {
-    let broken = line.failures.iter().filter_map(|text| Symptom::of(text));
-    let symptoms = Vec::from_iter(broken.chain(line.measurement.stuck.then_some(Symptom::Outage)));
-    let cause = Cause::of(line.seed, &line.clues, &symptoms);
-    let what =
-        printable(&format!("failed  {} seed {}: {}", line.scenario, line.seed, line.failures.join("; ")));
-    match cause.clues.is_empty() {
-        true => what,
-        false => format!("{what}\n  cause {}", printable(&cause.sentences().join(" "))),
+fn describe_failure(line: &RunLine) -> String {
+    let mut symptoms: Vec<Symptom> = line.failures.iter().filter_map(|text| Symptom::of(text)).collect();
+    if line.measurement.stuck {
+        symptoms.push(Symptom::Outage);
     }
+    let cause = Cause::of(line.seed, &line.clues, &symptoms);
+    let mut text =
+        printable(&format!("failed  {} seed {}: {}", line.scenario, line.seed, line.failures.join("; ")));
+    if !cause.clues.is_empty() {
+        text += &format!("\n  cause {}", printable(&cause.sentences().join(" ")));
+    }
+    text
 }

@@ -88,7 +88,7 @@ pub(super) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Opt
 /// The job on the kernel, if its system has a model. Expectations that require damage are left out, since advice should remove it.
 fn on_the_model(job: &Job) -> Option<Job> {
     let mut job = Job { backend: Backend::Kernel, own_seeds: false, ..job.clone() };
-    Backend::Kernel.supports(&job.loaded.scenario).ok()?;
+    Backend::Kernel.check_support(&job.loaded.scenario).ok()?;
     job.seeds.truncate(SEEDS_TO_MEASURE);
     // A campaign on real programs often has one or two seeds, on which a useless change can look like a cure.
     let more: Vec<u64> =

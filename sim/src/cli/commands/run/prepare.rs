@@ -1,0 +1,184 @@
+//! Turns the command line of `run` into jobs, and opens the place for their results.
+
+use super::{Args, Session};
+use crate::backends::Backend;
+use crate::campaign::{Job, Part, Plan, Runs};
+use crate::cli::support::budget::Budget;
+use crate::cli::support::known_failures::Known;
+use crate::cli::support::outputs::{Kind, must_be_free};
+use crate::cli::support::{
+    accept, advise, baseline, changes, compose, cover, fit_to_programs, select, stdout, store,
+};
+use crate::cli::{Cli, Failure};
+use crate::scenario::Seeds;
+use firedrill_reports::result::RunLine;
+use firedrill_reports::result::cover::Cover;
+use firedrill_reports::text::{plural, shell_word};
+
+impl<'a> Session<'a> {
+    /// Does everything that comes before the first run. A wrong argument or file therefore fails here, and costs no runs.
+    pub(super) fn prepare(cli: &Cli, args: &'a Args) -> Result<Self, Failure> {
+        if let Some(path) = &args.save_baseline {
+            must_be_free("--save-baseline", path, Kind::Baseline)?;
+            stdout::outlive_the_reader();
+        }
+        let seeds = args.seeds.chosen()?;
+        let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
+
+        let mut all_jobs = select_jobs(cli, args, seeds.as_ref(), baseline.as_deref().unwrap_or_default())?;
+        if args.advise {
+            advise::announce(&all_jobs);
+        }
+        let mut cover = cover::of(&all_jobs);
+        if let Some(path) = &args.accept {
+            accept::add_from(path, &mut all_jobs)?;
+        }
+        describe_command(&mut cover, args, &all_jobs)?;
+        let known_failures = add_known_failures(args, &mut all_jobs)?;
+        let budget = args.r#for.map(|time| Budget::new(time, all_jobs.len()));
+
+        // The plan always lists the whole campaign. With `--partition`, this machine runs only some of its seeds.
+        let (plan, jobs) = match args.partition {
+            Some(part) => plan_part(part, args, seeds.as_ref(), &all_jobs)?,
+            None => (Plan::of(&all_jobs, None), all_jobs),
+        };
+        cover::set_seeds(cover.provenance.get_or_insert_default(), &plan);
+
+        let (store, runs) = match &args.out {
+            Some(folder) => {
+                let (store, runs) = store::open(folder, &plan, &jobs, args.resume)?;
+                (Some(store), runs)
+            }
+            None => (None, Runs::in_memory()),
+        };
+        Ok(Session { args, jobs, runs, runs_missing: 0, store, cover, baseline, known_failures, budget })
+    }
+}
+
+/// Returns the jobs that the command line names, and that their backend can run. The files of a deployment stand for its
+/// standard drills, which are written here.
+fn select_jobs(
+    cli: &Cli,
+    args: &Args,
+    seeds: Option<&Seeds>,
+    baseline: &[RunLine],
+) -> Result<Vec<Job>, Failure> {
+    let names_deployment = args.compose.first_file(&args.names).is_some();
+    if names_deployment && args.partition.is_some() && args.names.iter().any(|name| compose::is_pipe(name)) {
+        let what = "all parts of a campaign must read the same files, and a pipe is none\n  help: save it in a file, and give that";
+        return Err(Failure::Usage(what.to_owned()));
+    }
+    if args.names.is_empty()
+        && let Some(command) = compose::command_for_this_folder()
+    {
+        eprintln!(
+            "note: this runs a whole gallery of scenarios. To test the deployment in this folder, run `{command}`"
+        );
+    }
+
+    let options = args.compose.with_fault_lengths_of(baseline);
+    let scenario_names = options.drills(&args.names, &args.real, args.out.as_deref())?.keep_files();
+    let backend = args.real.backend();
+    let mut jobs = match args.partition {
+        // A campaign in parts may have too many seeds to list, so `plan_part` lists only those of this part.
+        Some(_) => select::jobs_without_seeds(cli, &scenario_names, seeds.is_none(), backend)?,
+        None => select::jobs(cli, &scenario_names, seeds, backend)?,
+    };
+
+    if !names_deployment {
+        // Drills that were written earlier may describe files that have changed since.
+        changes::must_be_current(&jobs)?;
+    } else if args.real.chosen().is_none() && jobs.iter().all(select::has_model) {
+        eprintln!(
+            "note: these drills run on a model of your deployment. With --real, they run its real programs"
+        );
+    }
+    if args.names.is_empty() {
+        keep_gallery_for(backend, &mut jobs);
+    }
+    for job in &mut jobs {
+        args.real.apply_to(&mut job.loaded)?;
+    }
+    select::supported(jobs)
+}
+
+/// Filters the scenarios when the command names none. The backend `binary` keeps the systems that real programs can run,
+/// and the other backends keep the systems that have a model.
+fn keep_gallery_for(backend: Backend, jobs: &mut Vec<Job>) {
+    if backend == Backend::Binary {
+        // `run` sets the system's program and returns whether it can have one, so it is tried on a copy.
+        jobs.retain(|job| job.loaded.scenario.system.clone().run(""));
+        return;
+    }
+    let before = jobs.len();
+    jobs.retain(select::has_model);
+    if jobs.len() < before {
+        let left_out = plural((before - jobs.len()) as u64, "scenario");
+        eprintln!("{left_out} of real programs left out; run them as in: firedrill run etcd --real");
+    }
+}
+
+fn describe_command(cover: &mut Cover, args: &Args, jobs: &[Job]) -> Result<(), Failure> {
+    cover.title = args.title.clone().unwrap_or_default();
+    cover.date = cover::today()?;
+    cover::add_command(cover, jobs);
+    Ok(())
+}
+
+/// Reads the failures of `--known`, and adds their seeds to the jobs. A finding of a search becomes a further job.
+fn add_known_failures(args: &Args, jobs: &mut Vec<Job>) -> Result<Option<Known>, Failure> {
+    let Some(path) = &args.known else { return Ok(None) };
+    let known = Known::read(path, jobs, &args.real)?;
+    known.add_to(jobs);
+    Ok(Some(known))
+}
+
+/// Returns the plan of the whole campaign, and the jobs of one part. To save memory, `all_jobs` list only the seeds of
+/// `--known`. The others come from `seeds`, or else from each scenario.
+fn plan_part(
+    part: Part,
+    args: &Args,
+    seeds: Option<&Seeds>,
+    all_jobs: &[Job],
+) -> Result<(Plan, Vec<Job>), Failure> {
+    must_allow_parts(part, args, all_jobs)?;
+    let mut plan = Plan::of(all_jobs, Some(part));
+    for (planned, job) in plan.jobs.iter_mut().zip(all_jobs) {
+        let asked = seeds.unwrap_or(&fit_to_programs::seeds(job)).resolved(0)?;
+        planned.seeds = if job.seeds.is_empty() {
+            asked
+        } else {
+            Seeds::new(format!("{asked},{}", planned.seeds).trim_start_matches(','))?.resolved(0)?
+        };
+    }
+    let own_jobs = part.take_planned(&plan, all_jobs)?;
+    if own_jobs.is_empty() {
+        eprintln!(
+            "{part} has no runs: the campaign has fewer than {}. `merge` wants its folder too",
+            part.of
+        );
+    }
+    Ok((plan, own_jobs))
+}
+
+/// Refuses the options that cannot work in parts. All machines must agree on the list of runs, and `merge` must be able to
+/// repeat them.
+fn must_allow_parts(part: Part, args: &Args, jobs: &[Job]) -> Result<(), Failure> {
+    let has_random_seeds = |job: &Job| job.own_seeds && job.loaded.scenario.seeds.are_drawn();
+    if args.seeds.are_drawn() || jobs.iter().any(has_random_seeds) {
+        let what =
+            "`random:` draws other seeds on each machine: name the seeds of a campaign in parts, as 1..1000";
+        return Err(Failure::Usage(what.to_owned()));
+    }
+    if !args.real.backend().repeats() {
+        let what = "runs on real processes cannot be repeated, which `merge` needs: run them on one machine";
+        return Err(Failure::Usage(what.to_owned()));
+    }
+    if let Some(path) = &args.save_baseline {
+        return Err(Failure::Usage(format!(
+            "{part} is no baseline: join the parts with `firedrill merge DIR.. --out DIR --save-baseline {}`",
+            shell_word(&path.to_string_lossy())
+        )));
+    }
+    Ok(())
+}
