@@ -104,7 +104,8 @@ impl Store {
     /// Fails if the folder cannot be written or is in use, or if the campaign to resume is a different one.
     pub fn open(folder: &Path, plan: &Plan, jobs: &[Job], resume: bool) -> Result<(Self, Runs), StoreError> {
         fs::create_dir_all(folder).map_err(|source| io_error("create", folder, source))?;
-        let claim = claimed(folder)?;
+        let claim = lock_folder(folder)?;
+        // A campaign that replaces another one lies in this subfolder until it is complete.
         let beside = folder.join(UNFINISHED);
         if beside.join(PLAN).exists() && !folder.join(PLAN).exists() {
             // The process was killed while one campaign replaced the other, so finish the replacement.
@@ -117,18 +118,23 @@ impl Store {
             replaced: None,
             _claim: claim,
         };
-        if resume && let Some(own) = interrupted(&[&beside, folder], plan)? {
+
+        if resume && let Some(own) = folder_to_resume(&[&beside, folder], plan)? {
             let runs = Runs::open(&own.join(RUNS), jobs, true).map_err(|error| no_runs(own, &error))?;
-            store.go_to(own, folder);
+            store.write_into(own, folder);
             return Ok((store, runs));
         }
+
         if folder.join(PLAN).exists() {
             store.replaced = plan.difference(&read_plan(folder)?);
-            if fs::metadata(folder.join(RUNS)).is_ok_and(|runs| runs.len() > 0) {
-                store.go_to(&beside, folder);
+            // The results of an earlier campaign must survive if this one is interrupted.
+            let has_earlier_results = fs::metadata(folder.join(RUNS)).is_ok_and(|runs| runs.len() > 0);
+            if has_earlier_results {
+                store.write_into(&beside, folder);
                 fs::create_dir_all(&beside).map_err(|source| io_error("create", &beside, source))?;
             }
         }
+
         // The plan is written last, so a folder with a plan always has a results file.
         clear(&store.folder)?;
         let results = store.folder.join(RUNS);
@@ -137,7 +143,8 @@ impl Store {
         Ok((store, runs))
     }
 
-    fn go_to(&mut self, own: &Path, named: &Path) {
+    /// Puts the campaign's files into `own`. If that is not the folder that the user has named, the latter has an earlier campaign.
+    fn write_into(&mut self, own: &Path, named: &Path) {
         own.clone_into(&mut self.folder);
         self.earlier = (own != named).then(|| named.to_owned());
     }
@@ -269,8 +276,8 @@ fn remove_runs(folder: &Path, wanted: &BTreeSet<PathBuf>) -> Result<(), StoreErr
     Ok(())
 }
 
-/// Returns the first of these folders that has runs of this plan.
-fn interrupted<'a>(folders: &[&'a Path], plan: &Plan) -> Result<Option<&'a Path>, StoreError> {
+/// Returns the first of these folders that has runs of this plan. Fails if they hold only other campaigns.
+fn folder_to_resume<'a>(folders: &[&'a Path], plan: &Plan) -> Result<Option<&'a Path>, StoreError> {
     let mut other = None;
     for folder in folders.iter().filter(|folder| folder.join(PLAN).exists()) {
         match plan.difference(&read_plan(folder)?) {
@@ -288,7 +295,7 @@ fn interrupted<'a>(folders: &[&'a Path], plan: &Plan) -> Result<Option<&'a Path>
 
 /// Locks the folder for one campaign. The lock is released when the process ends for any reason. Some network file
 /// systems do not support locks, and there the user must avoid concurrent campaigns.
-fn claimed(folder: &Path) -> Result<File, StoreError> {
+fn lock_folder(folder: &Path) -> Result<File, StoreError> {
     let open = File::open(folder).map_err(|source| io_error("open", folder, source))?;
     match rustix::fs::flock(&open, rustix::fs::FlockOperation::NonBlockingLockExclusive) {
         Err(rustix::io::Errno::WOULDBLOCK) => Err(StoreError::InUse { path: folder.display().to_string() }),
