@@ -13,16 +13,19 @@ pub(crate) mod fingerprints;
 pub mod images;
 #[doc(hidden)]
 pub mod installation;
-mod keepers;
 mod masking;
+mod snapshot_threads;
 mod starts;
 pub(crate) mod stoppable;
+mod support;
 pub mod tcp;
 pub mod turmoil;
 
 pub use choose::Backend;
 #[doc(hidden)]
 pub use firedrill_binary::{activity, file_fingerprint, host};
+#[doc(hidden)]
+pub use support::Unsupported;
 
 use crate::run::Outcome;
 use crate::trace::TraceHash;
