@@ -1,7 +1,7 @@
 //! Tests that runs which share a common prefix give the same results as runs that are executed separately.
 
 use firedrill::explore::set_text;
-use firedrill::run::{Branch, Detail, Outcome, Way, beginning, run, run_alike};
+use firedrill::run::{Branch, Continuation, Detail, Outcome, beginning, run, run_alike};
 use firedrill::scenario::Scenario;
 use firedrill_checkers::record::SimTime;
 
@@ -20,7 +20,7 @@ fn scenario(name: &str) -> Scenario {
 }
 
 /// All of them, and as many as there are ways.
-fn together(ways: &[Way<'_>], seed: u64) -> Vec<Outcome> {
+fn together(ways: &[Continuation<'_>], seed: u64) -> Vec<Outcome> {
     let mut made = Vec::new();
     run_alike(ways, seed, &Detail::default(), &mut |outcome| {
         made.push(outcome);
@@ -46,7 +46,7 @@ fn runs_that_share_their_beginning_are_those_made_alone() {
         };
         let variants = [as_it_is.clone(), restart("2s")];
         assert!(variants.iter().all(|other| beginning(other) == beginning(&as_it_is)), "{name}");
-        let ways = variants.each_ref().map(|scenario| Way { scenario, branch: None });
+        let ways = variants.each_ref().map(|scenario| Continuation { scenario, branch: None });
         let made = together(&ways, 3);
         assert!(made[0].trace != made[1].trace, "{name}: the fault makes no difference");
         for (scenario, made) in variants.iter().zip(&made) {
@@ -63,7 +63,7 @@ fn continuations_from_copies_are_those_of_whole_runs() {
         // During the failover, with a node down that comes back in the continuation.
         let at = SimTime(24_000_000);
         let branches = [(7, false), (8, true)].map(|(seed, heals)| Branch { at, seed, heals });
-        let ways = branches.map(|branch| Way { scenario: &scenario, branch: Some(branch) });
+        let ways = branches.map(|branch| Continuation { scenario: &scenario, branch: Some(branch) });
         for (branch, made) in branches.into_iter().zip(together(&ways, 3)) {
             let alone = Detail { branch: Some(branch), ..Detail::default() };
             assert_equal(&made, &run(&scenario, 3, &alone), name);

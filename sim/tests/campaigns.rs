@@ -244,7 +244,7 @@ fn merged_parts_are_the_folder_of_one_machine_byte_for_byte() {
     let runs = parts[1].join("runs.jsonl");
     let bytes = std::fs::read(&runs).expect("it has runs");
     std::fs::write(&runs, &bytes[..bytes.len() - 100]).expect("there is room");
-    ends(&merge(vec!["3", "1", "2"]), 66, &["1 runs of slice:2/3 in", "--resume"]);
+    ends(&merge(vec!["3", "1", "2"]), 66, &["1 run of slice:2/3 in", "--resume"]);
     assert!(!merged.exists(), "nothing is written before all is there");
     assert_eq!(run_to(&parts[1], &campaign, &["--partition", "slice:2/3", "--resume"]), 3);
     // A later campaign was stopped there.

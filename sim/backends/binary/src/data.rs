@@ -70,9 +70,6 @@ pub struct CalculatedWork {
     pub rate: u64,
 }
 
-/// Another name of [`CalculatedWork`].
-pub type Step = CalculatedWork;
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trigger {
     /// The program writes this text.

@@ -1,7 +1,7 @@
 //! Turns the field `whole` of the servers' folders into the questions of a recovery check.
 
 use crate::redis_text::{exchange, quoted};
-use firedrill_binary::roll_call::{Answer, Console, Question, Way};
+use firedrill_binary::roll_call::{Answer, Console, Question, QuestionRoute};
 use firedrill_binary::{Command, Deployment, Program, Query, Start};
 use firedrill_clients::Login;
 use firedrill_clients::http::wire::{self, HTTP_1_0};
@@ -89,7 +89,7 @@ impl Entry {
             });
         let is_redis = self.redis.is_some();
         let is_http = self.http.is_some();
-        Ok(Question::new(member.node, Way::Ask(query), &self.flaw, move |reply| {
+        Ok(Question::new(member.node, QuestionRoute::Ask(query), &self.flaw, move |reply| {
             if let Some(refusal) = refusal_in(reply, is_redis, is_http) {
                 return Answer::Useless(refusal.to_owned());
             }
@@ -110,7 +110,9 @@ fn only_connects(port: u16) -> Query {
 /// Returns a question that shows only whether a member has opened its port. A server that is still starting often has not.
 #[doc(hidden)]
 pub fn takes_connections(node: usize, port: u16) -> Question {
-    Question::new(node, Way::Ask(only_connects(port)), "takes no connections", |_| Answer::Counted(0))
+    Question::new(node, QuestionRoute::Ask(only_connects(port)), "takes no connections", |_| {
+        Answer::Counted(0)
+    })
 }
 
 /// Returns the line with which a server has refused to answer.

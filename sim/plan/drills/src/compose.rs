@@ -42,7 +42,7 @@ pub fn draft(
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
     set_paths(&mut config, &Path::to_owned);
-    let mut discovered = config.surveyed().map_err(|why| not_started(&why, &project))?;
+    let mut discovered = config.discover().map_err(|why| not_started(&why.to_string(), &project))?;
     let out = without_links(&inputs.out);
     set_paths(&mut discovered.config, &|path| seen_from(&out, path));
     let hints = format!("{}: x-firedrill", project.hints_place);

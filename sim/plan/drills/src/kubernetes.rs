@@ -7,7 +7,7 @@ use crate::folder::COPIES;
 use crate::folder::record::seen_from;
 use crate::read_profile::checked_catalog;
 use crate::request::is_pipe;
-use firedrill_deployments::kubernetes::{Config, separate_secrets};
+use firedrill_deployments::kubernetes::{Config, split_off_secrets};
 use firedrill_input::Error;
 use firedrill_input::{Ledger, Place};
 use std::collections::BTreeMap;
@@ -24,7 +24,8 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
     check_inputs(files, inputs)?;
     let piped = files.iter().filter(|(path, _)| is_pipe(path)).flat_map(|(_, text)| [text, "\n---\n"]);
     let of_pipe = Ledger::default();
-    let texts = separate_secrets(&of_pipe, &piped.collect::<String>()).map_err(Error::BadInput)?;
+    let texts = split_off_secrets(&of_pipe, &piped.collect::<String>())
+        .map_err(|why| Error::BadInput(why.to_string()))?;
     let betrays_password = texts[0].contains("checksum/secret")
         || of_pipe.secrets().passwords().iter().any(|it| !it.starts_with('/') && texts[0].contains(it));
     let stored: Vec<(&str, String)> =
@@ -50,7 +51,7 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
     set_paths(&mut config, staging.path(), &Path::to_owned);
-    let mut discovered = config.surveyed().map_err(Error::BadInput)?;
+    let mut discovered = config.discover().map_err(|why| Error::BadInput(why.to_string()))?;
     let out = without_links(&inputs.out);
     set_paths(&mut discovered.config, Path::new(COPIES), &|path| seen_from(&out, path));
     let mut deployment = Draft::of_containers(ledger, discovered.into(), "firedrill/hints")?;

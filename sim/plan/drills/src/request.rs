@@ -3,7 +3,7 @@
 use crate::folder::record::{RECORD, Record, seen_from};
 use crate::servers;
 use firedrill_deployments::compose::TestedApplication;
-use firedrill_deployments::kubernetes::check_namespace;
+use firedrill_deployments::kubernetes::validate_namespace;
 use firedrill_deployments::size::{ByteRate, Size};
 use firedrill_deployments::topology::Topology;
 use firedrill_input::Error;
@@ -133,7 +133,7 @@ impl Request {
         let is_yaml = |path: &&PathBuf| path.extension().is_some_and(|it| it == "yaml" || it == "yml");
         let folder = self.from.first().filter(is_yaml).map(|first| first.with_file_name("."));
         let stored = |path: &Path| Some(seen_from(folder.as_ref()?, path));
-        let given = TestedApplication::of_all_options([&self.check, &self.test, &self.invariant], &stored)
+        let given = TestedApplication::from_options([&self.check, &self.test, &self.invariant], &stored)
             .map_err(Error::Usage)?;
         if given.is_some() && !self.real && self.system.is_none() {
             return Err(Error::Usage(NEEDS_APPLICATION.to_owned()));
@@ -175,7 +175,7 @@ impl Request {
                 "--namespace needs manifests and --real\n  help: leave it out".to_owned(),
             ));
         }
-        check_namespace(name).map_err(|why| Error::Usage(format!("--namespace: {why}")))
+        validate_namespace(name).map_err(|why| Error::Usage(format!("--namespace: {why}")))
     }
 
     /// Returns a record of these options, without the generated files.

@@ -63,14 +63,6 @@ pub enum InvalidRisk {
 }
 
 impl Risk {
-    /// Does the same as [`Risk::validate`], and returns the error's text.
-    ///
-    /// # Errors
-    /// The risk is invalid.
-    pub fn check(&self) -> Result<(), String> {
-        self.validate().map_err(|why| why.to_string())
-    }
-
     /// # Errors
     /// The reason is empty, or `until` is no day.
     pub fn validate(&self) -> Result<(), InvalidRisk> {

@@ -156,7 +156,7 @@ pub fn knowledge(system: &SystemConfig) -> Knowledge {
 /// The programs that the system names, and then the well-known servers in the search path.
 fn candidates(system: &SystemConfig) -> Vec<Installed> {
     let named = match system {
-        SystemConfig::Programs(config) => config.installed().unwrap_or_default(),
+        SystemConfig::Programs(config) => config.find_installed().unwrap_or_default(),
         other => {
             let names = other.program().map(str::to_owned).into_iter().chain(other.companions());
             names.filter_map(|name| Installed::find(&name)).collect()

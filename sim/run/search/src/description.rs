@@ -132,7 +132,7 @@ impl Description {
     /// Returns the description, and the files that it comes from. The user's fields replace those of the gallery.
     pub fn find(loaded: &Loaded, gallery: &Path) -> Result<(Description, Vec<String>), Error> {
         let system = &loaded.scenario.system;
-        let catalog = servers::catalog(system).map_err(Error::BadInput)?;
+        let catalog = servers::read_catalog(system).map_err(|why| Error::BadInput(why.to_string()))?;
         let mut all = defaults(system, &catalog);
         let mut files = Vec::new();
         all.extend(of_containers(system).map_err(Error::BadInput)?);

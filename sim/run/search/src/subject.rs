@@ -172,7 +172,7 @@ impl Subject {
     fn check(&self, plan: &Plan) -> Result<(), String> {
         let variant = self.variant(&plan.settings)?;
         let expect: Vec<&str> = variant.rules.iter().map(|rule| rule.expect.as_str()).collect();
-        self.backend.supports(&plan.scenario(&variant, &expect)?)
+        Ok(self.backend.check_support(&plan.scenario(&variant, &expect)?)?)
     }
 
     fn keep_possible_steps(&mut self) -> Result<(), String> {

@@ -48,7 +48,7 @@ fn validate_deployment(files: &[String]) -> Result<Exit, Failure> {
         let mut config = crate::systems::kubernetes::Config::default();
         config.files = files.to_vec();
         let (place, hints) = config
-            .checked_hints()
+            .validated_hints()
             .map_err(|why| Failure::BadInput(Vec::from_iter(why.lines().map(printable)).join("\n")))?;
         firedrill_import::check_hints(&hints, &place).map(|()| Vec::new())?
     } else if are_yaml && (has(&["services:", "include:", "x-"]) || files.iter().any(is_named_compose)) {
@@ -67,7 +67,7 @@ fn warnings_of_project(files: &[String]) -> Result<Vec<String>, Failure> {
         variables: compose::environment(),
         ..Default::default()
     })?;
-    firedrill_engine::systems::compose::check_hints(&project)
+    firedrill_engine::systems::compose::validate_hints(&project)
         .map_err(|why| firedrill_import::Error::BadInput(printable(&why)))?;
     firedrill_import::check_hints(&project.hints, &format!("{}: x-firedrill", project.hints_place))
         .map_err(|why| Failure::BadInput(project.passwords.hide(&why.to_string())))?;

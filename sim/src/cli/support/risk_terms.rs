@@ -56,8 +56,8 @@ fn covers(risk: &Risk, expectation: &str) -> bool {
 
 fn objection(risk: &Risk, result: &ScenarioResult, day: &str) -> Option<String> {
     let s = &result.summary;
-    if let Err(why) = risk.check() {
-        return Some(why);
+    if let Err(why) = risk.validate() {
+        return Some(why.to_string());
     } else if let Some(until) = risk.until.as_deref().filter(|until| *until < day) {
         return Some(format!("it was accepted only until {until}"));
     } else if !matches!(s.verdict, Verdict::TargetMissed | Verdict::Stuck | Verdict::Safety)

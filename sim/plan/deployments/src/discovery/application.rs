@@ -70,15 +70,6 @@ impl TestedApplication {
     /// # Errors
     /// A value has the wrong form, or holds a secret.
     #[doc(hidden)]
-    pub fn of_all_options(
-        options: [&[String]; 3],
-        stored: &dyn Fn(&Path) -> Option<PathBuf>,
-    ) -> Result<Option<TestedApplication>, String> {
-        Ok(TestedApplication::from_options(options, stored)?)
-    }
-
-    /// Does the same as [`of_all_options`](Self::of_all_options), with a typed error.
-    #[doc(hidden)]
     pub fn from_options(
         options: [&[String]; 3],
         stored: &dyn Fn(&Path) -> Option<PathBuf>,

@@ -1,7 +1,7 @@
 //! Calculates what a sample cannot show, from the declared figures and the settings of the data nodes.
 
 use super::{Folder, Size};
-use firedrill_binary::data::{Costs, MARKS_PER_VALUE, Step, Trigger, VALUES_MAX};
+use firedrill_binary::data::{CalculatedWork, Costs, MARKS_PER_VALUE, Trigger, VALUES_MAX};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{Limit, WorkKind};
 use firedrill_checkers::text::{data_size, ms};
@@ -66,7 +66,7 @@ impl Estimate<'_> {
     }
 
     pub fn holds(&self, node: &NodeSettings, formula: &Formula) -> Result<bool, String> {
-        self.scope(node).holds(formula).map_err(|why| format!("{}: size: {why}", self.folder.place))
+        self.scope(node).condition(formula).map_err(|why| format!("{}: size: {why}", self.folder.place))
     }
 
     /// Returns the value of a formula on each node.
@@ -102,7 +102,7 @@ impl Estimate<'_> {
         Ok(wanted.clamp(VALUES_MIN, VALUES_MAX))
     }
 
-    pub fn steps(&self) -> Result<Vec<Step>, String> {
+    pub fn steps(&self) -> Result<Vec<CalculatedWork>, String> {
         let rates = &self.size.rates;
         let mut all = Vec::new();
         for step in &self.folder.steps {
@@ -120,7 +120,7 @@ impl Estimate<'_> {
             let triggers =
                 step.logs.iter().cloned().map(Trigger::Logs).chain(step.opens.clone().map(Trigger::Opens));
             let triggers = triggers.chain((step.work == WorkKind::Fork).then_some(Trigger::Forks));
-            all.extend(triggers.map(|begins| Step {
+            all.extend(triggers.map(|begins| CalculatedWork {
                 kind: step.work,
                 begins,
                 program: step.program.clone(),

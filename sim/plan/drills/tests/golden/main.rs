@@ -20,8 +20,8 @@ const FOLDER: &str = "tests/golden";
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Case {
-    compose: Option<compose::Survey>,
-    kubernetes: Option<kubernetes::Survey>,
+    compose: Option<compose::DiscoveredProject>,
+    kubernetes: Option<kubernetes::DiscoveredCluster>,
     system: Option<String>,
     rto: Option<Span>,
     rpo: Option<Span>,
@@ -49,8 +49,8 @@ fn record_survey(path: &Path) {
     );
     let config = &case[kind]["config"];
     case[kind] = match kind {
-        "compose" => json!(compose::Config::deserialize(config).unwrap().surveyed().unwrap()),
-        _ => json!(kubernetes::Config::deserialize(config).unwrap().surveyed().unwrap()),
+        "compose" => json!(compose::Config::deserialize(config).unwrap().discover().unwrap()),
+        _ => json!(kubernetes::Config::deserialize(config).unwrap().discover().unwrap()),
     };
     std::fs::write(path, format!("{case:#}\n")).expect("the case can be written");
 }

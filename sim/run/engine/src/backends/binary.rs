@@ -20,7 +20,7 @@ use firedrill_binary::roll_call::Question;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_checkers::record::programs::{Crash, Programs};
-use firedrill_deployments::roll_call;
+use firedrill_deployments::recovery_check;
 use firedrill_protocols::contract::System;
 use firedrill_secrets::run::mask;
 use std::time::Duration;
@@ -97,7 +97,7 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
 
 /// Whether real programs can run a scenario here; if not, why.
 pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
-    super::installation::check_host()?;
+    super::installation::validate_host()?;
     snapshot_threads::budget()?;
     if scenario.network.tls.is_some() {
         return Err(
@@ -430,17 +430,17 @@ fn fit_to_scenario<S: System>(deployment: &mut Deployment, scenario: &Scenario, 
     if !scenario.system.runs_containers() {
         let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
         deployment.questions = questions_of(scenario, deployment, &port);
-        deployment.consoles = roll_call::consoles_for_programs(deployment, &port);
+        deployment.consoles = recovery_check::consoles_for_programs(deployment, &port);
     }
 }
 
 /// Returns the questions that recovery checks ask programs outside containers.
 fn questions_of(scenario: &Scenario, deployment: &Deployment, port: &dyn Fn(usize) -> u16) -> Vec<Question> {
-    let mut questions = roll_call::questions_for_programs(deployment, port);
+    let mut questions = recovery_check::questions_for_programs(deployment, port);
     // No copy of a queue can be read, so a member that hangs in its start would count as healthy.
     if matches!(scenario.workload, Workload::Queue(_)) {
         let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
-        questions.extend(servers.map(|(node, _)| roll_call::takes_connections(*node, port(*node))));
+        questions.extend(servers.map(|(node, _)| recovery_check::takes_connections(*node, port(*node))));
     }
     questions
 }

@@ -86,7 +86,7 @@ fn request_of(config: &Config) -> Result<Request, String> {
             .filter_map(|(name, value)| Some((name, value?)))
             .chain(config.variables.clone())
             .collect(),
-        containers: config.containers_for_engine()?.into_iter().map(container).collect(),
+        containers: config.engine_containers()?.into_iter().map(container).collect(),
         clients: 0,
         program: std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?,
     })
@@ -111,7 +111,7 @@ fn processes_of(config: &Config) -> Result<Vec<Vec<Running>>, String> {
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let key = serde_json::to_string(config).expect("settings are plain data");
     if !known.contains_key(&key) {
-        known.insert(key.clone(), config.processes()?);
+        known.insert(key.clone(), config.discover_processes()?);
     }
     Ok(known[&key].clone())
 }
@@ -143,7 +143,7 @@ fn attempt(
     let config = planned.at_addresses(&engine.addresses());
     let releases = engine.releases().to_owned();
     let layout = layout_of(scenario, &config, SIMULATED);
-    let RealPrograms { mut deployment, findings, .. } = config.programs_for_engine(layout.processes.len())?;
+    let RealPrograms { mut deployment, findings, .. } = config.engine_programs(layout.processes.len())?;
     let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
     deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
     deployment.engine = Some(Box::new(engine));

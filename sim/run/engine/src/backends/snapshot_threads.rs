@@ -213,7 +213,7 @@ impl Pool {
 #[doc(hidden)]
 pub fn keeping_discovery<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     with_start(OF_DISCOVERY, |cache| {
-        let (result, snapshots) = firedrill_deployments::keeping_survey(work);
+        let (result, snapshots) = firedrill_deployments::keeping_discovery(work);
         cache.snapshots = snapshots;
         result
     })

@@ -17,7 +17,7 @@ pub fn warnings(scenario: &Scenario) -> Vec<String> {
 
 fn missing_program(scenario: &Scenario) -> Option<String> {
     let SystemConfig::Programs(system) = &scenario.system else { return None };
-    system.installed().err().map(|why| format!("It cannot run on this machine, because {why}."))
+    system.find_installed().err().map(|why| format!("It cannot run on this machine, because {why}."))
 }
 
 /// Returns the warnings that do not concern the length of faults, which runs report more exactly.

@@ -8,7 +8,7 @@ use super::mutate::{MutationScope, mutated, retimed, usual_faults};
 use super::smaller::{length, with_field};
 use super::{Lab, Promise};
 use crate::backends::activity;
-use crate::run::{Detail, Way, beginning};
+use crate::run::{Continuation, Detail, beginning};
 use crate::scenario::{Scenario, Span};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{self, ExitClass, Subject};
@@ -240,8 +240,8 @@ impl Hunt<'_> {
         if !runs.iter().all(|run| beginning(&run.scenario) == same) {
             return runs.iter().map(|run| self.made(lab, run)).collect();
         }
-        let ways: Vec<Way<'_>> =
-            runs.iter().map(|run| Way { scenario: &run.scenario, branch: None }).collect();
+        let ways: Vec<Continuation<'_>> =
+            runs.iter().map(|run| Continuation { scenario: &run.scenario, branch: None }).collect();
         let measured = lab.together(&ways, runs[0].seed, |run| run.measurement);
         let mut made: Vec<Option<Found>> =
             runs.iter().zip(&measured).map(|(run, measured)| self.judged(lab, run, measured)).collect();

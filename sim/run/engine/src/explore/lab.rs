@@ -4,7 +4,7 @@ use super::recorded::Recorded;
 use super::runner::{self, MeasuredRun, RunRequest, Runner, SnapshotUse};
 use crate::backends::Backend;
 use crate::campaign::Interrupt;
-use crate::run::{self, Detail, Outcome, Way};
+use crate::run::{self, Continuation, Detail, Outcome};
 use crate::scenario::Scenario;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
@@ -93,14 +93,14 @@ impl<'a> Lab<'a> {
     }
 
     /// Runs that are the same up to a moment, which are made once until then ([`run::run_alike`]); fewer after an interrupt.
-    pub fn together<T>(&self, ways: &[Way<'_>], seed: u64, judge: impl Fn(Ran) -> T) -> Vec<T> {
+    pub fn together<T>(&self, ways: &[Continuation<'_>], seed: u64, judge: impl Fn(Ran) -> T) -> Vec<T> {
         let mut judged = Vec::new();
         if self.is_interrupted() {
             return judged;
         }
         if self.backend() != Backend::Kernel {
             // The backend of real programs finds the common part of runs by itself.
-            let run = |way: &Way<'_>| {
+            let run = |way: &Continuation<'_>| {
                 self.run(way.scenario, seed, &Detail { branch: way.branch, ..Detail::default() })
             };
             return ways.iter().map_while(run).map(judge).collect();

@@ -5,7 +5,7 @@
 //! at that moment instead, which shows until when the failure could have been averted.
 
 use super::{Lab, Promise};
-use crate::run::{Branch, Way};
+use crate::run::{Branch, Continuation};
 use crate::scenario::Scenario;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::SimTime;
@@ -208,8 +208,8 @@ impl Question<'_> {
             moments.iter().flat_map(|at| numbers.chunks(share).map(move |numbers| (*at, numbers))).collect();
         let fails = lab.each(&all, |(at, numbers)| {
             let branch = |number: &u64| Branch { at: *at, seed: self.seed ^ (number + 1) << 40, heals };
-            let way = |number| Way { scenario: &scenario, branch: Some(branch(number)) };
-            let ways: Vec<Way<'_>> = numbers.iter().map(way).collect();
+            let way = |number| Continuation { scenario: &scenario, branch: Some(branch(number)) };
+            let ways: Vec<Continuation<'_>> = numbers.iter().map(way).collect();
             lab.together(&ways, self.seed, |run| self.promise.is_broken_by(&run.measurement))
         });
         let count = |(at, fails): (&SimTime, &[Vec<bool>])| {

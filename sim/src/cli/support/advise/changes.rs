@@ -31,7 +31,7 @@ impl Change {
         let mut parts = text.split(['.', ' ']).map_while(|part| part.parse::<u32>().ok());
         settings["release"] = json!([parts.next().unwrap_or(0), parts.next().unwrap_or(0)]);
         settings["version"] = version.into();
-        Scope::new(&settings).holds(condition).expect("a test evaluates the built-in conditions")
+        Scope::new(&settings).condition(condition).expect("a test evaluates the built-in conditions")
     }
 
     /// The scenario with this change. Returns `None` if the software lacks the option, or if the scenario is as strict already.

@@ -200,7 +200,7 @@ impl Case {
     fn subject(&self, system: &Value, gallery: &Path) -> Result<Subject, Error> {
         let text = json!({ "name": self.name, "system": system }).to_string();
         let loaded: Loaded = load_at(&text, &gallery.join(&self.folder).join("plain.json"))?;
-        self.backend.supports(&loaded.scenario).map_err(Error::BadInput)?;
+        self.backend.check_support(&loaded.scenario).map_err(|why| Error::BadInput(why.to_string()))?;
         Ok(Subject::new(&loaded, self.backend, gallery)?)
     }
 }

@@ -22,7 +22,7 @@ const REDIS: &str = r#"{
 fn compose_project() -> Result<Value, Error> {
     let mut config = compose::Config::default();
     config.files.push(std::path::absolute(COMPOSE_FILE)?.to_string_lossy().into_owned());
-    Ok(json!({ "compose": config.surveyed().map_err(Error::BadInput)?.config }))
+    Ok(json!({ "compose": config.discover().map_err(|why| Error::BadInput(why.to_string()))?.config }))
 }
 
 /// Fails if the system is not installed.
@@ -42,6 +42,6 @@ pub(super) fn scenario(bench: &Bench<'_>, name: &str) -> Result<Scenario, Error>
         "workload": {"append": {"clients": 1, "rate": "20/s", "reads": "0%", "value": "8B", "op_timeout": "2s"}},
     });
     let scenario = load_at(&steady.to_string(), format!("{BUILT_IN}/bench.json").as_ref())?.scenario;
-    Backend::Binary.supports(&scenario).map_err(|why| Error::BadInput(why.to_string()))?;
+    Backend::Binary.check_support(&scenario).map_err(|why| Error::BadInput(why.to_string()))?;
     Ok(scenario)
 }

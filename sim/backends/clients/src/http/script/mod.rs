@@ -25,8 +25,6 @@ pub struct Script {
     pub variables: Variables,
 }
 
-pub use ScriptedRequest as Step;
-
 /// One request, with the demands on its answer.
 #[derive(Clone, Default)]
 #[non_exhaustive]

@@ -90,16 +90,6 @@ impl Text {
         Ok(Text(Text::from_template(text, Encoding::Url)?.0.into_iter().map(encoded).collect()))
     }
 
-    /// As [`Text::from_template`], with the error as a text.
-    pub fn parse(text: &str, encoding: Encoding) -> Result<Text, String> {
-        Ok(Text::from_template(text, encoding)?)
-    }
-
-    /// As [`Text::from_url_template`], with the error as a text.
-    pub fn parse_encoded(text: &str) -> Result<Text, String> {
-        Ok(Text::from_url_template(text)?)
-    }
-
     /// Appends a text, with the separator before it unless this one is empty.
     pub fn append(&mut self, separator: &str, other: Text) {
         self.0.extend((!self.0.is_empty()).then(|| Part::Literal(separator.to_owned())));

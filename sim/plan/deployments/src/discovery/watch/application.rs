@@ -6,7 +6,7 @@ use crate::programs::application::notation::Requests;
 use crate::programs::application::{TestedApplication, Trial};
 use firedrill_binary::Exit;
 use firedrill_binary::activity::{self, Phase};
-use firedrill_binary::application::{Application, Check, Way};
+use firedrill_binary::application::{Application, Check, CheckMethod};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
 use firedrill_secrets::run::{mask, with_passwords};
@@ -105,7 +105,7 @@ impl Watch<'_> {
         Ok(Prepared {
             check: Check::new(
                 first[0].to_owned(),
-                Way::Command(node, subject.instances[node].command(words)),
+                CheckMethod::Command(node, subject.instances[node].command(words)),
             ),
             target: Some(node),
             title: if is_option { line.to_owned() } else { first.join(" ") },

@@ -4,7 +4,7 @@ use super::redis::sentinels_in;
 use super::{Formation, Route, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::recovery_check::{self, Member};
-use firedrill_binary::roll_call::{Answer, Question, Way};
+use firedrill_binary::roll_call::{Answer, Question, QuestionRoute};
 use firedrill_clients::{Action, Operation, Protocol, Request, Settings};
 use firedrill_servers::Purpose;
 
@@ -79,7 +79,7 @@ impl Watch<'_> {
                     Action::Write
                 }("1".to_owned()),
             };
-            let way = Way::Connect(settings, Request::Perform(write));
+            let way = QuestionRoute::Connect(settings, Request::Perform(write));
             let problem = "does not lead a new client to the primary";
             let mut question = Question::new(server.node, way, problem, |_| Answer::Counted(0));
             // Clients behind a proxy need not be able to reach the address that a sentinel names.

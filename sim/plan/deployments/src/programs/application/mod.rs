@@ -10,7 +10,7 @@ pub(crate) use trial::{Trial, on_test_key};
 
 use super::description::ProcessRole;
 use super::{Config, Mistake};
-use firedrill_binary::application::{Application, Check, Way};
+use firedrill_binary::application::{Application, Check, CheckMethod};
 use firedrill_binary::{Command, Deployment, Startup};
 use firedrill_secrets::run::with_passwords;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,7 +67,7 @@ impl Config {
                 let node = self.application_node(tested, name)?;
                 let words = ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec();
                 let command = Command { environment: environments[node].clone(), ..Command::new(words) };
-                Check::new(name.to_owned(), Way::Command(node, command))
+                Check::new(name.to_owned(), CheckMethod::Command(node, command))
             };
             check.is_invariant = line.is_invariant();
             plan.checks.push(check);

@@ -6,7 +6,7 @@ use crate::systems::Servers;
 use crate::world::Layout;
 use firedrill_protocols::contract::System;
 use firedrill_protocols::redis::persistence::Persistence;
-use firedrill_worlds::tcp::private_hosts_are_possible;
+use firedrill_worlds::tcp::check_private_hosts;
 use std::path::Path;
 
 /// Whether real servers can run a scenario; if not, why and what to do.
@@ -24,7 +24,7 @@ pub(in crate::backends) fn can_run(scenario: &Scenario, servers: &Servers) -> Re
         ));
     }
     if servers.named
-        && let Err(reason) = private_hosts_are_possible()
+        && let Err(reason) = check_private_hosts()
     {
         return Err(format!(
             "real servers look names up in a private `/etc/hosts`, which this machine refuses ({reason}): leave \

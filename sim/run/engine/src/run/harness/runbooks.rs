@@ -2,7 +2,7 @@
 
 use super::commands::describe_failure;
 use super::{Harness, request_ids};
-use crate::faults::{Fault, Step as RunbookStep};
+use crate::faults::{Fault, RunbookStep};
 use crate::run::alarms::Alarm;
 use crate::run::time::{Moment, moment};
 use crate::world::World;

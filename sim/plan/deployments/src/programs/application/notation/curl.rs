@@ -2,7 +2,7 @@
 
 use super::requests::{FORM, JSON, add_header, add_query, default_header, finish, set_url, verbatim};
 use super::{Requests, pause_of};
-use firedrill_clients::http::script::{Encoding, Step, Text};
+use firedrill_clients::http::script::{Encoding, ScriptedRequest, Text};
 use std::iter::Peekable;
 use std::str::Chars;
 use std::time::Duration;
@@ -120,7 +120,7 @@ fn options(words: Vec<String>) -> Result<Vec<(&'static str, String)>, String> {
     Ok(all)
 }
 
-fn add_data(step: &mut Step, name: &str, value: &str) -> Result<(), String> {
+fn add_data(step: &mut ScriptedRequest, name: &str, value: &str) -> Result<(), String> {
     let names_file = name == "data-urlencode" && value.contains('@') && !value.contains('=');
     let text = match (name, value.split_once('=')) {
         _ if names_file || name != "data-raw" && value.starts_with('@') => {
@@ -128,19 +128,25 @@ fn add_data(step: &mut Step, name: &str, value: &str) -> Result<(), String> {
         }
         ("data-urlencode", Some((field, value))) if !field.is_empty() => {
             let mut text = verbatim(field)?;
-            text.append("=", Text::parse_encoded(value)?);
+            text.append("=", Text::from_url_template(value)?);
             text
         }
-        ("data-urlencode", _) => Text::parse_encoded(value.strip_prefix('=').unwrap_or(value))?,
-        _ if value.starts_with(['{', '[']) && !value.starts_with("{{") => Text::parse(value, Encoding::Json)?,
+        ("data-urlencode", _) => Text::from_url_template(value.strip_prefix('=').unwrap_or(value))?,
+        _ if value.starts_with(['{', '[']) && !value.starts_with("{{") => {
+            Text::from_template(value, Encoding::Json)?
+        }
         _ => verbatim(value)?,
     };
     step.body.append(if name == "json" { "" } else { "&" }, text);
     Ok(())
 }
 
-fn step_of(options: &[(&str, String)], has_jar: bool, pause: &mut Option<Duration>) -> Result<Step, String> {
-    let mut step = Step::default();
+fn step_of(
+    options: &[(&str, String)],
+    has_jar: bool,
+    pause: &mut Option<Duration>,
+) -> Result<ScriptedRequest, String> {
+    let mut step = ScriptedRequest::default();
     let mut parts = Vec::new();
     for (name, value) in options {
         match *name {
@@ -187,7 +193,11 @@ fn step_of(options: &[(&str, String)], has_jar: bool, pause: &mut Option<Duratio
 }
 
 /// Applies the defaults that follow from all options together.
-fn complete(step: &mut Step, has: &dyn Fn(&str) -> bool, parts: &[(String, String)]) -> Result<(), String> {
+fn complete(
+    step: &mut ScriptedRequest,
+    has: &dyn Fn(&str) -> bool,
+    parts: &[(String, String)],
+) -> Result<(), String> {
     if !has("url") {
         return Err("curl needs a URL, such as http://web:8000/orders".to_owned());
     } else if has("get") && !step.body.0.is_empty() {

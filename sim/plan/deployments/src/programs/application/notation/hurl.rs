@@ -2,7 +2,7 @@
 
 use super::requests::{FORM, JSON, add_header, add_query, default_header, finish, set_url, verbatim};
 use super::{Requests, pause_of, queries};
-use firedrill_clients::http::script::{Encoding, Step, Text};
+use firedrill_clients::http::script::{Encoding, ScriptedRequest, Text};
 
 /// This marks the content of a file where a check is expected.
 pub(super) const FIRST_LINE: &str = "# hurl\n";
@@ -40,7 +40,7 @@ const SECTIONS: [(&str, Section); 11] = [
 struct Reader {
     all: Requests,
     /// The request that is being read. It has no method before the first one.
-    step: Step,
+    step: ScriptedRequest,
     section: Section,
     parts: Vec<(String, String)>,
 }
@@ -181,7 +181,7 @@ impl Reader {
             body = json.trim_end().to_owned();
         }
         self.step.body =
-            Text::parse(&body, if line.starts_with('`') { Encoding::None } else { Encoding::Json })?;
+            Text::from_template(&body, if line.starts_with('`') { Encoding::None } else { Encoding::Json })?;
         kind.iter().for_each(|kind| default_header(&mut self.step, "Content-Type", kind));
         Ok(())
     }
@@ -192,8 +192,8 @@ impl Reader {
             return queries::capture(value).map(|query| step.captures.push((name.to_owned(), query)));
         }
         let value = unquoted(value)?;
-        let mut field = Text::parse_encoded(name)?;
-        field.append("=", Text::parse_encoded(&value)?);
+        let mut field = Text::from_url_template(name)?;
+        field.append("=", Text::from_url_template(&value)?);
         match self.section {
             Section::Headers => add_header(step, name, &value)?,
             Section::Query => add_query(step, field),

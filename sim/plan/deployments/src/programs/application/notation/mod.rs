@@ -7,8 +7,10 @@ mod requests;
 
 use super::checks::{client_of, parts_of};
 use crate::programs::templates;
-use firedrill_binary::application::{Check, Way};
-use firedrill_clients::http::script::{Encoding, Part, Script, Step, Text, Url, Variables, Visitor};
+use firedrill_binary::application::{Check, CheckMethod};
+use firedrill_clients::http::script::{
+    Encoding, Part, Script, ScriptedRequest, Text, Url, Variables, Visitor,
+};
 use firedrill_secrets::is_secret_name;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -68,9 +70,9 @@ fn pause_of(rate: &str) -> Result<Duration, String> {
 /// Reads `[METHOD] URL [BODY]`, whose templates can also compute with `value`.
 fn plain(check: &str) -> Result<Requests, String> {
     let parts = parts_of(check)?;
-    let mut step = Step::default();
+    let mut step = ScriptedRequest::default();
     let mut all = Requests::default();
-    let text = |template: String, encoding| match Text::parse(&template, encoding) {
+    let text = |template: String, encoding| match Text::from_template(&template, encoding) {
         Ok(text) if !template.contains("{%") && !template.contains("{#") => Ok(text),
         _ => client_of(check).map(|_| {
             let variables = templates::Variables::default().with("key", "check");
@@ -102,12 +104,12 @@ impl Requests {
         }
     }
 
-    fn steps(&self) -> impl Iterator<Item = &Step> {
+    fn steps(&self) -> impl Iterator<Item = &ScriptedRequest> {
         self.script.login.iter().chain(&self.script.repeated)
     }
 
     /// The request that stands for the check, which is its last one that writes.
-    fn main_step(&self) -> &Step {
+    fn main_step(&self) -> &ScriptedRequest {
         let all = &self.script.repeated;
         all.iter().rfind(|it| it.method != "GET").or(all.last()).expect("every notation demands a request")
     }
@@ -153,7 +155,7 @@ impl Requests {
             let value = of_shell.into_iter().flatten().next().or_else(|| of_programs(&name)).ok_or_else(|| {
                 format!("the check needs the variable `{name}`: set it in your shell, or in a service's environment")
             })?;
-            let has_in_origin = |step: &Step| {
+            let has_in_origin = |step: &ScriptedRequest| {
                 let url = step.url.fill(&Variables::new()).replacen("://", "", 1);
                 url.split(['/', '?']).next().is_some_and(|it| it.contains(&format!("{{{{{name}}}}}")))
             };
@@ -172,7 +174,7 @@ impl Requests {
         let url = url.ok_or("the check has no URL such as http://web:8000/orders")?;
         drop(steps);
         let mut check =
-            Check::new(url.server.host.to_ascii_lowercase(), Way::Visit(Visitor::new(self.script)));
+            Check::new(url.server.host.to_ascii_lowercase(), CheckMethod::Visit(Visitor::new(self.script)));
         check.pace.pause = self.pause;
         Ok(check)
     }

@@ -92,11 +92,11 @@ impl<'a> Words<'a> {
     /// Reads the operand of a predicate as JSON.
     fn operand(&mut self) -> Result<Text, String> {
         if self.peek().starts_with('"') {
-            return Text::parse(&serde_json::json!(self.between('"')?).to_string(), Encoding::Json);
+            return Text::from_template(&serde_json::json!(self.between('"')?).to_string(), Encoding::Json);
         }
         let text = std::mem::take(&mut self.0).split('#').next().unwrap_or_default().trim();
         match text.starts_with("{{") || serde_json::from_str::<serde_json::Value>(text).is_ok() {
-            true => Text::parse(text, Encoding::None),
+            true => Text::from_template(text, Encoding::None),
             false => {
                 Err("a number, `true`, `false`, `null` or a text in double quotes must follow".to_owned())
             }

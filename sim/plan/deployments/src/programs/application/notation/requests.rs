@@ -1,6 +1,6 @@
 //! Builds the parts of a request that curl and Hurl have in common.
 
-use firedrill_clients::http::script::{Encoding, Step, Text, Url, Variables};
+use firedrill_clients::http::script::{Encoding, ScriptedRequest, Text, Url, Variables};
 
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const JSON: &str = "application/json";
@@ -9,11 +9,11 @@ const BOUNDARY: &str = "------------------------firedrill";
 const OWN_HEADERS: [&str; 4] = ["accept-encoding", "content-length", "expect", "transfer-encoding"];
 
 pub(super) fn verbatim(text: &str) -> Result<Text, String> {
-    Text::parse(text, Encoding::None)
+    Text::from_template(text, Encoding::None)
 }
 
 /// Sets the URL, and takes a login out of it.
-pub(super) fn set_url(step: &mut Step, url: &str) -> Result<(), String> {
+pub(super) fn set_url(step: &mut ScriptedRequest, url: &str) -> Result<(), String> {
     let (scheme, rest) = url.split_once("://").unwrap_or(("", url));
     let login = rest.split(['/', '?']).next().and_then(|it| it.rsplit_once('@')).map(|it| it.0);
     let url = login.map_or(url.to_owned(), |login| format!("{scheme}://{}", &rest[login.len() + 1..]));
@@ -25,7 +25,7 @@ pub(super) fn set_url(step: &mut Step, url: &str) -> Result<(), String> {
     }
 }
 
-pub(super) fn add_header(step: &mut Step, name: &str, value: &str) -> Result<(), String> {
+pub(super) fn add_header(step: &mut ScriptedRequest, name: &str, value: &str) -> Result<(), String> {
     if name.is_empty() || !name.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_.".contains(&it)) {
         return Err("write a header as `Name: value`".to_owned());
     } else if !OWN_HEADERS.contains(&&*name.to_ascii_lowercase()) {
@@ -34,18 +34,18 @@ pub(super) fn add_header(step: &mut Step, name: &str, value: &str) -> Result<(),
     Ok(())
 }
 
-pub(super) fn default_header(step: &mut Step, name: &str, value: &str) {
+pub(super) fn default_header(step: &mut ScriptedRequest, name: &str, value: &str) {
     if !step.has_header(name) {
         step.headers.push((name.to_owned(), Text::literal(value)));
     }
 }
 
-pub(super) fn add_query(step: &mut Step, parameters: Text) {
+pub(super) fn add_query(step: &mut ScriptedRequest, parameters: Text) {
     step.url.append(if step.url.fill(&Variables::new()).contains('?') { "&" } else { "?" }, parameters);
 }
 
 /// Adds the fields of a multipart form, and the headers that both programs send by themselves.
-pub(super) fn finish(step: &mut Step, parts: &[(String, String)]) -> Result<(), String> {
+pub(super) fn finish(step: &mut ScriptedRequest, parts: &[(String, String)]) -> Result<(), String> {
     if !parts.is_empty() {
         if !step.body.0.is_empty() {
             return Err("a request cannot have a multipart form and another body".to_owned());

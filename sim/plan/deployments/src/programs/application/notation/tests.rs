@@ -6,7 +6,7 @@ fn sent(check: &str) -> Vec<String> {
     let variables = Variables::from(
         [("value", "7"), ("key", "check"), ("WORD", "a&b")].map(|(a, b)| (a.to_owned(), b.to_owned())),
     );
-    let line = |(at, it): (usize, &Step)| {
+    let line = |(at, it): (usize, &ScriptedRequest)| {
         let headers =
             it.headers.iter().filter(|it| !["Accept", "User-Agent"].contains(&&*it.0)).map(|it| &it.1);
         let texts = [&it.url].into_iter().chain(&it.user).chain(headers).chain([&it.body]);
