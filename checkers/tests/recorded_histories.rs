@@ -9,9 +9,10 @@ use std::path::PathBuf;
 /// The logs are not ours, so they are not in the repository. `FIREDRILL_PORCUPINE` names a folder that has them, and an
 /// `expected.json` with the number of operations (`ops`) and the `verdict` of each of its `files`.
 #[test]
+#[ignore = "needs the folder that FIREDRILL_PORCUPINE names"]
 fn every_porcupine_verdict_is_reproduced() {
     let Some(folder) = std::env::var_os(PORCUPINE).map(PathBuf::from) else {
-        return eprintln!("not checked: {PORCUPINE} names no folder");
+        panic!("set {PORCUPINE} to the folder with Porcupine's logs and their expected.json");
     };
     let expected = std::fs::read_to_string(folder.join("expected.json")).expect("the folder has the table");
     let expected: Value = serde_json::from_str(&expected).expect("the table is JSON");
