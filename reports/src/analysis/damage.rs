@@ -190,6 +190,70 @@ pub(crate) fn two_primaries(split: &SplitBrainSummary) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Report;
+    use crate::analysis::account::Account;
+    use crate::analysis::summarise::summarise;
+    use crate::formats::screen::Screen;
+    use crate::result::{Campaign, RunLine, ScenarioResult};
+    use crate::text::Style;
+
+    /// Returns copies of a drill whose one run has this grade of split-brain, and has lost 7 writes to two primaries.
+    fn lost_to_two_primaries(grade: u8, expect: &str, copies: usize) -> Campaign {
+        let mut line = RunLine { scenario: "switchover".to_owned(), ..RunLine::default() };
+        line.measurement.split_brain.lost_writes = 7;
+        line.measurement.split_brain.grade = grade;
+        line.measurement.split_brain.ms = if grade >= 2 { 3_000.0 } else { 0.0 };
+        let expectation = parse(expect).unwrap();
+        let judged = expectation.judge(std::slice::from_ref(&line.measurement));
+        let mut summary = summarise(std::slice::from_ref(&line));
+        summary.take_expectations(&[(expectation, judged)]);
+        let result = ScenarioResult { summary, lines: vec![line], stored: Vec::new() };
+        Campaign { scenarios: vec![result; copies], ..Campaign::default() }
+    }
+
+    fn screen(campaign: &Campaign) -> String {
+        let mut out = Vec::new();
+        Screen { style: Style::Plain, width: 200, next: None }.write(campaign, &mut out).unwrap();
+        String::from_utf8(out).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    fn account(campaign: &Campaign) -> String {
+        Account::of(campaign).results_in_words().join(" ")
+    }
+
+    const NO_LOST_WRITES: &str = "split_brain.lost_writes == 0";
+
+    #[test]
+    fn writes_lost_to_alternating_primaries_are_reported_as_split_brain() {
+        // At grade 2 both primaries were writable for a while, but the writes were lost at another time.
+        for grade in [0, 1, 2] {
+            let campaign = lost_to_two_primaries(grade, NO_LOST_WRITES, 1);
+            assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), Some(7));
+            let claim = "Two primaries acknowledged writes (split-brain) in the scenario switchover, losing 7 writes (with probes).";
+            assert!(account(&campaign).contains(claim), "{}", account(&campaign));
+            let figure = "two primaries both acknowledged writes, and 7 of those were lost (with probes)";
+            assert!(screen(&campaign).contains(figure), "{}", screen(&campaign));
+            let table = screen(&lost_to_two_primaries(grade, NO_LOST_WRITES, 5));
+            assert!(table.contains(" 7 lost ") && table.contains(claim), "{table}");
+        }
+    }
+
+    #[test]
+    fn primaries_that_were_written_at_once_did_not_alternate() {
+        let campaign = lost_to_two_primaries(4, NO_LOST_WRITES, 1);
+        assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), None);
+        let claim = "Two primaries accepted writes (split-brain) for 3.0 s in the scenario switchover, losing 7 writes (with probes).";
+        assert!(account(&campaign).contains(claim), "{}", account(&campaign));
+        assert!(screen(&campaign).contains("two primaries in 1 run, for up to 3.00 s"));
+    }
+
+    #[test]
+    fn alternating_primaries_count_only_where_the_scenario_limits_their_loss() {
+        let campaign = lost_to_two_primaries(0, "split_brain.grade == 0", 1);
+        assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), None);
+        assert!(account(&campaign).contains("There were never two primaries"));
+        assert!(screen(&campaign).contains("two primaries never"));
+    }
 
     #[test]
     fn only_a_lower_bound_on_damage_makes_a_scenario_a_demonstration() {

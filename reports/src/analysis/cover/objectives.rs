@@ -575,6 +575,36 @@ mod tests {
         assert!(cells(&["write_gap.max <= 12900ms"]).starts_with("13.0 s (write gap)! / 12.9 s"));
     }
 
+    /// A run in which no probe failed, the probes were 250 ms apart, and the verdict rule found an outage of this length.
+    fn without_failed_probes(outage_ms: f64) -> ScenarioResult {
+        let span = |ms| Span { ms, censored: false };
+        let mut line = RunLine::default();
+        let rto = &mut line.measurement.rto;
+        rto.first = Some(span(0.0));
+        rto.write_gap = Some(span(250.0));
+        rto.resolution_ms = Some(250.0);
+        let outage = rto.longest.get_or_insert_default();
+        outage.counted = span(outage_ms);
+        outage.elapsed = span(outage_ms);
+        rto.judges_longest = true;
+        let summary = summarise(std::slice::from_ref(&line));
+        ScenarioResult { summary, lines: vec![line], stored: Vec::new() }
+    }
+
+    #[test]
+    fn an_outage_that_only_the_workload_saw_is_the_longest_outage() {
+        let result = without_failed_probes(4_000.0);
+        assert_eq!(longest_outage(&result), Some(Span { ms: 4_000.0, censored: false }));
+        assert_eq!(outage_of(&result), "4.0 s");
+    }
+
+    #[test]
+    fn the_latency_of_a_write_is_no_outage() {
+        let result = without_failed_probes(8.0);
+        assert_eq!(longest_outage(&result), Some(Span::default()));
+        assert_eq!(outage_of(&result), "under 0.3 s");
+    }
+
     #[test]
     fn a_verdict_that_the_figures_do_not_explain_has_a_reason() {
         assert!(cells(&["failovers == 0"]).ends_with("| Missed | too many failovers"));
