@@ -1,0 +1,149 @@
+//! Explains and summarises the records of real servers that `checkers/tests/rule/runs` stores, and compares the words with `snapshots/`.
+//! To accept an intended change, run `INSTA_UPDATE=always cargo test-crate firedrill-reports` and review the diff.
+
+use firedrill_checkers::expect::{self, Verdict as Judgement};
+use firedrill_checkers::judge::{self, Evidence, Terms};
+use firedrill_checkers::meter::MeterOptions;
+use firedrill_checkers::record::{Records, SimTime};
+use firedrill_reports::Report;
+use firedrill_reports::clues::{Knowledge, clues};
+use firedrill_reports::result::cause::{Cause, ClueKind, Symptom};
+use firedrill_reports::result::{Campaign, RunLine, ScenarioResult, Seed, Verdict};
+use firedrill_reports::screen::Screen;
+use firedrill_reports::summarise::summarise;
+use firedrill_reports::text::Style;
+use insta::assert_snapshot;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write;
+use std::io::Read;
+use std::path::Path;
+use std::sync::LazyLock;
+
+#[derive(Deserialize)]
+struct StoredRun {
+    name: String,
+    deadline: SimTime,
+    resolution: Option<SimTime>,
+    interval: SimTime,
+    evidence: Vec<Evidence>,
+    /// The checkers' own tests compare the stored verdicts, so only the keys matter here.
+    expectations: BTreeMap<String, IgnoredAny>,
+    records: Records,
+}
+
+impl StoredRun {
+    fn read(path: &Path) -> StoredRun {
+        let mut json = Vec::new();
+        let file = std::fs::File::open(path).expect("a stored run");
+        flate2::read::GzDecoder::new(file).read_to_end(&mut json).expect("a compressed file");
+        serde_json::from_slice(&json).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    }
+
+    fn terms(&self) -> Terms {
+        let meter = MeterOptions {
+            deadline: self.deadline,
+            resolution: self.resolution,
+            regular_interval: self.resolution.and(Some(self.interval)),
+            ..MeterOptions::default()
+        };
+        let expectations = self.expectations.keys().cloned().collect();
+        Terms { meter, expectations, evidence: self.evidence.clone(), load_ends: None, appends: true }
+    }
+
+    /// The server profiles belong to a crate above this one, so the log lines that they explain give no clues here.
+    fn line(&self) -> RunLine {
+        let records = &self.records;
+        let measurement = judge::measure(records, &self.terms(), |survivors| {
+            judge::linearizability(records, &survivors, 1_000_000)
+        });
+        RunLine {
+            scenario: self.name.clone(),
+            seed: Seed(1),
+            backend: "binary".to_owned(),
+            inert: measurement.inert(),
+            clues: clues(records, &measurement, &Knowledge::default()),
+            measurement,
+            ..RunLine::default()
+        }
+    }
+
+    /// Returns the result of a drill that consists of this run.
+    fn result(&self) -> ScenarioResult {
+        let line = self.line();
+        let mut judged = Vec::new();
+        let mut symptoms = Vec::new();
+        for text in self.expectations.keys() {
+            let expectation = expect::parse(text).expect("a valid expectation");
+            let judgement = expectation.judge(std::slice::from_ref(&line.measurement));
+            if judgement.verdict == Judgement::Broken {
+                symptoms.extend(Symptom::of(text));
+            }
+            judged.push((expectation, judgement));
+        }
+        let mut summary = summarise(std::slice::from_ref(&line));
+        summary.take_expectations(&judged);
+        if !line.measurement.missing_evidence.is_empty() {
+            summary.unproven.clone_from(&line.measurement.missing_evidence);
+            summary.worsen(Verdict::Inconclusive);
+        }
+        if !symptoms.is_empty() {
+            summary.cause = Some(Cause::of(line.seed, &line.clues, &symptoms));
+        }
+        ScenarioResult { summary, lines: vec![line], stored: Vec::new() }
+    }
+}
+
+static RESULTS: LazyLock<Vec<ScenarioResult>> = LazyLock::new(|| {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../checkers/tests/rule/runs");
+    let files = std::fs::read_dir(folder).expect("a folder of runs");
+    let paths = BTreeSet::from_iter(files.map(|entry| entry.expect("a file").path()));
+    assert!(!paths.is_empty(), "the folder has no runs");
+    paths.iter().map(|path| StoredRun::read(path).result()).collect()
+});
+
+fn screen(scenarios: &[ScenarioResult]) -> String {
+    let campaign = Campaign { scenarios: scenarios.to_vec(), ..Campaign::default() };
+    let mut out = Vec::new();
+    Screen { style: Style::Plain, width: 140, next: None }.write(&campaign, &mut out).unwrap();
+    String::from_utf8(out).unwrap()
+}
+
+#[test]
+fn real_runs_keep_their_clues_and_causes() {
+    let mut text = String::new();
+    for ScenarioResult { summary, lines, .. } in RESULTS.iter() {
+        writeln!(text, "{}: {}", summary.name, summary.verdict.phrase()).unwrap();
+        for clue in &lines[0].clues {
+            writeln!(text, "  {} {:?}: {}", clue.kind, clue.explains, clue.sentence()).unwrap();
+        }
+        if let Some(cause) = &summary.cause {
+            writeln!(text, "  cause of {:?}: {}", cause.symptoms, cause.sentences().join(" ")).unwrap();
+        }
+    }
+    assert_snapshot!("causes", text);
+}
+
+#[test]
+fn every_clue_of_a_real_run_has_a_known_kind() {
+    for clue in RESULTS.iter().flat_map(|result| &result.lines[0].clues) {
+        assert_ne!(clue.clue_kind(), ClueKind::Other, "{clue:?}");
+    }
+}
+
+#[test]
+fn each_real_run_keeps_its_description() {
+    let screens = Vec::from_iter(RESULTS.chunks(1).map(screen));
+    assert_snapshot!("each_run", screens.join("\n"));
+}
+
+/// Applications have a table of their own, so they are summarised apart from the databases.
+#[test]
+fn real_runs_keep_their_summaries() {
+    let (applications, databases): (Vec<_>, Vec<_>) =
+        RESULTS.iter().cloned().partition(|result| result.summary.application.is_some());
+    assert_snapshot!("databases", screen(&databases));
+    // Up to four drills are described one by one, so a database fills the table up.
+    assert_snapshot!("applications", screen(&[&applications[..], &databases[..1]].concat()));
+}
