@@ -309,7 +309,7 @@ fn worst_minute(records: &Records) -> f64 {
     let minute = |op: &Operation| op.invoked.at.0 / MINUTE.0;
     // Operations are mostly in the order of time.
     for together in records.history.operations.chunk_by(|a, b| minute(a) == minute(b)) {
-        let ended = |op: &Operation| op.completed.filter(|_| answered(op));
+        let ended = |op: &Operation| if answered(op) { op.completed } else { None };
         let waits = together.iter().filter_map(|op| Some(ended(op)?.at.0.saturating_sub(op.invoked.at.0)));
         let (total, count) = waits.fold((0, 0), |(total, count), wait| (total + wait, count + 1));
         let sum = minutes.entry(minute(&together[0])).or_default();

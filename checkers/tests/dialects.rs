@@ -161,7 +161,8 @@ impl Writer<'_> {
 }
 
 fn agrees(dialect: Dialect, flavours: &[Flavour]) {
-    let mut tally = [0; 2];
+    let mut holding = 0;
+    let mut violated = 0;
     for seed in 0..1_500 {
         let mut rng = Rng::new(seed);
         let flavour = flavours[seed as usize % flavours.len()];
@@ -182,9 +183,13 @@ fn agrees(dialect: Dialect, flavours: &[Flavour]) {
         let verdict = linear::check_imported(&history, &linear::Options::default()).verdict;
         let expected = keys.iter().all(|(_, history)| naive(history));
         assert_eq!(verdict == Overall::Holds, expected, "{dialect:?} {flavour:?}\n{text}");
-        tally[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(tally[0] > 150 && tally[1] > 150, "{tally:?}");
+    assert!(holding > 150 && violated > 150, "{holding} hold, {violated} do not");
 }
 
 #[test]

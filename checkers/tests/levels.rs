@@ -176,7 +176,8 @@ fn naive_sequential(
 #[test]
 fn sequential_agrees_with_the_definition_on_random_histories() {
     let mut rng = Rng::new(30);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..4_000 {
         let (steps, spines) = draw(&mut rng);
         let spines: Vec<&[u64]> = spines.iter().map(Vec::as_slice).collect();
@@ -184,9 +185,13 @@ fn sequential_agrees_with_the_definition_on_random_histories() {
         let expected = naive_sequential(&history, &steps, &mut Vec::new(), &mut [Vec::new(), Vec::new()]);
         let level = levels(&history).level;
         assert_eq!(level >= Level::Sequential, expected, "{level:?} {spines:?} {steps:?}");
-        seen[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(seen[0] > 300 && seen[1] > 300, "{seen:?}");
+    assert!(holding > 300 && violated > 300, "{holding} hold, {violated} do not");
 }
 
 /// Steps of three clients on two keys, and an order for each key's elements of which reads saw the first ones.
@@ -316,7 +321,8 @@ fn naive_registers(steps: &[RegisterStep], done: &mut Vec<usize>, held: &mut [u6
 #[test]
 fn one_order_of_registers_agrees_with_the_definition_on_random_histories() {
     let mut rng = Rng::new(31);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..4_000 {
         let mut steps: Vec<RegisterStep> = Vec::new();
         let mut written = [vec![0], vec![0]];
@@ -349,9 +355,13 @@ fn one_order_of_registers_agrees_with_the_definition_on_random_histories() {
         let expected = naive_registers(&steps, &mut Vec::new(), &mut [0, 0]);
         let found = registers(&text).expect("its values are unique").level >= Level::Sequential;
         assert_eq!(found, expected, "{text}");
-        seen[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(seen[0] > 300 && seen[1] > 300, "{seen:?}");
+    assert!(holding > 300 && violated > 300, "{holding} hold, {violated} do not");
 }
 
 /// A store whose replicas follow one log, each client reading from one of its own that lags behind.

@@ -114,7 +114,11 @@ fn written(calls: &[Call<Does>]) -> String {
     events.sort_unstable();
     let mut text = String::new();
     for (_, kind, i) in events {
-        let kind = ["invoke", "info", "ok"][usize::from(kind)];
+        let kind = match kind {
+            0 => "invoke",
+            1 => "info",
+            _ => "ok",
+        };
         let (f, client) = match calls[i].operation {
             Does::Acquire(client) => ("acquire", client),
             Does::Release(client) => ("release", client),

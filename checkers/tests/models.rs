@@ -57,7 +57,8 @@ fn calls(history: &[SmallOperation]) -> Vec<Call<Operation>> {
 #[test]
 fn a_model_of_a_register_agrees_with_the_definition_and_gives_orders() {
     let mut rng = Rng::new(20);
-    let mut verdicts = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..5_000 {
         let history = proof::draw(&mut rng, Flavour::Repeated);
         let calls = calls(&history);
@@ -68,9 +69,13 @@ fn a_model_of_a_register_agrees_with_the_definition_and_gives_orders() {
             let order = judgement.order.expect("an order of a small history is found");
             assert!(explains(&Register, &calls, &order), "{order:?} {history:#?}");
         }
-        verdicts[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(verdicts[0] > 500 && verdicts[1] > 500);
+    assert!(holding > 500 && violated > 500, "{holding} hold, {violated} do not");
 }
 
 #[test]

@@ -81,32 +81,38 @@ fn outcome(spine: &mut Vec<u64>, answer: &Answer, lists: bool) -> Outcome {
     }
 }
 
-fn agrees(flavour: Flavour, seed: u64) -> [u32; 2] {
+/// Returns how many of the random histories hold, and how many do not.
+fn agrees(flavour: Flavour, seed: u64) -> (u32, u32) {
     let mut rng = Rng::new(seed);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..10_000 {
         let small = proof::draw(&mut rng, flavour);
         let early = watch(&small, flavour == Flavour::List);
         let holds = proof::naive(&small);
         assert!(early.is_none() || !holds, "false alarm: {early:?} {small:#?}");
-        seen[usize::from(holds)] += 1;
+        if holds {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
         if early.is_none() && flavour != Flavour::UniqueCas {
             assert!(holds, "missed: {small:#?}");
         }
     }
-    seen
+    (holding, violated)
 }
 
 #[test]
 fn registers_with_unique_values() {
-    let seen = agrees(Flavour::Unique, 50);
-    assert!(seen[0] > 1_000 && seen[1] > 1_000);
+    let (holding, violated) = agrees(Flavour::Unique, 50);
+    assert!(holding > 1_000 && violated > 1_000);
 }
 
 #[test]
 fn lists() {
-    let seen = agrees(Flavour::List, 51);
-    assert!(seen[0] > 1_000 && seen[1] > 1_000);
+    let (holding, violated) = agrees(Flavour::List, 51);
+    assert!(holding > 1_000 && violated > 1_000);
 }
 
 #[test]

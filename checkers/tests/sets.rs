@@ -99,7 +99,8 @@ fn sets_and_counters_agree_with_a_search_over_a_plain_model() {
     for sums in [false, true] {
         let plain = Plain { sums };
         let mut rng = Rng::new(7);
-        let mut tally = [0; 2];
+        let mut holding = 0;
+        let mut violated = 0;
         for _ in 0..6_000 {
             let calls = draw(&mut rng, &plain);
             let text = written(&calls, &plain);
@@ -119,9 +120,13 @@ fn sets_and_counters_agree_with_a_search_over_a_plain_model() {
                 let is_one = order.as_ref().is_none_or(|order| model::explains(&plain, &calls, order));
                 assert!(is_one && (order.is_some() || !sums), "{text}{order:?}");
             }
-            tally[usize::from(expected == Overall::Holds)] += 1;
+            if expected == Overall::Holds {
+                holding += 1;
+            } else {
+                violated += 1;
+            }
         }
-        assert!(tally[0] > 500 && tally[1] > 500, "{tally:?}");
+        assert!(holding > 500 && violated > 500, "{holding} hold, {violated} do not");
     }
 }
 

@@ -411,16 +411,21 @@ fn naive_bank(bank: &Bank, placed: u32, start: &Option<Vec<i64>>, moved: &[i64])
 #[test]
 fn banks_agree_with_the_definition_on_random_histories() {
     let mut rng = Rng::new(71);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..5_000 {
         let bank = draw_bank(&mut rng);
         let report = bank::check(&bank, &linear::Options::default());
         let expected = naive_bank(&bank, 0, &None, &[0; 3]);
         assert_eq!(report.verdict == Overall::Holds, expected, "{bank:#?}\n{}", report.to_human());
         assert_ne!(report.verdict, Overall::Unknown);
-        seen[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(seen[0] > 300 && seen[1] > 300, "{seen:?}");
+    assert!(holding > 300 && violated > 300, "{holding} hold, {violated} do not");
 }
 
 #[test]

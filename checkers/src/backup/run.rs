@@ -31,7 +31,7 @@ impl Evidence {
         let brought = log.iter().take_while(|entry| entry.change.is_some()).count();
         let state = state_at(&Acknowledged::default().writes(log), brought as u64);
         let gave = |shown: &&RestoreRecord| shown.order > 0 && shown.restore.state.as_ref() == Some(&state);
-        self.restores.iter().find(gave).filter(|_| brought > 0)
+        if brought > 0 { self.restores.iter().find(gave) } else { None }
     }
 
     /// The log of the newest history.
@@ -195,7 +195,10 @@ impl Acknowledged {
         let mut told = Acknowledged::default();
         for op in records.history.operations.iter().filter(|op| counts(op.purpose)) {
             let refused = matches!(op.outcome, Outcome::Ok(Returned::Mismatch(_)));
-            let Some(at) = op.completed.filter(|_| op.outcome.is_ok() && !refused) else { continue };
+            if refused || !op.outcome.is_ok() {
+                continue;
+            }
+            let Some(at) = op.completed else { continue };
             if let Some(value) = op.action.value() {
                 told.by_value.insert(value, (at.at, u64::from(op.bytes)));
             } else if op.action == Action::Remove {

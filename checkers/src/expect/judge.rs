@@ -393,7 +393,7 @@ impl Expectation {
 
     /// Returns the probes' count that matches the metric, if the probes can break this expectation.
     fn of_probes(&self) -> Option<ProbeCount> {
-        counterpart(&self.subject).filter(|_| self.forbids_any())
+        if self.forbids_any() { counterpart(&self.subject) } else { None }
     }
 
     /// Returns a key that orders samples from best to worst for this expectation.

@@ -149,7 +149,7 @@ pub const METRICS: &[Metric] = &[
         "lost writes of the probes; they also break an expectation that forbids any loss"),
     metric("rpo.time", &["rpo.time_ms"], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| loss_window(m, m.rpo.time_ms),
         "age of the oldest lost write at the fault"),
-    metric("rpo.age", &["rpo.age_ms"], Time, Target, LeftOut, EachRun, |m| loss_window(m, m.rpo.age_ms.or(m.rpo.time_ms.filter(|_| m.rpo.everything))),
+    metric("rpo.age", &["rpo.age_ms"], Time, Target, LeftOut, EachRun, |m| loss_window(m, age_of_loss(m)),
         "age of the oldest lost write when the new primary became writable"),
     metric("rpo.before_faults", &[], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.before_faults").copied()),
         "age of the oldest lost write when the first of all faults began"),
@@ -377,6 +377,11 @@ pub fn find(name: &str) -> Option<&'static Metric> {
 
 fn span(span: Option<Span>) -> Option<Sample> {
     span.map(|span| Sample { value: span.ms, censored: span.censored })
+}
+
+/// A server that returns without its data needs no successor, so the age of such a loss counts until the fault.
+fn age_of_loss(m: &Measurement) -> Option<f64> {
+    if m.rpo.everything { m.rpo.age_ms.or(m.rpo.time_ms) } else { m.rpo.age_ms }
 }
 
 /// If everything was lost, the window ends only because the load began there. A deployment that had run for longer would have

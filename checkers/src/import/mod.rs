@@ -306,8 +306,10 @@ pub fn parse(name: &str, text: Vec<u8>, options: &Options) -> Result<ImportedHis
         let is_strange = format == Format::JsonLines && read.aside.events > 0;
         return Err(if is_strange { without_operations(name) } else { empty(name) });
     }
-    let behind = attempt.behind.filter(|_| !script.is_numbered());
-    let times = behind.map_or(Times::InOrder, |at| Times::Backwards(line_of(&script.text, at)));
+    let times = match attempt.behind {
+        Some(at) if !script.is_numbered() => Times::Backwards(line_of(&script.text, at)),
+        _ => Times::InOrder,
+    };
     Ok(read.history(script, attempt.reading, times, attempt.model))
 }
 

@@ -41,7 +41,10 @@ pub fn digests_among(digests: &[Digest]) -> Option<usize> {
 fn last_fault(records: &Records) -> Option<(&FaultRecord, SimTime)> {
     // Faults that never began are recorded at the end of the run.
     let fault = records.journal.faults.iter().rfind(|fault| fault.began.at < records.end)?;
-    let end = fault.healed.filter(|_| fault.kind != "command").map_or(records.end, |healed| healed.at);
+    let end = match fault.healed {
+        Some(healed) if fault.kind != "command" => healed.at,
+        _ => records.end,
+    };
     (fault.effects > 0).then_some((fault, end))
 }
 

@@ -25,13 +25,7 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
         ..TestedData::default()
     };
     used.work.iter().for_each(|work| data.add_work(*work));
-    let has_copied = used.work.iter().any(|it| it.is_replication);
-    let outrun = outrun_replica(records, used).filter(|_| !has_copied);
-    data.calculated_copy_ms = outrun.filter(|_| used.recopies).map(|_| used.full_copy.as_ms());
-    let needs_copy = has_copied || data.calculated_copy_ms.is_some();
-    data.exceeded = used.limits.iter().filter(|it| needs_copy || !it.in_full_copy).cloned().collect();
-    data.exceeded.extend(used.out_of_memory.iter().cloned());
-    data.exceeded.extend(outrun.filter(|_| !used.recopies).map(|node| lost_log(records, node)));
+    apply_limits(records, used, &mut data);
     // The restart after a kill can look like a recovery, so even a drill without `size.fits` must not pass.
     measured.missing_evidence.extend(
         used.out_of_memory.iter().map(|it| format!("a memory limit has disturbed the drill. {}", it.text)),
@@ -45,6 +39,24 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
         measured.missing_evidence.push(UNSEEN_COPY.to_owned());
     }
     measured.data = Some(data.into());
+}
+
+/// Adds the limits that the declared data would have exceeded, and the time of a full copy that only the declared writes would need.
+fn apply_limits(records: &Records, used: &DataUse, data: &mut TestedData) {
+    let has_copied = used.work.iter().any(|it| it.is_replication);
+    let outrun = if has_copied { None } else { outrun_replica(records, used) };
+    let would_copy = outrun.is_some() && used.recopies;
+    if would_copy {
+        data.calculated_copy_ms = Some(used.full_copy.as_ms());
+    }
+    let needs_copy = has_copied || would_copy;
+    data.exceeded = used.limits.iter().filter(|it| needs_copy || !it.in_full_copy).cloned().collect();
+    data.exceeded.extend(used.out_of_memory.iter().cloned());
+    if let Some(node) = outrun
+        && !used.recopies
+    {
+        data.exceeded.push(lost_log(records, node));
+    }
 }
 
 fn lost_log(records: &Records, node: NodeIndex) -> Limit {

@@ -96,12 +96,18 @@ fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
     if cuts(records).next().is_none() {
         return Some("no cut took place".to_owned());
     }
-    cuts(records).find_map(|(at, cut)| {
+    for (at, cut) in cuts(records) {
         let nodes = isolated(records, cut);
-        let is_reached = nodes.iter().any(|it| seen.reached.contains(&(at, *it))) && writes(records, cut.began, cut.healed).next().is_some();
-        let name = &node(records, *nodes.first().filter(|_| !is_reached)?).name;
-        Some(format!("no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"))
-    })
+        let is_reached = nodes.iter().any(|it| seen.reached.contains(&(at, *it)))
+            && writes(records, cut.began, cut.healed).next().is_some();
+        if !is_reached && let Some(first) = nodes.first() {
+            let name = &node(records, *first).name;
+            return Some(format!(
+                "no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"
+            ));
+        }
+    }
+    None
 }
 
 /// An acknowledged write proves nothing here, because the client does not know which node behind a service has taken it.

@@ -185,6 +185,11 @@ fn of_period(
             check.service
         )
     });
+    let suspicion = match (needs_database, back.is_open) {
+        (false, _) => None,
+        (true, true) => missed,
+        (true, false) => doubt(check).or(missed),
+    };
     // The first and the last failures often differ from the others.
     let typical = late_failures.clone().nth(late_failures.clone().count() / 2).or(failures.clone().next());
     Application {
@@ -196,7 +201,7 @@ fn of_period(
         possible_ms: possible.as_ms(),
         late_failures: late_failures.count() as u64,
         error: typical.and_then(|it| it.error.clone()).unwrap_or_default(),
-        doubt: hidden.or(doubt(check).filter(|_| !back.is_open).or(missed).filter(|_| needs_database)),
+        doubt: hidden.or(suspicion),
         ..Application::default()
     }
 }
@@ -264,15 +269,13 @@ pub(super) fn measure(records: &Records, excused: &[Period]) -> Option<Applicati
     let invariants = recorded.checks.iter().filter(|it| it.is_invariant);
     let violations = invariants.map(|check| check.attempts.iter().filter(|it| it.is_wrong).count() as u64);
     let worst = all.iter().reduce(|worst, other| if other.is_worse_than(worst) { other } else { worst })?;
+    let never_recovered = worst.recovery.is_some_and(|it| it.censored);
     Some(Application {
         is_managed: recorded.is_managed,
         outage: longest_outage(records, recorded, excused),
         violations: violations.reduce(|all, more| all + more),
         delay: worst.delay.and(all.iter().filter_map(|it| it.delay).reduce(Span::longer)),
-        doubt: all
-            .iter()
-            .find_map(|it| it.doubt.clone())
-            .filter(|_| worst.recovery.is_none_or(|it| !it.censored)),
+        doubt: if never_recovered { None } else { all.iter().find_map(|it| it.doubt.clone()) },
         ..worst.clone()
     })
 }

@@ -109,7 +109,10 @@ fn is_unfolding(run: &Run, fault: &FaultRecord, at: SimTime) -> bool {
 
 /// Returns when a target of a planned action ended, unless another fault had struck that process before.
 fn ordered_end(run: &Run, fault: &FaultRecord, node: NodeIndex) -> Option<SimTime> {
-    let end = run.timeline.next_end(node, fault.began).filter(|_| fault.planned)?;
+    if !fault.planned {
+        return None;
+    }
+    let end = run.timeline.next_end(node, fault.began)?;
     let interferes = |other: &FaultRecord| {
         other.began > fault.began && other.began.at <= end && other.targets.contains(&node)
     };

@@ -39,8 +39,8 @@ pub(crate) fn measure(run: &Run) -> (Load, Cost) {
         messages_per_write: (journal.messages_sent > 0).then(|| per(journal.messages_sent, writes)).flatten(),
         bytes_per_write: journal.bytes_sent.and_then(|bytes| per(bytes, writes)),
         write_amplification: journal.bytes_replicated.and_then(|bytes| per(bytes, payload)),
-        write_p999_ms: quantile(&mut latencies, 999).filter(|_| latencies.len() >= 1_000),
-        write_p99_in_backup_ms: quantile(&mut in_backup, 990).filter(|_| in_backup.len() >= 100),
+        write_p999_ms: if latencies.len() >= 1_000 { quantile(&mut latencies, 999) } else { None },
+        write_p99_in_backup_ms: if in_backup.len() >= 100 { quantile(&mut in_backup, 990) } else { None },
         renewals_per_second: renewals(run.records),
     };
     (load, cost)

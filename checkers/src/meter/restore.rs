@@ -12,7 +12,7 @@ const BEFORE_FAILOVER_MICROS: u64 = 5_000_000;
 const CONTINUOUS_MICROS: u64 = 5_000_000;
 
 fn acknowledged(write: &Operation) -> Option<SimTime> {
-    write.completed.filter(|_| write.is_write() && write.outcome.is_ok()).map(|it| it.at)
+    if write.is_write() && write.outcome.is_ok() { write.completed.map(|it| it.at) } else { None }
 }
 
 /// Returns `None` for a run without runbooks, and else whether all their commands have succeeded.
@@ -41,8 +41,9 @@ pub(super) fn measure(run: &Run) -> Option<Restore> {
     let (runbook, cycle) = records.runbooks.iter().find_map(|it| Some((it, it.cycle?)))?;
     let all = &records.history.operations;
     let began = runbook.began;
-    let back = all.iter().filter(|it| Some(it.invoked.at) >= runbook.ended).filter_map(acknowledged).min();
-    let back = back.filter(|_| runbook.ended.is_some());
+    let back = runbook
+        .ended
+        .and_then(|ended| all.iter().filter(|it| it.invoked.at >= ended).filter_map(acknowledged).min());
     let mut restore = Restore {
         has_failed: runbook.error.is_some() || runbook.ended.is_none(),
         took: Some(Span { ms: ms(back.unwrap_or(records.end).0 - began.0), censored: back.is_none() }),

@@ -19,7 +19,9 @@ pub(super) fn measure(run: &Run, disagreement: Option<&String>) -> Option<Whole>
     }
     let holds = (calls.at_end.is_some() || !flaws.is_empty()).then_some(flaws.is_empty());
     let length = |(at, (from, until)): (usize, &(SimTime, Option<SimTime>))| {
-        let until = until.filter(|_| at + 1 < calls.spells.len() || holds == Some(true));
+        // A recovery from the last fault counts only if the deployment was still healthy at the end.
+        let is_confirmed = at + 1 < calls.spells.len() || holds == Some(true);
+        let until = if is_confirmed { *until } else { None };
         (until.is_none(), until.unwrap_or(run.records.end).0.saturating_sub(from.0))
     };
     let lengths = || calls.spells.iter().enumerate().map(length);

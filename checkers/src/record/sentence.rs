@@ -201,7 +201,10 @@ impl FaultRecord {
     /// Returns the words of an operator's command. If it had no effect, the reason follows them.
     #[doc(hidden)]
     pub fn command(&self) -> Option<&str> {
-        Sentence::Command.read(&self.label).filter(|_| self.kind == "command")?.pop()
+        if self.kind != "command" {
+            return None;
+        }
+        Sentence::Command.read(&self.label)?.pop()
     }
 }
 

@@ -247,7 +247,11 @@ impl Bank {
             process: operation.process.to_string(),
             text,
             invoked_ms: operation.origin.invoked_ms,
-            completed_ms: operation.origin.completed_ms.filter(|_| operation.ending != Ending::Unknown),
+            completed_ms: if operation.ending == Ending::Unknown {
+                None
+            } else {
+                operation.origin.completed_ms
+            },
             line: operation.origin.line,
             completed_line: operation.origin.completed_line,
             node: None,

@@ -198,7 +198,7 @@ impl History {
             process: t.process.to_string(),
             text: format!("{}{ending}", steps.join(", ")),
             invoked_ms: t.origin.invoked_ms,
-            completed_ms: t.origin.completed_ms.filter(|_| t.ending != Ending::Unknown),
+            completed_ms: if t.ending == Ending::Unknown { None } else { t.origin.completed_ms },
             line: t.origin.line,
             completed_line: t.origin.completed_line,
             node: None,

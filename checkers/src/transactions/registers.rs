@@ -73,7 +73,8 @@ pub fn check(history: &History, options: &Options) -> Report {
         rows.push(t);
     }
     let found = search(&Registers { count: history.keys.len() }, &calls, None, options);
-    let stuck = found.stuck.filter(|_| found.verdict == Overall::Violated).map(|at| Anomaly {
+    let stuck_at = if found.verdict == Overall::Violated { found.stuck } else { None };
+    let stuck = stuck_at.map(|at| Anomaly {
         class: Class::NoOrder,
         name: Class::NoOrder.name(),
         summary: "a search found that no order of the transactions explains all reads".into(),
@@ -112,7 +113,10 @@ fn unwritten(history: &History) -> Option<Anomaly> {
     }
     let mut start: Vec<Option<(usize, Token)>> = vec![None; history.keys.len()];
     for (t, transaction) in history.transactions.iter().enumerate() {
-        for step in transaction.steps.iter().filter(|_| transaction.ending == Ending::Ok) {
+        if transaction.ending != Ending::Ok {
+            continue;
+        }
+        for step in &transaction.steps {
             let Step::Value { key, value } = step else { continue };
             let writes = written.get(&(*key, *value)).copied();
             if writes == Some(true) {

@@ -97,7 +97,8 @@ fn same_steps(asked: &[u8], told: &[u8]) -> bool {
             let key = parts.next();
             let value = parts.next();
             let reads = matches!(f, Some(Raw::Word(b":r" | b":read") | Raw::Text(b"r" | b"read")));
-            format!("{f:?} {key:?} {:?}", value.filter(|_| !reads))
+            let written = if reads { None } else { value };
+            format!("{f:?} {key:?} {written:?}")
         }
         other => format!("{other:?}"),
     };

@@ -90,7 +90,10 @@ pub(crate) fn number(word: &[u8]) -> Option<Vec<u8>> {
     }
     let word = word.strip_suffix(b"M").unwrap_or(word);
     let digits = word.iter().filter(|b| b.is_ascii_digit()).count();
-    let number = std::str::from_utf8(word).ok().filter(|_| digits <= 15)?.parse::<f64>().ok()?;
+    if digits > 15 {
+        return None;
+    }
+    let number = std::str::from_utf8(word).ok()?.parse::<f64>().ok()?;
     // JSON has one kind of number, and some writers give whole ones a point.
     let is_whole = number.fract() == 0.0 && number.abs() < LONGEST_WHOLE;
     let text = if is_whole { (number as i64).to_string() } else { format!("{number:?}") };

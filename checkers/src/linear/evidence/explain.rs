@@ -34,9 +34,13 @@ fn cluster(lane: &Lane<'_>, scratch: &Scratch, value: usize) -> Cluster {
             members.push(i);
         }
     }
-    let write = scratch.cells[value].writer().filter(|_| value != 0);
+    if value == 0 {
+        // No operation writes the initial state.
+        return bounds(lane, NIL, None, members);
+    }
+    let write = scratch.cells[value].writer();
     let named = |&i: &usize| if dense.a(i) == value { lane.a[i] } else { lane.b[i] };
-    let token = members.first().filter(|_| value != 0).map_or(NIL, named);
+    let token = members.first().map_or(NIL, named);
     bounds(lane, token, write, members)
 }
 
@@ -54,7 +58,7 @@ fn block(lane: &Lane<'_>, scratch: &Scratch, head: usize) -> Cluster {
 }
 
 fn bounds(lane: &Lane<'_>, value: Token, write: Option<usize>, members: Vec<usize>) -> Cluster {
-    let first = members.iter().copied().min_by_key(|&i| lane.ret[i]).filter(|_| value != NIL);
+    let first = if value == NIL { None } else { members.iter().copied().min_by_key(|&i| lane.ret[i]) };
     let last = members.iter().copied().max_by_key(|&i| lane.inv[i]);
     Cluster { value, write, first, last, members }
 }
@@ -81,21 +85,15 @@ fn contradiction(lane: &Lane<'_>, a: &Cluster, b: &Cluster) -> Finding {
     let stale = old.last.expect("a value in conflict has been seen");
     let mut core = Core::default();
     core.add(old.write, "sets {older}");
-    if !in_order(lane, old, new) {
-        core.add(
-            old.first.filter(|_| old.first != old.write),
-            "reads {older}: it is there when this completes",
-        );
+    if !in_order(lane, old, new) && old.first != old.write {
+        core.add(old.first, "reads {older}: it is there when this completes");
     }
     core.add(new.write, "sets {newer}");
     if new.first != new.write {
         core.add(new.first, "reads {newer}: it is there when this completes");
     }
-    if !in_order(lane, old, new) {
-        core.add(
-            new.last.filter(|_| new.last != new.write),
-            "began after that and reads {newer}, so {newer} is newer",
-        );
+    if !in_order(lane, old, new) && new.last != new.write {
+        core.add(new.last, "began after that and reads {newer}, so {newer} is newer");
     }
     core.add(Some(stale), "began when {newer} had been there, and reads {older}");
     let staleness = new.first.map(|first| (first, stale));

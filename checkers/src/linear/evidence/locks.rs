@@ -94,8 +94,8 @@ fn unheld(
     let mut core = Core::default();
     if !happens(acquires, holder, 0, lane.ret[release]) {
         let has_it = |i: &usize| {
-            let whose = acquired(lane, *i).filter(|_| lane.ret[*i] < lane.inv[release]);
-            whose.is_some_and(|whose| !is_between(lane, releases, whose, *i, release))
+            lane.ret[*i] < lane.inv[release]
+                && acquired(lane, *i).is_some_and(|whose| !is_between(lane, releases, whose, *i, release))
         };
         let holding = (0..lane.len()).filter(has_it).max_by_key(|&i| lane.ret[i]);
         core.add(holding, "got the lock");

@@ -197,7 +197,8 @@ impl Axis {
             events.push((order(o.invoked_ms, o.line), n, false, o.invoked_ms));
             let known = o.ending != Ending::Unknown;
             let end = if known { order(o.completed_ms, o.completed_line) } else { f64::INFINITY };
-            events.push((end, n, true, o.completed_ms.filter(|_| known)));
+            let end_ms = if known { o.completed_ms } else { None };
+            events.push((end, n, true, end_ms));
         }
         events.compact_sort_by(|a, b| a.0.total_cmp(&b.0).then(a.2.cmp(&b.2)).then(a.1.cmp(&b.1)));
         let mut ranks = vec![(0, 0); evidence.window.len()];

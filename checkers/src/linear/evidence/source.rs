@@ -34,7 +34,7 @@ impl History {
             process: operation.process.to_string(),
             text: self.text(operation),
             invoked_ms: Some(ms(operation.invoked)),
-            completed_ms: operation.completed.filter(|_| known).map(ms),
+            completed_ms: if known { operation.completed.map(ms) } else { None },
             line: None,
             completed_line: None,
             node: operation.answered_by.map(|n| format!("node {}", n.0)),

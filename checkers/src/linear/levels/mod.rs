@@ -266,8 +266,10 @@ impl<'a> Sorted<'a> {
         // Keys on which nothing was ever written or seen may as well be registers.
         let has_lists = self.events.iter().any(|e| e.is_append || e.version > 0);
         let lists = has_lists.then(|| order_level(&self.events, &self.orders, 0));
-        let past = past.filter(|_| self.is_register.contains(&true));
-        let registers = past.map(|past| register_level(past, self.of_registers()));
+        let registers = match past {
+            Some(past) if self.is_register.contains(&true) => Some(register_level(past, self.of_registers())),
+            _ => None,
+        };
         match (lists, registers) {
             // One order of each is not yet one order of both.
             (Some(lists), Some(registers)) => lists.min(registers).min(Level::Causal),
@@ -377,7 +379,7 @@ fn events(history: &History, orders: &[Option<Order>]) -> Vec<Event> {
             version,
             acknowledged,
             invoked: operation.invoked,
-            completed: operation.completed.filter(|_| acknowledged).unwrap_or(never),
+            completed: if acknowledged { operation.completed.unwrap_or(never) } else { never },
         });
     }
     events

@@ -15,32 +15,48 @@ fn number(values: &Interner, token: Token) -> i64 {
     values.number_of(token).unwrap_or(0)
 }
 
+/// The sums of the amounts below 0 and of those above.
+#[derive(Clone, Copy, Default)]
+struct Sums {
+    negative: i128,
+    positive: i128,
+}
+
+impl Sums {
+    fn add(&mut self, amount: i128) {
+        if amount > 0 {
+            self.positive += amount;
+        } else {
+            self.negative += amount;
+        }
+    }
+}
+
 /// A read outside of its bounds.
 pub(crate) fn check(lane: &Lane<'_>, values: &Interner) -> Option<Finding> {
     let positions = lane.events as usize + 2;
-    // Sums of what began, and of what was acknowledged, up to a position: of amounts below 0 and above.
-    let mut began = vec![[0_i128; 2]; positions];
+    // Sums of what began, and of what was acknowledged, up to a position.
+    let mut began = vec![Sums::default(); positions];
     let mut acknowledged = began.clone();
     for i in (0..lane.len()).filter(|&i| lane.kind[i] == Kind::Append) {
         let amount = number(values, lane.a[i]);
-        let sign = usize::from(amount > 0);
-        began[lane.inv[i] as usize][sign] += i128::from(amount);
+        began[lane.inv[i] as usize].add(i128::from(amount));
         if lane.ret[i] != OPEN {
-            acknowledged[lane.ret[i] as usize][sign] += i128::from(amount);
+            acknowledged[lane.ret[i] as usize].add(i128::from(amount));
         }
     }
     for sums in [&mut began, &mut acknowledged] {
         for at in 1..positions {
-            let [negative, positive] = sums[at - 1];
-            sums[at][0] += negative;
-            sums[at][1] += positive;
+            let Sums { negative, positive } = sums[at - 1];
+            sums[at].negative += negative;
+            sums[at].positive += positive;
         }
     }
     (0..lane.len()).filter(|&i| lane.kind[i] == Kind::Read && lane.ret[i] != OPEN).find_map(|i| {
         let before = acknowledged[lane.inv[i] as usize];
         let after = began[lane.ret[i] as usize];
-        let least = before[1] + after[0];
-        let most = before[0] + after[1];
+        let least = before.positive + after.negative;
+        let most = before.negative + after.positive;
         let seen = i128::from(number(values, lane.a[i]));
         (!(least..=most).contains(&seen)).then(|| outside(i, seen, least, most))
     })

@@ -459,7 +459,8 @@ mod tests {
     #[test]
     fn a_place_that_was_told_is_the_place() {
         let mut rng = Rng::new(61);
-        let mut tally = [0; 2];
+        let mut holding = 0;
+        let mut violated = 0;
         for _ in 0..20_000 {
             let history = draw(&mut rng, Flavour::List);
             let Some(mut record) = to_record(&[&history], Flavour::List) else { continue };
@@ -486,9 +487,13 @@ mod tests {
             let columns = crate::linear::columns_of(&record);
             let verdict = crate::linear::verdict(&columns, &crate::linear::Options::default());
             assert_eq!(verdict == crate::linear::Overall::Holds, same, "{record:#?}");
-            tally[usize::from(same)] += 1;
+            if same {
+                holding += 1;
+            } else {
+                violated += 1;
+            }
         }
-        assert!(tally[0] > 500 && tally[1] > 500, "{tally:?}");
+        assert!(holding > 500 && violated > 500, "{holding} hold, {violated} do not");
     }
 
     /// With values that do not repeat nothing that holds is left to the long way round, and nothing else passes.
@@ -497,7 +502,8 @@ mod tests {
     fn it_says_exactly_what_holds() {
         for (seed, flavour) in (50..).zip([Flavour::Unique, Flavour::UniqueCas, Flavour::List]) {
             let mut rng = Rng::new(seed);
-            let mut tally = [0; 2];
+            let mut holding = 0;
+            let mut violated = 0;
             for _ in 0..10_000 {
                 let one = draw(&mut rng, flavour);
                 let two = draw(&mut rng, flavour);
@@ -508,9 +514,13 @@ mod tests {
                     expected,
                     "{flavour:?} {one:#?} {two:#?}"
                 );
-                tally[usize::from(expected)] += 1;
+                if expected {
+                    holding += 1;
+                } else {
+                    violated += 1;
+                }
             }
-            assert!(tally[0] > 1_000 && tally[1] > 1_000, "{flavour:?} {tally:?}");
+            assert!(holding > 1_000 && violated > 1_000, "{flavour:?} {holding} hold, {violated} do not");
         }
     }
 

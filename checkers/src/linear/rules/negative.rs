@@ -57,7 +57,9 @@ fn refuted(lane: &Lane<'_>, scratch: &Scratch) -> Option<Finding> {
     let before = (0..lane.len()).find(|&i| sees(i) && lane.ret[i] < lane.inv[refused]);
     let after = (0..lane.len()).rev().find(|&i| sees(i) && lane.inv[i] > lane.ret[refused]);
     let mut core = Core::default();
-    core.add(scratch.cells[value].writer().filter(|_| value != 0), "sets {older}, once");
+    if value != 0 {
+        core.add(scratch.cells[value].writer(), "sets {older}, once");
+    }
     core.add(before, "shows that {older} was there before");
     core.add(Some(refused), "is refused because {older} is not there");
     core.add(after, "shows that {older} was there afterwards");

@@ -243,7 +243,7 @@ impl<'a> Reader<'a> {
         for place in &self.places {
             let piece = &self.pieces[place.piece];
             let free = |kind: Kind| self.writers_of(piece).find(|&w| self.lane.kind[w] == kind && !taken[w]);
-            let put = free(Kind::Write).filter(|_| place.before == NIL);
+            let put = if place.before == NIL { free(Kind::Write) } else { None };
             match put.or_else(|| free(Kind::Append)) {
                 Some(writer) => {
                     taken[writer] = true;

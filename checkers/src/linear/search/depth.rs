@@ -310,7 +310,10 @@ impl<'a, M: Machine> Depth<'a, M> {
         }
         let mut at = self.next[0];
         for _ in 0..LOOK_AHEAD {
-            let owner = *self.owner.get(at as usize).filter(|_| at != self.end)?;
+            if at == self.end {
+                return None;
+            }
+            let owner = *self.owner.get(at as usize)?;
             let step = self.problem.steps[(owner & !RETURN) as usize];
             match owner & RETURN {
                 0 if self.machine.replaces(step) => return None,

@@ -69,7 +69,10 @@ impl Attempt {
 
 /// Returns when the operation succeeded, unless its client was cut off at that time.
 fn answered(run: &Run, operation: &Operation) -> Option<SimTime> {
-    let at = operation.completed.filter(|_| operation.outcome.is_ok())?.at;
+    if !operation.outcome.is_ok() {
+        return None;
+    }
+    let at = operation.completed?.at;
     (!is_cut(run, operation.client, at, at)).then_some(at)
 }
 

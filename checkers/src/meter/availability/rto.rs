@@ -366,7 +366,10 @@ pub(crate) fn judged<'p>(run: &Run, probes: &'p [Probe], counts: fn(&Probe) -> b
 /// longer than the longest series in the calm window.
 fn excuse_background(run: &Run, probes: &mut [Probe]) {
     let background = background(run, probes);
-    let Some(fault) = run.fault_times().next().filter(|_| background > 0) else { return };
+    if background == 0 {
+        return;
+    }
+    let Some(fault) = run.fault_times().next() else { return };
     let after = probes.partition_point(|probe| probe.invoked < fault);
     for series in probes[after..].chunk_by_mut(|a, b| a.good == b.good) {
         if series.len() <= background {

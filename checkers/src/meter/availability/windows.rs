@@ -178,7 +178,8 @@ fn lost_by(run: &Run, bad: &[Probe], suspect: Option<usize>) -> Option<usize> {
     };
     let struck = (0..faults.len()).filter(between).find(|fault| strikes(*fault));
     match suspect {
-        Some(suspect) => struck.filter(|_| !strikes(suspect)),
+        Some(suspect) if strikes(suspect) => None,
+        Some(_) => struck,
         None => struck.or_else(|| (0..faults.len()).find(between)),
     }
 }

@@ -368,8 +368,9 @@ impl Finals {
         let latest = |a: Option<Instant>, b: Option<Instant>| a.zip(b).map(|(a, b)| a.max(b));
         let believed = able.clone().filter(|operation| !failed(operation));
         // A write whose client gave up can still take effect at any later time.
-        let ended = |operation: &Operation| {
-            operation.completed.filter(|_| !matches!(operation.outcome, Outcome::Info(_)))
+        let ended = |operation: &Operation| match operation.outcome {
+            Outcome::Info(_) => None,
+            Outcome::Ok(_) | Outcome::Fail(_) => operation.completed,
         };
         believed
             .map(ended)
@@ -423,7 +424,10 @@ impl Finals {
 
     /// Counts the values that the final read of a queue returned although no client had sent them.
     pub fn unexpected(&self, records: &Records) -> Option<u64> {
-        let (_, read) = self.reads.first().filter(|_| records.is_queue)?.first()?;
+        if !records.is_queue {
+            return None;
+        }
+        let (_, read) = self.reads.first()?.first()?;
         let values = elements(records, 0, *read).into_iter();
         Some(values.filter(|value| self.writers(0, Some(*value)).is_empty()).count() as u64)
     }

@@ -45,7 +45,8 @@ fn failure(run: &Run, read: &Operation) -> String {
         _ => None,
     });
     // Only real clients always record their reasons. The notes of models would make the result differ in a replay.
-    match (&read.outcome, reported.filter(|_| run.records.programs.is_some())) {
+    let reported = if run.records.programs.is_some() { reported } else { None };
+    match (&read.outcome, reported) {
         (Outcome::Fail(Failure::Other) | Outcome::Info(Failure::Other), Some(text)) => {
             format!("failed with `{text}`")
         }

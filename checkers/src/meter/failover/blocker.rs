@@ -82,8 +82,12 @@ impl<'a, 'r> OutageView<'a, 'r> {
         let own = in_shard(outage.shard);
         let lost =
             |shard: &OutageView| shard.primary(shard.shard).is_some_and(|primary| shard.is_down(primary));
-        let other = (0..run.shards).map(in_shard).find(lost).filter(|_| own.was_up_throughout());
-        other.unwrap_or(own)
+        if own.was_up_throughout()
+            && let Some(other) = (0..run.shards).map(in_shard).find(lost)
+        {
+            return other;
+        }
+        own
     }
 
     fn contains(&self, at: SimTime) -> bool {
@@ -147,10 +151,12 @@ impl<'a, 'r> OutageView<'a, 'r> {
             _ => None,
         });
         let is = |number: f64| unfit.is_some_and(|unfit| (unfit - number).abs() < 0.5);
-        match () {
-            () if is(3.0) => Step::Priority,
-            () if is(5.0) => Step::Link,
-            () => Step::Choice,
+        if is(3.0) {
+            Step::Priority
+        } else if is(5.0) {
+            Step::Link
+        } else {
+            Step::Choice
         }
     }
 

@@ -50,7 +50,7 @@ pub(crate) fn measure(run: &Run, windows: &Windows, headline: &Headline) -> Fail
     }
     quality.unwanted = Some(unwanted);
     quality.wrong_candidates = wrong_candidates(run, begin);
-    let without = headline.outage.filter(|_| quality.count == 0);
+    let without = if quality.count == 0 { headline.outage } else { None };
     quality.incomplete = without.is_some_and(|outage| took_over_in_vain(run, &outage));
     quality.hindrance = without.and_then(|outage| hindrance::find(run, &outage));
     quality.logged_reasons = without.map(|outage| logged_reasons::find(run, &outage)).unwrap_or_default();
@@ -69,7 +69,10 @@ fn took_over_in_vain(run: &Run, outage: &Outage) -> bool {
 /// Promotions of a node that held fewer acknowledged writes than another candidate.
 fn wrong_candidates(run: &Run, begin: SimTime) -> Option<u32> {
     // This needs lists, because the last value of a register does not show how many writes a node holds.
-    let truth = run.records.truth.as_ref().filter(|_| run.finals.is_list.contains(&true))?;
+    if !run.finals.is_list.contains(&true) {
+        return None;
+    }
+    let truth = run.records.truth.as_ref()?;
     if truth.nodes.is_empty() {
         return None;
     }
@@ -183,7 +186,10 @@ fn answered(run: &Run, promotion: &Promotion) -> Option<usize> {
 /// Returns when a fault began and healed. Returns `None` if it never healed, was planned, or took no time,
 /// like an operator's command.
 fn passing(fault: &FaultRecord) -> Option<(SimTime, SimTime)> {
-    let healed = fault.healed.filter(|_| !fault.planned)?.at;
+    if fault.planned {
+        return None;
+    }
+    let healed = fault.healed?.at;
     (healed > fault.began.at).then_some((fault.began.at, healed))
 }
 

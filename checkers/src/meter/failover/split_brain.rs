@@ -91,7 +91,10 @@ fn of_primaries(run: &Run) -> SplitBrain {
 /// program cannot tell its state, so its last known one would count.
 fn without_hangs(run: &Run, shard: usize, line: &ShardLine, acks: &Acks) -> Vec<WritablePeriod> {
     let mut periods = line.writable.clone();
-    let faults = run.records.journal.faults.iter().filter(|_| run.records.programs.is_some());
+    if run.records.programs.is_none() {
+        return periods;
+    }
+    let faults = run.records.journal.faults.iter();
     for fault in faults.filter(|fault| fault.effects > 0 && Sentence::DiskHangs.matches(&fault.label)) {
         let healed = fault.healed.map_or(run.records.end, |healed| healed.at);
         for &node in &fault.targets {

@@ -425,13 +425,16 @@ fn promotions(records: &Records, line: &ShardLine) -> Vec<Promotion> {
     let mut current = first_primary(line, signs.first());
     // All events from before the run have the time 0. A node that claimed the role last may have become a replica since.
     let mut at_start = line.reigns.iter().filter(|reign| reign.from.0 == 0 && reign.until.0 > 0);
-    let sole_at_start = at_start.next().filter(|_| at_start.next().is_none()).map(|reign| reign.node);
+    let sole_at_start = match (at_start.next(), at_start.next()) {
+        (Some(reign), None) => Some(reign.node),
+        _ => None,
+    };
     let mut found = Vec::new();
     for (at, node) in signs {
         if let Some(from) = current.filter(|from| *from != node) {
             found.push(Promotion { at, node, from });
         }
-        current = sole_at_start.filter(|_| at.0 == 0).or(Some(node));
+        current = if at.0 == 0 { sole_at_start.or(Some(node)) } else { Some(node) };
     }
     found
 }

@@ -27,7 +27,7 @@ impl Operation {
             process: self.process.to_string(),
             text,
             invoked_ms: self.origin.invoked_ms,
-            completed_ms: self.origin.completed_ms.filter(|_| self.answer.is_some()),
+            completed_ms: if self.answer.is_some() { self.origin.completed_ms } else { None },
             line: self.origin.line,
             completed_line: None,
             node: None,

@@ -13,7 +13,7 @@ impl<'a> Replay<'a> {
         answered: bool,
     ) -> Result<Changes<'a>, Mismatch<'a>> {
         let operation = &self.store.operations[i];
-        let answer = operation.answer.as_ref().filter(|_| answered);
+        let answer = if answered { operation.answer.as_ref() } else { None };
         let before = revision - 1;
         let (comparisons, then, otherwise) = match &operation.request {
             Request::LeaseGrant | Request::LeaseGrantOf { .. } => return Ok(Vec::new()),
@@ -183,7 +183,7 @@ impl<'a> Replay<'a> {
     ) -> Option<(&'a str, i64, String)> {
         let entries = &found.entries;
         let is_cut = range.limit > 0 && entries.len() as i64 >= range.limit;
-        let end = entries.last().filter(|_| is_cut).map(|entry| entry.key.as_str());
+        let end = if is_cut { entries.last().map(|entry| entry.key.as_str()) } else { None };
         let shown = |key: &str| entries.binary_search_by(|entry| entry.key.as_str().cmp(key)).is_ok();
         let own = changes.iter().map(|(key, _)| *key);
         let known = self.keys.range(range.start.as_str()..).map(|(key, _)| *key);
