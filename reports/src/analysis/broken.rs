@@ -47,13 +47,16 @@ const SENTENCES: [(&str, &str); 33] = [
 impl ExpectationResult {
     /// Returns the sentence without its capital and its full stop, if the expectation is broken.
     pub(crate) fn in_words(&self) -> Option<String> {
-        let limit = parse(&self.expect).ok().filter(|_| self.verdict == Judgement::Broken)?;
+        if self.verdict != Judgement::Broken {
+            return None;
+        }
+        let limit = parse(&self.expect).ok()?;
         let Subject::Known(metric) = &limit.subject else { return None };
         let name = metric.0.name;
         let meaning = metric.0.meaning;
         let is_of_worst =
             limit.is_limit() && matches!(limit.aggregation, Aggregation::EachRun | Aggregation::Max);
-        let own = SENTENCES.iter().find(|it| it.0 == name).filter(|_| is_of_worst).map(|it| it.1);
+        let own = if is_of_worst { SENTENCES.iter().find(|it| it.0 == name).map(|it| it.1) } else { None };
         let value = format!(
             "{}{}",
             if self.censored { "at least " } else { "" },

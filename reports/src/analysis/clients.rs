@@ -121,12 +121,12 @@ pub(crate) fn why_lost_in(m: &Measurement) -> Option<String> {
 
 /// How a failover lost most of these writes, if it did.
 fn by_failover(lost: u64, causes: &LossCauses) -> Option<&'static str> {
-    match () {
-        () if is_by_stale_primary(lost, causes) => {
-            Some("the old primary went on acknowledging writes while it was replaced")
-        }
-        () if causes.unreplicated * 2 > lost => Some("the promoted replica had not got these writes yet"),
-        () => None,
+    if is_by_stale_primary(lost, causes) {
+        Some("the old primary went on acknowledging writes while it was replaced")
+    } else if causes.unreplicated * 2 > lost {
+        Some("the promoted replica had not got these writes yet")
+    } else {
+        None
     }
 }
 

@@ -59,12 +59,17 @@ pub fn required<'a>(expectations: impl IntoIterator<Item = &'a String>) -> Optio
 
 /// The place in [`KINDS`] of the damage that an expectation requires.
 fn kind(expectation: &Expectation) -> Option<usize> {
+    if !expectation.is_lower_bound() {
+        return None;
+    }
     let name = expectation.subject.name();
     // Two primaries of grade 4 have lost a write.
     let diverged = name == "split_brain.grade"
         && expectation.bound >= if expectation.operator == Operator::Above { 3.0 } else { 4.0 };
-    let kind = KINDS.iter().position(|(_, metrics)| metrics.iter().any(|metric| name.starts_with(metric)));
-    kind.filter(|_| expectation.is_lower_bound()).map(|kind| if diverged { 0 } else { kind })
+    if diverged {
+        return Some(0);
+    }
+    KINDS.iter().position(|(_, metrics)| metrics.iter().any(|metric| name.starts_with(metric)))
 }
 
 /// Whether an expectation requires damage or a slow recovery, so that only a better system can break it.
@@ -103,7 +108,10 @@ impl ScenarioSummary {
 
     /// The damage that it requires, if it passed. Such a pass is no good news about the system.
     pub fn expected_damage(&self) -> Option<&'static str> {
-        required(self.expectations.iter().map(|e| &e.expect)).filter(|_| self.verdict == Verdict::Ok)
+        if self.verdict != Verdict::Ok {
+            return None;
+        }
+        required(self.expectations.iter().map(|e| &e.expect))
     }
 }
 

@@ -56,10 +56,12 @@ impl ScenarioResult {
     /// Returns the longest recovery, by the metrics that the scenario limits if it limits any.
     #[doc(hidden)]
     pub fn worst_recovery_ms(&self) -> Option<f64> {
+        if self.summary.stuck > 0 {
+            return None;
+        }
         let all = Self::RECOVERY_METRICS.into_iter().chain(Self::OUTAGE_METRICS);
         let limited = Vec::from_iter(all.filter(|metric| self.summary.limits(metric)));
         self.worst(if limited.is_empty() { &Self::RECOVERY_METRICS } else { &limited })
-            .filter(|_| self.summary.stuck == 0)
     }
 
     #[doc(hidden)]

@@ -107,8 +107,8 @@ pub fn cause(records: &Records, m: &Measurement, expectation: &str) -> Option<St
         .map(|(elect, outage)| (elect + phases.promote.unwrap_or(0.0)) / outage.ms.max(1.0));
     let took_long = attempts.is_none_or(|share| share >= MUCH);
     let can_win = m.failover.hindrance.is_none_or(|hindrance| hindrance.at != Step::Majority);
-    let split = votes::split_votes(records).into_iter().next().filter(|_| took_long && can_win);
-    let given_up = || votes::given_up(records).filter(|_| took_long);
+    let split = if took_long && can_win { votes::split_votes(records).into_iter().next() } else { None };
+    let given_up = || if took_long { votes::given_up(records) } else { None };
     split.map(|split| split.text).or_else(|| why_unserved(m)).or_else(given_up).or_else(|| clients::cause(m))
 }
 

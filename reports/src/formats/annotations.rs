@@ -52,13 +52,16 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
             scenario,
             name: &e.expect,
             file,
-            line: e.line.filter(|_| source.is_none()).unwrap_or(1),
+            line: if source.is_none() { e.line.unwrap_or(1) } else { 1 },
             is_certain,
             text: e.text.clone(),
         }));
         if found.len() == own {
             let verdict = if is_worse { Verdict::Regressed } else { scenario.verdict };
-            let text = scenario.notes.last().filter(|_| !is_worse && !is_fine).cloned().unwrap_or_default();
+            let text = match scenario.notes.last() {
+                Some(note) if !is_worse && !is_fine => note.clone(),
+                _ => String::new(),
+            };
             let name = if is_fine { "may have regressed" } else { verdict.phrase() };
             found.push(Finding { scenario, name, file, line: 1, is_certain, text });
         }

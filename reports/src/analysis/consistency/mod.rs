@@ -122,19 +122,25 @@ impl ScenarioSummary {
         };
         let found = ANOMALIES.iter().filter_map(|anomaly| {
             let found = *self.anomalies.get(anomaly.key)?;
-            let age = self.reads.staleness_ms_max.filter(|_| anomaly.key == STALE_READS);
-            let age = age.map(|age| format!(", up to {} old", ms(age))).unwrap_or_default();
-            Some(format!("; {} {}{age}", count(found), anomaly.words[usize::from(found > 1)]))
+            let age = match self.reads.staleness_ms_max {
+                Some(age) if anomaly.key == STALE_READS => format!(", up to {} old", ms(age)),
+                _ => String::new(),
+            };
+            let [one, several] = anomaly.words;
+            let noun = if found > 1 { several } else { one };
+            Some(format!("; {} {noun}{age}", count(found)))
         });
         [verdict, found.collect()]
     }
 
     /// Returns the answer for a narrow column with the heading `anomaly`.
     pub(crate) fn anomaly_in_a_cell(&self) -> &'static str {
-        match () {
-            () if self.is_inconsistent() => "yes",
-            () if self.is_linearizable() => "-",
-            () => "?",
+        if self.is_inconsistent() {
+            "yes"
+        } else if self.is_linearizable() {
+            "-"
+        } else {
+            "?"
         }
     }
 }

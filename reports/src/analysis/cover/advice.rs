@@ -207,11 +207,11 @@ impl Advice {
             ));
             all.push(Series::new(format!("Data loss in {name}"), figures().map(|s| loss(s?)).collect()));
         }
-        for (at, Figures { name, .. }) in self.today.iter().enumerate().filter(|_| self.on_real_programs) {
-            all.push(Series::of_verdicts(
-                name,
-                states().map(|scenarios| scenarios.get(at).is_some_and(|s| s.met)),
-            ));
+        if self.on_real_programs {
+            for (at, Figures { name, .. }) in self.today.iter().enumerate() {
+                let met = states().map(|scenarios| scenarios.get(at).is_some_and(|s| s.met));
+                all.push(Series::of_verdicts(name, met));
+            }
         }
         all.retain(|series| series.moves);
         all.compact_sort_by(|a, b| b.gain.total_cmp(&a.gain));

@@ -276,7 +276,10 @@ pub(crate) fn exact_seconds(ms: f64) -> String {
 /// The longest recovery of a scenario. A planned switch has no fault to count from, so its longest gap between writes counts.
 pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
     let rto = result.summary.recovery();
-    let recovery = rto.max.filter(|_| rto.samples > 0).map(|ms| Span { ms, censored: rto.censored > 0 });
+    let recovery = match rto.max {
+        Some(ms) if rto.samples > 0 => Some(Span { ms, censored: rto.censored > 0 }),
+        _ => None,
+    };
     if result.summary.judged_outage().is_none() {
         return longest_gap(result).or(recovery);
     }

@@ -29,19 +29,16 @@ const TROUBLE_MAX: usize = 3;
 /// Stands in the place of advice that was not asked for.
 pub(crate) fn no_advice(campaign: &Campaign) -> &'static str {
     let has_failed = summaries(campaign).any(|s| s.cause.is_some());
-    match () {
-        () if !campaign.cover.candidates.is_empty() => {
-            "These changes fit what happened, but are untested. Add `--advise` to the command to measure them."
-        }
-        () if summaries(campaign)
-            .any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str())) =>
-        {
-            "No changes were measured. Add `--advise` to the command to find the three that help most."
-        }
-        () if has_failed => {
-            "Firedrill knows no setting that fits this cause. After a change of your own, run the same command again."
-        }
-        () => "No changes were measured. `firedrill sweep` measures the effect of other settings.",
+    let has_model =
+        summaries(campaign).any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str()));
+    if !campaign.cover.candidates.is_empty() {
+        "These changes fit what happened, but are untested. Add `--advise` to the command to measure them."
+    } else if has_model {
+        "No changes were measured. Add `--advise` to the command to find the three that help most."
+    } else if has_failed {
+        "Firedrill knows no setting that fits this cause. After a change of your own, run the same command again."
+    } else {
+        "No changes were measured. `firedrill sweep` measures the effect of other settings."
     }
 }
 

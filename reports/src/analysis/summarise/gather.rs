@@ -104,8 +104,10 @@ impl Gatherer {
         }
         s.stuck += u64::from(m.stuck);
         s.not_converged += u64::from(m.converged == Some(false));
-        s.application = add_application(s.application.take(), m.application.as_ref().filter(|_| !line.inert));
-        s.restore = add_restore(s.restore.take(), m.restore.as_ref().filter(|_| !line.inert));
+        if !line.inert {
+            s.application = add_application(s.application.take(), m.application.as_ref());
+            s.restore = add_restore(s.restore.take(), m.restore.as_ref());
+        }
         // The redundancy of a managed database is not under test.
         if let Some(whole) = m.whole.as_ref()
             && m.application.as_ref().is_none_or(|it| !it.is_managed)
@@ -132,7 +134,9 @@ impl Gatherer {
         UnfinishedWork::add(&mut s.under_way, line.seed, &m.under_way);
         UnfinishedWork::add(&mut s.given_up, line.seed, &m.given_up);
         self.backups.add(m.backup.as_ref());
-        self.gathered.lost_bytes.extend(m.rpo.bytes.filter(|_| m.rpo.lost_any()));
+        if m.rpo.lost_any() {
+            self.gathered.lost_bytes.extend(m.rpo.bytes);
+        }
         if self.gathered.violated.is_none() && matches!(m.linearizable, Linearizability::Violated { .. }) {
             self.gathered.violated = Some(line.clone());
         }

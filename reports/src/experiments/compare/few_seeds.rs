@@ -250,7 +250,12 @@ mod tests {
             let last = steps.find(|it| it.undecided(&Gate::Auto).is_empty()).expect("the seeds are limited");
             last.verdict == Change::WithinNoise
         };
-        let stopped = (0..20).filter(|_| !(0..36).all(&mut passes)).count();
+        let mut stopped = 0;
+        for _ in 0..20 {
+            if !(0..36).all(&mut passes) {
+                stopped += 1;
+            }
+        }
         assert!(stopped <= 1, "{stopped} of 20");
     }
 }

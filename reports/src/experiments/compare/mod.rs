@@ -677,7 +677,10 @@ impl MetricComparison {
     /// The medians that show the change: of all runs, or where most are as before, of those that changed.
     pub fn typical(&self) -> (f64, f64) {
         let few = (self.worse + self.better) * 2 <= self.pairs;
-        self.changed_p50.filter(|_| few).unwrap_or((self.baseline_p50, self.now_p50))
+        match self.changed_p50 {
+            Some(of_changed) if few => of_changed,
+            _ => (self.baseline_p50, self.now_p50),
+        }
     }
 
     /// Most runs are clearly worse than the whole baseline, or most pairs are worse and none is better, but chance is not ruled out.

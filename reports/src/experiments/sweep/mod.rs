@@ -263,13 +263,13 @@ impl Sweep {
             let today = sweep.points.iter().position(|point| point.today);
             sweep.target = sweep.target_of(&standings, stated);
             let missed = sweep.target.as_ref().is_some_and(|target| stated && target.met == Some(false));
-            let best = grid.best(today).filter(|_| !missed);
+            let best = if missed { None } else { grid.best(today) };
             sweep.best = best.map(|at| sweep.best_is(&grid, at, &standings[at]));
             let is_alike = |pair: &[TargetStatus]| pair[0].met == pair[1].met;
             sweep.no_difference = grid.makes_no_difference() && standings.windows(2).all(is_alike);
             sweep.only_failures = !sweep.no_difference && grid.only_failures();
         } else {
-            sweep.target = sweep.target_of(&standings, stated).filter(|_| stated);
+            sweep.target = if stated { sweep.target_of(&standings, stated) } else { None };
             sweep.worst = sweep.worst_of();
         }
         sweep.weigh_evidence();
@@ -370,9 +370,12 @@ impl Sweep {
         };
         let nearest = (0..standings.len())
             .reduce(|best, next| if standings[next].is_nearer(&standings[best]) { next } else { best });
-        let closest = nearest
-            .filter(|_| met == Some(false))
-            .map(|at| Closest { set: self.points[at].set.clone(), misses: standings[at].misses.clone() });
+        let closest = match nearest {
+            Some(at) if met == Some(false) => {
+                Some(Closest { set: self.points[at].set.clone(), misses: standings[at].misses.clone() })
+            }
+            _ => None,
+        };
         Some(Target { expect, stated, met, closest })
     }
 

@@ -79,7 +79,10 @@ fn scatter(id: &str, sweep: &Sweep, costs: &Costs, width: f64) -> String {
     drawing.text("axis end", width - RIGHT, height - 8.0, "recovery time");
     legend(&mut drawing, sweep, height, width);
     // Settings with which clients never recover are at the right end.
-    let time = |point: &Point| point.recovery_ms.filter(|_| !point.never_recovers).unwrap_or(f64::MAX);
+    let time = |point: &Point| match point.recovery_ms {
+        Some(ms) if !point.never_recovers => ms,
+        _ => f64::MAX,
+    };
     let at = |(point, cost): (&Point, &f64)| (x.at(time(point)), y.at(*cost));
     let places: Vec<(f64, f64)> = sweep.points.iter().zip(&costs.values).map(at).collect();
     let mut taken: Vec<Area> = places.iter().map(|(x, y)| Area::around(*x, *y, 8.0, 8.0)).collect();

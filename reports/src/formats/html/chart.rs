@@ -86,10 +86,12 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
 
 fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {
     let percent = |ms: f64| format!("{:.1}%", FULL_PERCENT * ms / longest);
-    let look = match () {
-        () if figure.is_missed || figure.broken_default.is_some() => "missed",
-        () if figure.bound_ms.is_some() => "kept",
-        () => "measured",
+    let look = if figure.is_missed || figure.broken_default.is_some() {
+        "missed"
+    } else if figure.bound_ms.is_some() {
+        "kept"
+    } else {
+        "measured"
     };
     let length = figure.ms.filter(|ms| ms.is_finite() && (*ms > 0.0 || figure.has_harm));
     // A short outage or a single lost write must still be visible.

@@ -20,14 +20,16 @@ const OPERATOR: &str = "operator";
 pub(super) fn picture(campaign: &Campaign) -> Markup {
     let cover = &campaign.cover;
     let is_one = cover.topology.len() == 1 || cover.are_drills && cover.sources.len() == 1;
-    let recorded =
-        (0..campaign.scenarios.len()).filter(|_| is_one).find_map(|at| super::worst_run(campaign, at));
+    if !is_one {
+        return Markup::default();
+    }
+    let recorded = (0..campaign.scenarios.len()).find_map(|at| super::worst_run(campaign, at));
     let Some(run) = recorded else { return Markup::default() };
     let drawn = lanes(&run.records);
     let first_fault = run.records.journal.faults.iter().map(|it| it.began.at).min().unwrap_or(drawn.end);
     let role = |lane: &Lane| {
         let last = lane.roles.iter().rfind(|it| it.from < first_fault);
-        last.map(|it| it.what).filter(|_| lane.class == NodeClass::Data)
+        if lane.class == NodeClass::Data { last.map(|it| it.what) } else { None }
     };
     html! {
         div.deployment role="group" aria-label="The deployment" {

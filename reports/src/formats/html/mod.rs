@@ -127,11 +127,15 @@ pub fn pages(campaign: &Campaign) -> Vec<(String, String)> {
     let (positions, timelines): (Vec<usize>, Vec<(String, String)>) = timelines(campaign).unzip();
     let report = page(campaign, if is_large { Details::Beside } else { Details::Here }, Some(&positions));
     let drawn_max = scenario::drawn_per_scenario(1);
-    let own = campaign.scenarios.iter().filter(|_| is_large).map(|result| {
-        let page = page_of(&campaign.with_records(result, drawn_max), drawn_max);
-        (beside(&result.summary), page)
-    });
-    std::iter::once(("report.html".to_owned(), report)).chain(own).chain(timelines).collect()
+    let mut pages = vec![("report.html".to_owned(), report)];
+    if is_large {
+        for result in &campaign.scenarios {
+            let page = page_of(&campaign.with_records(result, drawn_max), drawn_max);
+            pages.push((beside(&result.summary), page));
+        }
+    }
+    pages.extend(timelines);
+    pages
 }
 
 /// Returns the run that stands for a scenario, if any was recorded.
@@ -322,7 +326,7 @@ mod tests {
         campaign.heading = vec!["Engine 1: 3 runs".into(), "of the second kind".into()];
         let run = &mut campaign.scenarios[1].stored[0];
         let mut second = run.violations[0].clone();
-        second.at.0 = second.at.0 + 1_000_000;
+        second.at.0 += 1_000_000;
         second.what = "and another promise".into();
         run.violations.push(second);
         let page = page(&campaign);

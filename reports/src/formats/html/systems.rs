@@ -38,7 +38,10 @@ fn row(system: &str, all: &[&ScenarioSummary]) -> [Cell; 6] {
     let passed = all.iter().filter(|s| s.verdict == Verdict::Ok).count();
     let runs = all.iter().map(|s| s.runs).sum();
     let recovery = |s: &&ScenarioSummary| {
-        let longest = s.recovery().max.filter(|_| s.recovery().samples > 0)?;
+        if s.recovery().samples == 0 {
+            return None;
+        }
+        let longest = s.recovery().max?;
         Some((longest, format!("{} in {}", percentile(s.recovery(), "max"), s.name)))
     };
     let lost = |s: &&ScenarioSummary| {

@@ -210,10 +210,10 @@ impl Painter<'_> {
     /// The phases of this run's recovery, which sum exactly to its recovery time.
     fn phases(&mut self, drawn: &Lanes) {
         let Some(fault) = outage_fault(self.records(), Some(&self.run.measurement)) else { return };
-        let Some(first) = outage_length(&self.run.measurement) else { return };
+        let Some(first) = outage_length(&self.run.measurement).filter(|first| first.ms > 0.0) else { return };
         let until = if first.censored { drawn.end } else { SimTime(fault.0 + (first.ms * 1_000.0) as u64) };
         let outage = Interval { from: fault, until, what: () };
-        let Some((x, width)) = self.part(&outage).filter(|_| first.ms > 0.0) else { return };
+        let Some((x, width)) = self.part(&outage) else { return };
         self.drawing.text("label end", LEFT - 8.0, self.y + 12.0, "outage");
         let words =
             if first.censored { "never recovered".to_owned() } else { format!("outage {}", ms(first.ms)) };
@@ -519,8 +519,10 @@ impl Painter<'_> {
             3
         } else if step < 0.1 {
             2
+        } else if step < 1.0 {
+            1
         } else {
-            usize::from(step < 1.0)
+            0
         };
         let first = (from / step).ceil() as i64;
         self.drawing.line("axis-line", (LEFT, self.y), (WIDTH - RIGHT, self.y));

@@ -43,7 +43,10 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     let stalls =
         recorded.stalls.iter().chain(&recorded.open_stalls).filter(|it| it.member == measured.service);
     let stall = stalls.max_by_key(|it| (it.kind == "stays-down", it.until.0 - it.from.0));
-    let longest = stall.filter(|_| measured.is_stall).or(longest_state(&recorded.findings, from, until));
+    let longest = match stall {
+        Some(stall) if measured.is_stall => Some(stall),
+        _ => longest_state(&recorded.findings, from, until),
+    };
     let node = |member: &str| scene.lanes.lanes.iter().find(|lane| lane.name == member).map(|lane| lane.node);
     let state = longest.map(|it| {
         let since = it.from.max(from);
@@ -82,8 +85,10 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
         .partition(|it| !it.explains.is_empty());
     let limits = recorded.checks.iter().filter_map(rate_limit);
     let has_recovered = measured.recovery.is_some_and(|it| !it.censored);
-    let hanging =
-        recorded.hanging.iter().chain(&recorded.open_stalls).filter(|_| has_recovered).map(still_hanging);
+    let mut hanging = Vec::new();
+    if has_recovered {
+        hanging.extend(recorded.hanging.iter().chain(&recorded.open_stalls).map(still_hanging));
+    }
     broken
         .into_iter()
         .chain(state)

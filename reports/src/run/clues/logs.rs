@@ -6,7 +6,7 @@ use crate::result::cause::{Clue, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::Crash;
 use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, Sentence, SimTime,
+    FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, Observation, Sentence, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,13 +113,15 @@ fn occurrences(first: SimTime, times: usize) -> String {
 impl<'a> Log<'a> {
     pub fn of(scene: &Scene<'a>) -> Log<'a> {
         let records = scene.records;
-        let line = |seen: &'a firedrill_checkers::record::Observation| match &seen.fact {
+        let line = |seen: &'a Observation| match &seen.fact {
             Fact::Note(text) if !text.starts_with(KUBERNETES_STEP) => {
                 Some(Line { node: seen.node, at: seen.instant.at, text })
             }
             _ => None,
         };
-        let lines = records.observations.iter().take_while(|_| records.programs.is_some()).filter_map(line);
+        let observations: &[Observation] =
+            if records.programs.is_some() { &records.observations } else { &[] };
+        let lines = observations.iter().filter_map(line);
         let class = |line: &Line| records.topology.nodes.get(usize::from(line.node.0)).map(|node| node.class);
         let (clients, servers): (Vec<Line>, Vec<Line>) =
             lines.partition(|line| class(line).is_some_and(NodeClass::is_client));

@@ -62,7 +62,10 @@ impl Lost {
 
     /// Finds a replaced primary that has outlasted its successor, without having followed it in between.
     fn to_old_primary(&self, scene: &Scene) -> Option<Clue> {
-        let new = scene.primary(self.shard, self.last).filter(|_| !scene.has_equals(self.shard))?;
+        if scene.has_equals(self.shard) {
+            return None;
+        }
+        let new = scene.primary(self.shard, self.last)?;
         let term = new.roles.iter().rfind(|role| role.what == Role::Primary && role.from <= self.last)?;
         let old = scene.primary(self.shard, scene.records.end).filter(|old| old.node != new.node)?;
         let during = |role: &&Interval<Role>| role.from < self.last && term.from < role.until;
@@ -114,7 +117,10 @@ impl Lost {
             let mut own = lane.roles.iter().filter(|role| role.what == Role::Primary);
             own.find(|role| (role.from..role.until).contains(&self.first)).map(|role| (role.from, role.until))
         };
-        let (promoted, until) = term(latest).filter(|_| !scene.has_equals(self.shard))?;
+        if scene.has_equals(self.shard) {
+            return None;
+        }
+        let (promoted, until) = term(latest)?;
         let gave_way = |lane: &&Lane| term(lane).is_some_and(|own| own.0 < promoted && own.1 < until);
         Some((scene.copies(self.shard).into_iter().find(gave_way)?, promoted))
     }
@@ -131,7 +137,7 @@ impl Lost {
             event.instant.at >= self.last && primary.is_some_and(|lane| lane.node == event.node)
         });
         let nearest = starts.min_by_key(|event| event.instant.at.0.abs_diff(self.last.0));
-        let start = own.filter(|_| self.is_interrupted(scene)).or(nearest)?;
+        let start = if self.is_interrupted(scene) { own.or(nearest)? } else { nearest? };
         let name = scene.name(start.node);
         let at = start.instant.at;
         let is_wiped = scene.is_wiped(start.node, at);

@@ -57,7 +57,7 @@ pub(super) fn exits(scene: &Scene, log: &Log, outage: Option<&Outage>, signs: &[
         let text = if line.is_empty() { text } else { text + ". It logged" };
         // An application that exits because the database is away does not explain that outage.
         let is_server = lane.is_none_or(|lane| lane.class != NodeClass::Service);
-        let explains = symptoms(scene, name, first.at, outage.filter(|_| is_server));
+        let explains = symptoms(scene, name, first.at, if is_server { outage } else { None });
         Clue { line, is_trouble: true, ..clue(kind, name, first.at, text, &explains) }
     };
     // The members that fail after the first ones usually follow from those.
@@ -124,9 +124,9 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
         (None, None) => ("not-whole", String::new()),
     };
     let mut found = clue(kind, &flaw.member, end, format!("At the end, {}{since}", flaw.what), ABOUT);
-    let unquoted = lane.filter(|_| !explained.contains(&flaw.member));
-    if let Some(line) =
-        unquoted.and_then(|lane| log.last_error(lane.node, start.unwrap_or(scene.first_fault)))
+    if !explained.contains(&flaw.member)
+        && let Some(lane) = lane
+        && let Some(line) = log.last_error(lane.node, start.unwrap_or(scene.first_fault))
     {
         found.text = format!("{}. At {}, it logged", found.text, time(line.at));
         found.line = line.quoted();

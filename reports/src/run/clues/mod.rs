@@ -32,9 +32,10 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let log = logs::Log::of(&scene);
     let mut outage = outage::Outage::longest(&scene);
     // The loss of a restore is intended, and has its own clue.
-    let mut loss = loss::clue(&scene)
-        .filter(|_| measured.restore.is_none())
-        .map(|clue| Clue { is_trouble: records.programs.is_some(), ..clue });
+    let mut loss = if measured.restore.is_none() { loss::clue(&scene) } else { None };
+    if let Some(loss) = &mut loss {
+        loss.is_trouble = records.programs.is_some();
+    }
     if let Some(loss) = &mut loss
         && outage.take_if(|it| it.is_minor(measured)).is_some()
     {

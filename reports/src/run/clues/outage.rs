@@ -35,7 +35,9 @@ impl Outage {
                 .any(|it| it.client == write.client && (it.from..it.until).contains(&at));
             if let (Some(key), false) = (records.history.keys.get(write.key.0 as usize), is_final || is_cut) {
                 let times = acknowledged.entry(key.shard.0).or_default();
-                times.extend(write.completed.filter(|_| write.outcome.is_ok()).map(|it| it.at));
+                if write.outcome.is_ok() {
+                    times.extend(write.completed.map(|it| it.at));
+                }
                 last_attempt = last_attempt.max(at);
             }
         }
@@ -91,7 +93,10 @@ impl Outage {
 
     /// Returns the primary if it went away when the outage began, with the time and the way in which it did.
     fn lost_primary<'a>(&self, scene: &'a Scene) -> Option<LostPrimary<'a>> {
-        let lane = scene.primary(self.shard, self.from).filter(|_| !scene.has_equals(self.shard))?;
+        if scene.has_equals(self.shard) {
+            return None;
+        }
+        let lane = scene.primary(self.shard, self.from)?;
         let absence = lane
             .absences
             .iter()
@@ -148,11 +153,10 @@ impl Outage {
     /// Begins a clue if at least so many of these members were away. It has a kind only if they shared a machine.
     fn away(&self, scene: &Scene, group: &[&Lane], least: usize) -> Option<Clue> {
         let away: Vec<_> = group.iter().filter_map(|lane| Some((lane, self.absence(lane)?))).collect();
-        let (at, how) = away
-            .iter()
-            .map(|(_, absence)| *absence)
-            .max_by_key(|(at, _)| *at)
-            .filter(|_| away.len() >= least)?;
+        if away.len() < least {
+            return None;
+        }
+        let (at, how) = away.iter().map(|(_, absence)| *absence).max_by_key(|(at, _)| *at)?;
         let lost_power = |lane: &Lane| {
             let mut events = scene.records.journal.life.iter();
             events.any(|event| {
@@ -201,11 +205,10 @@ impl Outage {
     pub fn course(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
         let measured = scene.measured;
         // The models announce their reasons, so the meter knows more about them than the steps show.
-        let blocker = measured
-            .failover
-            .hindrance
-            .filter(|_| scene.records.programs.is_none() && waited_for_the_heal(measured));
-        if let Some(blocker) = blocker {
+        if scene.records.programs.is_none()
+            && waited_for_the_heal(measured)
+            && let Some(blocker) = measured.failover.hindrance
+        {
             let text = format!("No replica was promoted after {}: {}", time(self.from), because(&blocker));
             return vec![clue("no-failover", "", self.from, text, ABOUT)];
         }

@@ -43,7 +43,10 @@ fn unfenced(scene: &Scene) -> Option<Clue> {
 fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
     let restore = scene.measured.restore.as_ref()?;
     let began = scene.records.runbooks.iter().find(|it| it.cycle.is_some())?.began;
-    let age = restore.age.filter(|_| !restore.has_failed)?;
+    if restore.has_failed {
+        return None;
+    }
+    let age = restore.age?;
     let cycle = length(restore.cycle_ms);
     let newest = SimTime(began.0.saturating_sub((age.ms * 1e3) as u64));
     let (kind, text) = match restore.holes {

@@ -35,7 +35,10 @@ fn circumstances(scene: &Scene, at: SimTime) -> String {
 /// Describes the longest time in which two nodes of a shard were writable.
 pub(super) fn two_primaries(scene: &Scene) -> Option<Clue> {
     let split = &scene.measured.split_brain;
-    let lanes = scene.of_class(NodeClass::Data).filter(|_| split.grade >= 2);
+    if split.grade < 2 {
+        return None;
+    }
+    let lanes = scene.of_class(NodeClass::Data);
     let periods =
         Vec::from_iter(lanes.flat_map(|lane| lane.writable.iter().map(move |period| (lane, period))));
     let pairs = periods.iter().flat_map(|first| periods.iter().map(move |second| (first, second)));
@@ -63,7 +66,10 @@ pub(super) fn two_primaries(scene: &Scene) -> Option<Clue> {
 }
 
 fn failover(scene: &Scene) -> Option<Clue> {
-    let lanes = scene.of_class(NodeClass::Data).filter(|_| scene.measured.failover.count > 0);
+    if scene.measured.failover.count == 0 {
+        return None;
+    }
+    let lanes = scene.of_class(NodeClass::Data);
     let promotions = lanes.flat_map(|lane| terms(lane).map(move |at| (lane, at)));
     let (lane, at) = promotions.filter(|(_, at)| *at > scene.first_fault).min_by_key(|(_, at)| *at)?;
     let text = format!("{} became the primary at {}{}", lane.name, time(at), circumstances(scene, at));

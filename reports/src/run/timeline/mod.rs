@@ -381,9 +381,11 @@ impl TimelineBuilder<'_> {
             _ => Weight::Step,
         };
         let runs_failover = mark == Mark::Elected && seen.contains_key(&(Mark::Declared, about));
-        let text = match about.filter(|_| runs_failover) {
-            Some(lost) => format!("{name} is elected to run the failover of {}", self.name(lost)),
-            None => self.mark(name, mark, about),
+        let text = match about {
+            Some(lost) if runs_failover => {
+                format!("{name} is elected to run the failover of {}", self.name(lost))
+            }
+            _ => self.mark(name, mark, about),
         };
         self.add(at, self.weight(at, usual), text);
     }

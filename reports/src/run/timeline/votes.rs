@@ -67,7 +67,7 @@ pub(crate) fn split_votes(records: &Records) -> Vec<SplitVote> {
                 let at = later[0].0.at;
                 of == shard && later.len() == 1 && at > began && elected.is_none_or(|elected| at < elected)
             });
-            split(records, candidates, elected).filter(|_| lost_alone.count() < LOST_ALONE)
+            if lost_alone.count() < LOST_ALONE { split(records, candidates, elected) } else { None }
         })
         .collect();
     found.compact_sort_by_key(|split| split.at);

@@ -187,15 +187,21 @@ impl Sides {
             let changed = metrics.iter().filter(|m| m.worse + m.better > 0);
             changed.filter(|m| m.verdict == "unsure" && gate.counts(&m.metric))
         };
-        let verdict = match () {
-            () if comparison.verdict == Change::Regressed => "worse",
-            () if matches!(comparison.verdict, Change::Unpaired | Change::Undecided) => "unsure",
-            () if any("worse") => "trade-off",
+        let verdict = if comparison.verdict == Change::Regressed {
+            "worse"
+        } else if matches!(comparison.verdict, Change::Unpaired | Change::Undecided) {
+            "unsure"
+        } else if any("worse") {
+            "trade-off"
+        } else if open().any(SideMetric::may_be_worse) {
             // A few runs that lose data count for more than many that are faster.
-            () if open().any(SideMetric::may_be_worse) => "unsure",
-            () if any("better") => "better",
-            () if metrics.is_empty() || open().next().is_some() => "unsure",
-            () => "equal",
+            "unsure"
+        } else if any("better") {
+            "better"
+        } else if metrics.is_empty() || open().next().is_some() {
+            "unsure"
+        } else {
+            "equal"
         };
         let losing = metrics.iter().filter(|m| m.name == "rpo.writes" && m.worse + m.better > 0);
         let both = |m: &SideMetric| [Losses::of("a", &m.scenario, a), Losses::of("b", &m.scenario, b)];
@@ -295,7 +301,8 @@ impl Sides {
 
     /// What was not compared; after an interrupt that says nothing of the two.
     fn left_out(&self) -> impl Iterator<Item = &Unpaired> {
-        self.unpaired.iter().filter(|_| !self.partial)
+        let shown: &[Unpaired] = if self.partial { &[] } else { &self.unpaired };
+        shown.iter()
     }
 
     /// The verdict without the figure that decides it.
