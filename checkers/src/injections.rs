@@ -121,7 +121,7 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
             moment = InjectionStage::After;
         }
         // A command is over at once, whatever follows from it.
-        let lasts = if fault.kind == "command" { fault.began.at } else { SimTime(u64::MAX) };
+        let lasts = if fault.fault_kind() == FaultKind::Command { fault.began.at } else { SimTime(u64::MAX) };
         ended = ended.max(fault.healed.map_or(lasts, |healed| healed.at));
         let why = records.journal.without_effect.get(&at).cloned();
         strikes.push(InjectedFault { kind: fault.kind.clone(), moment, inert: fault.effects == 0, why });

@@ -4,7 +4,7 @@ use super::Terms;
 use crate::meter::lost_writes;
 use crate::record::programs::Digest;
 use crate::record::{
-    Fact, FaultRecord, Life, NodeClass, NodeIndex, Operation, Purpose, Records, Role, SimTime,
+    Fact, FaultKind, FaultRecord, Life, NodeClass, NodeIndex, Operation, Purpose, Records, Role, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +42,7 @@ fn last_fault(records: &Records) -> Option<(&FaultRecord, SimTime)> {
     // Faults that never began are recorded at the end of the run.
     let fault = records.journal.faults.iter().rfind(|fault| fault.began.at < records.end)?;
     let end = match fault.healed {
-        Some(healed) if fault.kind != "command" => healed.at,
+        Some(healed) if fault.fault_kind() != FaultKind::Command => healed.at,
         _ => records.end,
     };
     (fault.effects > 0).then_some((fault, end))

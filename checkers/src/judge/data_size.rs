@@ -3,11 +3,13 @@
 use crate::measure::{Measurement, TestedData};
 use crate::record::data::{DataUse, Limit, WorkKind};
 use crate::record::{
-    Fact, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records, Role, Sentence, SimTime,
+    ClueKind, Fact, FaultKind, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records,
+    Role, Sentence, SimTime,
 };
 
 /// The kinds of faults during which a data node gets no writes.
-const ABSENCES: [&str; 5] = ["crash", "host_crash", "terminate", "pause", "cut"];
+const ABSENCES: [FaultKind; 5] =
+    [FaultKind::Crash, FaultKind::HostCrash, FaultKind::Terminate, FaultKind::Pause, FaultKind::Cut];
 
 const UNSEEN_COPY: &str = "the data returned to an empty volume, but the sample for `--data-size` was not seen on its way, so that took no time. \
     Switch off the compression or the encryption of the data for this drill, and let a restore use a backup that the run has made";
@@ -61,7 +63,7 @@ fn apply_limits(records: &Records, used: &DataUse, data: &mut TestedData) {
 
 fn lost_log(records: &Records, node: NodeIndex) -> Limit {
     let mut limit = Limit::default();
-    limit.kind = "log-outrun".to_owned();
+    limit.kind = ClueKind::LogOutrun.name().to_owned();
     limit.member = records.topology.nodes[usize::from(node.0)].name.clone();
     limit.text = format!(
         "{} would have missed more writes than its primary's log keeps without a slot or an archive, and would never catch up (calculated)",
@@ -73,7 +75,7 @@ fn lost_log(records: &Records, node: NodeIndex) -> Limit {
 /// Whether an empty volume was filled in no time. A backup that runs meanwhile must not count as that work.
 fn has_unseen_copy(records: &Records, used: &DataUse, is_restore: bool) -> bool {
     let wipes = |it: &&FaultRecord| match is_restore {
-        true => it.kind == "restore",
+        true => it.fault_kind() == FaultKind::Restore,
         false => Sentence::VolumeLost.occurs_in(&it.label) || it.label.contains("its data wiped"),
     };
     let Some((fault, size)) = records.journal.faults.iter().find(wipes).zip(used.data_size) else {
@@ -155,7 +157,7 @@ fn outrun_replica(records: &Records, used: &DataUse) -> Option<NodeIndex> {
         let first = elsewhere.next()?.invoked.at;
         Some((elsewhere.next_back()?.invoked.at.as_ms() - first.as_ms()) / 1e3 * rate as f64)
     };
-    let mut faults = records.journal.faults.iter().filter(|it| ABSENCES.contains(&&*it.kind));
+    let mut faults = records.journal.faults.iter().filter(|it| ABSENCES.contains(&it.fault_kind()));
     faults.find_map(|fault| {
         fault
             .targets

@@ -4,7 +4,8 @@
 use crate::measure::Measurement;
 use crate::record::witnessed::Witnessed;
 use crate::record::{
-    Action, Fact, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Records, Role,
+    Action, Fact, FaultKind, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome,
+    Records, Role,
 };
 use std::collections::BTreeMap;
 
@@ -71,7 +72,7 @@ fn node(records: &Records, index: NodeIndex) -> &NodeInfo {
 }
 
 fn cuts(records: &Records) -> impl Iterator<Item = (u32, &FaultRecord)> {
-    (0..).zip(&records.journal.faults).filter(|(_, fault)| fault.kind == "cut")
+    (0..).zip(&records.journal.faults).filter(|(_, fault)| fault.fault_kind() == FaultKind::Cut)
 }
 
 /// Returns the writes that began between these moments.
@@ -133,7 +134,9 @@ fn lack_of_lag(records: &Records) -> Option<String> {
 
 fn kept_data(records: &Records, seen: &Witnessed) -> Option<String> {
     // Kubernetes loses a volume by a planned command.
-    let destroys = |fault: &&FaultRecord| ["crash", "restore"].contains(&&*fault.kind) || fault.planned;
+    let destroys = |fault: &&FaultRecord| {
+        matches!(fault.fault_kind(), FaultKind::Crash | FaultKind::Restore) || fault.planned
+    };
     let struck = Vec::from_iter(records.journal.faults.iter().filter(destroys).flat_map(|it| &it.targets));
     if struck.is_empty() {
         return Some("no fault destroyed a volume".to_owned());

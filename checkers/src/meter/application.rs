@@ -4,7 +4,7 @@ use super::ms;
 use super::rule::left_out::{self, Period};
 use crate::measure::{Application, Outage, Span};
 use crate::record::application::{Application as Recorded, Attempt, Check, Finding};
-use crate::record::{NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
+use crate::record::{ClueKind, FaultKind, NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
 use std::ops::Range;
 
 /// The attempts of this last stretch of a run must show that the application uses the database.
@@ -125,7 +125,8 @@ fn has_missed(check: &Check, period: &Range<SimTime>, back: SimTime) -> bool {
 fn possible_from(records: &Records, database: Option<Return>, period: &Range<SimTime>) -> SimTime {
     // The probes do not notice a fault of the application's own name server or gateway.
     let faults = records.journal.faults.iter().filter(|it| period.contains(&it.began.at));
-    let unnoticed = faults.filter(|it| database.is_none() || ["dns", "idle"].contains(&&*it.kind));
+    let unnoticed =
+        faults.filter(|it| database.is_none() || matches!(it.fault_kind(), FaultKind::Dns | FaultKind::Idle));
     let healed = unnoticed.filter_map(|it| Some(it.healed?.at));
     healed.chain(database.map(|it| it.at)).max().unwrap_or(period.start)
 }
@@ -224,7 +225,7 @@ fn of_stall(
     let from = faults.filter_map(|it| Some(it.healed?.at)).fold(stall.from, SimTime::max);
     let late = (stall.until.as_ms() - from.as_ms().max(period.possible_ms)).max(0.0);
     // A wait that has only begun when the run ends may still have a timeout.
-    let censored = is_open && (stall.kind == "stays-down" || late > ms(EVIDENCE_MICROS));
+    let censored = is_open && (stall.clue_kind() == ClueKind::StaysDown || late > ms(EVIDENCE_MICROS));
     (censored || late > shown.ms + STALL_MARGIN_MS).then(|| Application {
         service: stall.member.clone(),
         recovery: Some(Span { ms: period.possible_ms - period.began_ms + late, censored }),

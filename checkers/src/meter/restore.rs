@@ -3,7 +3,7 @@
 use super::index::Run;
 use super::{ms, rpo};
 use crate::measure::{Restore, Span};
-use crate::record::{Operation, Records, SimTime};
+use crate::record::{FaultKind, Operation, Records, SimTime};
 use std::collections::BTreeSet;
 
 /// A failover before the restore may have lost the writes of this time, and later backups rightly lack them.
@@ -24,8 +24,14 @@ pub(super) fn runbooks_succeed(records: &Records) -> Option<bool> {
 /// Returns the time of the newest write that a shard has got back, and the number of older ones that it lacks.
 fn of_shard(records: &Records, writes: &[(&Operation, bool)]) -> (Option<SimTime>, u64) {
     let kept = || writes.iter().filter(|(_, is_lost)| !is_lost).map(|(write, _)| write);
-    let failovers =
-        || records.journal.faults.iter().filter(|it| it.kind == "host_crash").map(|it| it.began.at.0);
+    let failovers = || {
+        records
+            .journal
+            .faults
+            .iter()
+            .filter(|it| it.fault_kind() == FaultKind::HostCrash)
+            .map(|it| it.began.at.0)
+    };
     let newest = kept().map(|it| it.invoked).max();
     let is_hole = |(write, is_lost): &&(&Operation, bool)| {
         let at = acknowledged(write).unwrap_or_default().0;

@@ -4,7 +4,7 @@ use super::index::Run;
 use super::ms;
 use crate::measure::{Span, Whole};
 use crate::record::roll_calls::Flaw;
-use crate::record::{Life, NodeClass, NodeIndex, Records, SimTime};
+use crate::record::{FaultKind, Life, NodeClass, NodeIndex, Records, SimTime};
 
 /// An operator's command with one of these words may be meant to end a server.
 const ENDING_WORDS: [&str; 9] =
@@ -45,9 +45,9 @@ pub(super) fn missing_data_node(records: &Records) -> Option<&str> {
 
 fn is_meant_to_be_down(records: &Records, node: NodeIndex, since: SimTime) -> bool {
     let mut faults = records.journal.faults.iter().filter(|fault| fault.began.at <= since);
-    faults.any(|fault| match fault.kind.as_str() {
+    faults.any(|fault| match fault.fault_kind() {
         // A command may end any node, and not only the one that gets it.
-        "command" => ENDING_WORDS.iter().any(|word| fault.label.to_lowercase().contains(word)),
+        FaultKind::Command => ENDING_WORDS.iter().any(|word| fault.label.to_lowercase().contains(word)),
         _ => fault.targets.contains(&node) && fault.healed.is_none(),
     })
 }

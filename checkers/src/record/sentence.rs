@@ -3,7 +3,7 @@
 //! Records, summaries and scenarios keep these facts only as text, and notes are a part of a run's digest. So their wording is a
 //! file format, which only this module knows. A fact that is never stored needs an ordinary type instead.
 
-use super::FaultRecord;
+use super::{FaultKind, FaultRecord};
 use std::fmt::Display;
 
 /// The place of a value in a wording.
@@ -201,7 +201,7 @@ impl FaultRecord {
     /// Returns the words of an operator's command. If it had no effect, the reason follows them.
     #[doc(hidden)]
     pub fn command(&self) -> Option<&str> {
-        if self.kind != "command" {
+        if self.fault_kind() != FaultKind::Command {
             return None;
         }
         Sentence::Command.read(&self.label)?.pop()

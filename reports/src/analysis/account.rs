@@ -13,22 +13,22 @@ use crate::result::cause::Clue;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, plural};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::Sentence;
+use firedrill_checkers::record::{FaultKind, Sentence};
 
 /// The failures that a reviewer may ask about, each with the kinds of faults that test it.
 const FAILURES: [(&str, &[&str]); 12] = [
-    ("a killed process", &["crash"]),
-    ("power loss", &["host_crash", "failover"]),
-    ("a frozen process", &["pause", "suspend"]),
-    ("a network cut", &["cut"]),
+    ("a killed process", &[FaultKind::Crash.name()]),
+    ("power loss", &[FaultKind::HostCrash.name(), FaultKind::Failover.name()]),
+    ("a frozen process", &[FaultKind::Pause.name(), FaultKind::Suspend.name()]),
+    ("a network cut", &[FaultKind::Cut.name()]),
     ("a cut of single links", &[PARTIAL_CUT]),
     ("a one-way cut", &[ONE_WAY_CUT]),
-    ("a slow or lossy network", &["slow"]),
-    ("a slow or failing disk", &["disk"]),
+    ("a slow or lossy network", &[FaultKind::Slow.name()]),
+    ("a slow or failing disk", &[FaultKind::Disk.name()]),
     ("a disk that hangs", &[STUCK_DISK]),
-    ("clock errors", &["clock"]),
-    ("DNS failures", &["dns", "rename"]),
-    ("expired certificates", &["certificates"]),
+    ("clock errors", &[FaultKind::Clock.name()]),
+    ("DNS failures", &[FaultKind::Dns.name(), FaultKind::Rename.name()]),
+    ("expired certificates", &[FaultKind::Certificates.name()]),
 ];
 
 /// A summary has a line for each of this many scenarios, which fit on one screen and on two pages.

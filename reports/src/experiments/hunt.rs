@@ -130,22 +130,44 @@ pub fn length(milliseconds: f64) -> String {
 const WIDTH: f64 = 560.0;
 const HEIGHT: f64 = 310.0;
 
+/// The figure that [`Hunt::looked_for`] names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    Rto,
+    Rpo,
+    SplitBrain,
+    Crashes,
+    Divergence,
+    Other,
+}
+
 impl Hunt {
     /// One JSON document.
     pub fn to_json(&self) -> String {
         serde_json::to_string_pretty(self).expect("it has a JSON form") + "\n"
     }
 
-    fn figure(&self, value: f64) -> String {
+    fn goal(&self) -> Goal {
         match self.looked_for.as_str() {
-            "rpo" if value == 0.0 => "no lost write".to_owned(),
-            "rpo" => plural(value as u64, "lost write"),
-            "crashes" if value == 0.0 => "no program crashes".to_owned(),
-            "crashes" if value == 1.0 => "a program crashes".to_owned(),
-            "crashes" => format!("programs crash {value} times"),
-            "divergence" if value == 0.0 => "all copies agree at the end".to_owned(),
-            "divergence" => "copies differ or do not answer at the end".to_owned(),
-            "split_brain" => format!("split-brain for {}", ms(value)),
+            "rto" => Goal::Rto,
+            "rpo" => Goal::Rpo,
+            "split_brain" => Goal::SplitBrain,
+            "crashes" => Goal::Crashes,
+            "divergence" => Goal::Divergence,
+            _ => Goal::Other,
+        }
+    }
+
+    fn figure(&self, value: f64) -> String {
+        match self.goal() {
+            Goal::Rpo if value == 0.0 => "no lost write".to_owned(),
+            Goal::Rpo => plural(value as u64, "lost write"),
+            Goal::Crashes if value == 0.0 => "no program crashes".to_owned(),
+            Goal::Crashes if value == 1.0 => "a program crashes".to_owned(),
+            Goal::Crashes => format!("programs crash {value} times"),
+            Goal::Divergence if value == 0.0 => "all copies agree at the end".to_owned(),
+            Goal::Divergence => "copies differ or do not answer at the end".to_owned(),
+            Goal::SplitBrain => format!("split-brain for {}", ms(value)),
             _ if self.is_never(value) => "clients never recover".to_owned(),
             _ => format!("recovery takes {}", ms(value)),
         }
@@ -201,14 +223,14 @@ impl Hunt {
     }
 
     fn is_never(&self, value: f64) -> bool {
-        self.looked_for == "rto" && self.never_ms > 0.0 && value >= self.never_ms
+        self.goal() == Goal::Rto && self.never_ms > 0.0 && value >= self.never_ms
     }
 
     /// A value of the figure that was looked for, as people read it.
     pub fn short(&self, value: f64) -> String {
-        match self.looked_for.as_str() {
-            "rpo" | "crashes" => count(value as u64),
-            "divergence" => if value > 0.0 { "differ" } else { "agree" }.to_owned(),
+        match self.goal() {
+            Goal::Rpo | Goal::Crashes => count(value as u64),
+            Goal::Divergence => if value > 0.0 { "differ" } else { "agree" }.to_owned(),
             _ if self.is_never(value) => "never".to_owned(),
             _ => ms(value),
         }

@@ -64,6 +64,17 @@ pub struct Cause {
     pub symptoms: Vec<Symptom>,
 }
 
+/// These kinds only name a fault or a symptom, which differs from drill to drill.
+const VAGUE: [ClueKind; 7] = [
+    ClueKind::DuringDisk,
+    ClueKind::DuringClock,
+    ClueKind::DuringHang,
+    ClueKind::DuringCut,
+    ClueKind::Failover,
+    ClueKind::TwoPrimaries,
+    ClueKind::NotLinearizable,
+];
+
 /// A cause is stated with this many clues, and with more if a symptom would otherwise have none.
 const STATED: usize = 2;
 
@@ -119,13 +130,8 @@ impl Cause {
     /// partly unknown equals no other.
     pub(crate) fn identity(&self) -> Option<String> {
         let part = |symptom: &Symptom| {
-            // These kinds only name a fault or a symptom, which differs from drill to drill.
-            let is_vague = |kind: &str| {
-                kind.starts_with("during-")
-                    || ["failover", "two-primaries", "not-linearizable"].contains(&kind)
-            };
             self.best_for(*symptom)
-                .filter(|it| !is_vague(&it.kind))
+                .filter(|it| !VAGUE.contains(&it.clue_kind()))
                 .map(|it| format!("{} {};", it.kind, it.line.replace(|c: char| c.is_ascii_digit(), "")))
         };
         let parts: std::collections::BTreeSet<String> =

@@ -3,7 +3,7 @@
 //! An address belongs to a machine, whichever of its processes adds or removes it. A machine that loses power loses its
 //! addresses. A suspended machine answers nothing, so its addresses count again only when it resumes.
 
-use crate::record::{Instant, Life, NodeIndex, Records, SimTime};
+use crate::record::{FaultKind, Instant, Life, NodeIndex, Records, SimTime};
 use firedrill_terms::CompactSort;
 use std::net::IpAddr;
 
@@ -67,10 +67,10 @@ fn changes(records: &Records) -> Vec<(Instant, &str, Change)> {
     all.extend(lost.map(|event| (event.instant, machine(event.node), Change::LosesPower)));
     for fault in &journal.faults {
         for machine in fault.targets.iter().map(|node| machine(*node)) {
-            match fault.kind.as_str() {
+            match fault.fault_kind() {
                 // If all processes of the machine had ended before, only the fault shows that it lost power.
-                "host_crash" => all.push((fault.began, machine, Change::LosesPower)),
-                "suspend" => {
+                FaultKind::HostCrash => all.push((fault.began, machine, Change::LosesPower)),
+                FaultKind::Suspend => {
                     all.push((fault.began, machine, Change::IsSuspended));
                     all.extend(fault.healed.map(|healed| (healed, machine, Change::Resumes)));
                 }

@@ -11,7 +11,9 @@ use super::timeline::MarkAt;
 use crate::measure::{FailoverBlocker, Step, Voters};
 use crate::meter::availability::rto::Outage;
 use crate::meter::index::Run;
-use crate::record::{Fact, Failure, Life, Mark, NodeClass, NodeIndex, Operation, Outcome, SimTime};
+use crate::record::{
+    Fact, Failure, FaultKind, Life, Mark, NodeClass, NodeIndex, Operation, Outcome, SimTime,
+};
 
 /// Finds what prevented a failover during an outage. Returns `None` if the voters of this system are unknown,
 /// or if a failover had begun and was not aborted.
@@ -119,7 +121,7 @@ impl<'a, 'r> OutageView<'a, 'r> {
         // A server that cannot write its snapshots also rejects writes, so rule out disk faults.
         let has_bad_disk = |primary: NodeIndex| {
             let mut faults = self.run.records.journal.faults.iter();
-            faults.any(|fault| fault.kind == "disk" && fault.targets.contains(&primary))
+            faults.any(|fault| fault.fault_kind() == FaultKind::Disk && fault.targets.contains(&primary))
         };
         let mut operations = self.run.records.history.operations.iter();
         self.was_up_throughout()

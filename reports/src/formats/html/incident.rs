@@ -6,6 +6,7 @@ use crate::analysis::damage;
 use crate::result::StoredRun;
 use crate::text::ms;
 use firedrill_checkers::measure::{Measurement, Span};
+use firedrill_checkers::record::FaultKind;
 use maud::Markup;
 
 /// The stages of the incident of a run; empty where there was no outage.
@@ -81,8 +82,9 @@ fn plan(run: &StoredRun) -> Stage {
 /// The first order that an operator gave after the first failure: how long after it, and which.
 fn order(run: &StoredRun) -> Option<(f64, &str)> {
     let faults = &run.records.journal.faults;
-    let first = faults.iter().find(|fault| fault.kind != "command")?;
-    let order = faults.iter().find(|fault| fault.kind == "command" && fault.began > first.began)?;
+    let first = faults.iter().find(|fault| fault.fault_kind() != FaultKind::Command)?;
+    let order =
+        faults.iter().find(|fault| fault.fault_kind() == FaultKind::Command && fault.began > first.began)?;
     Some((order.began.at.as_ms() - first.began.at.as_ms(), &order.label))
 }
 

@@ -1,8 +1,8 @@
 //! Explains why the user's application was late, from the states in which the world has seen it while its database was back.
 
 use super::logs::Log;
-use super::{Scene, clue, time};
-use crate::result::cause::{Clue, Symptom};
+use super::{Scene, clue, clue_named, time};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::plural;
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::application::{Check, Finding};
@@ -10,7 +10,7 @@ use firedrill_checkers::record::application::{Check, Finding};
 const ABOUT: &[Symptom] = &[Symptom::Application];
 
 /// The findings that say only that a container does not run.
-const ABSENCES: [&str; 3] = ["stays-down", "back-off", "not-running"];
+const ABSENCES: [ClueKind; 3] = [ClueKind::StaysDown, ClueKind::BackOff, ClueKind::NotRunning];
 
 fn at(ms: f64) -> SimTime {
     SimTime((ms * 1e3) as u64)
@@ -28,7 +28,7 @@ fn longest_state(findings: &[Finding], from: SimTime, until: SimTime) -> Option<
     // A container that only sends nothing is the weakest evidence, because it may wait for another.
     let lasting =
         findings.iter().filter(|it| overlap(it) > 0 && 4 * total(it) > until.0.saturating_sub(from.0));
-    lasting.max_by_key(|it| (it.kind != "idle-connection", total(it), overlap(it)))
+    lasting.max_by_key(|it| (it.clue_kind() != ClueKind::IdleConnection, total(it), overlap(it)))
 }
 
 /// Returns the state that lasted longest, and the error of the checks. There are none if the application followed its database closely.
@@ -42,7 +42,7 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     let until = at(measured.began_ms + measured.recovery.map_or(0.0, |it| it.ms));
     let stalls =
         recorded.stalls.iter().chain(&recorded.open_stalls).filter(|it| it.member == measured.service);
-    let stall = stalls.max_by_key(|it| (it.kind == "stays-down", it.until.0 - it.from.0));
+    let stall = stalls.max_by_key(|it| (it.clue_kind() == ClueKind::StaysDown, it.until.0 - it.from.0));
     let longest = match stall {
         Some(stall) if measured.is_stall => Some(stall),
         _ => longest_state(&recorded.findings, from, until),
@@ -51,10 +51,11 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     let state = longest.map(|it| {
         let since = it.from.max(from);
         let name = &it.member;
-        let mut found = clue(&it.kind, name, since, format!("At {}, {name} {}", time(since), it.text), ABOUT);
+        let mut found =
+            clue_named(&it.kind, name, since, format!("At {}, {name} {}", time(since), it.text), ABOUT);
         let mut crashes = programs.into_iter().flat_map(|all| &all.crashes);
         if let Some(crash) = crashes.rfind(|own| own.node == *name && own.at <= it.from)
-            && ABSENCES.contains(&&*it.kind)
+            && ABSENCES.contains(&it.clue_kind())
         {
             found.text = format!("{}. At {}, it had logged", found.text, time(crash.at));
             found.line = log.last_words(node(name), crash);
@@ -63,21 +64,22 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     });
     let member = longest.map_or(&measured.service, |it| &it.member);
     let logged = node(member).and_then(|node| log.error_of_application(node, from..until));
-    let is_absent = longest.is_some_and(|it| ABSENCES.contains(&&*it.kind));
+    let is_absent = longest.is_some_and(|it| ABSENCES.contains(&it.clue_kind()));
     let errors = (measured.late_failures > 0 && !is_absent).then(|| {
         let failures =
             format!("From {} on, its check failed {}", time(from), plural(measured.late_failures, "time"));
         match logged {
             Some(line) => Clue {
                 line,
-                ..clue("check-failed", member, from, format!("{failures}, and {member} logged"), ABOUT)
+                ..clue(ClueKind::CheckFailed, member, from, format!("{failures}, and {member} logged"), ABOUT)
             },
-            None => {
-                Clue { line: measured.error.clone(), ..clue("check-failed", member, from, failures, ABOUT) }
-            }
+            None => Clue {
+                line: measured.error.clone(),
+                ..clue(ClueKind::CheckFailed, member, from, failures, ABOUT)
+            },
         }
     });
-    let remarks = recorded.findings.iter().filter(|it| it.kind == "no-bursts").map(remark);
+    let remarks = recorded.findings.iter().filter(|it| it.clue_kind() == ClueKind::NoBursts).map(remark);
     let (broken, wrong): (Vec<_>, Vec<_>) = recorded
         .checks
         .iter()
@@ -109,13 +111,19 @@ fn wrong_answers(check: &Check, back: SimTime) -> Option<Clue> {
     let since = time(first.ended);
     let found = if check.is_invariant {
         let text = format!("From {since} on, {} of {name} broke its invariant", plural(count, "answer"));
-        clue("broken-invariant", name, first.ended, text, &[Symptom::Inconsistency, Symptom::Application])
+        clue(
+            ClueKind::BrokenInvariant,
+            name,
+            first.ended,
+            text,
+            &[Symptom::Inconsistency, Symptom::Application],
+        )
     } else {
         let answers = plural(count, "wrong answer");
         let text = format!(
             "From {since} on, {name} gave {answers} although its database was back, which only --invariant forbids"
         );
-        Clue { is_trouble: true, ..clue("wrong-answer", name, first.ended, text, &[]) }
+        Clue { is_trouble: true, ..clue(ClueKind::WrongAnswer, name, first.ended, text, &[]) }
     };
     Some(Clue { line: first.error.clone()?, ..found })
 }
@@ -124,18 +132,18 @@ fn rate_limit(check: &Check) -> Option<Clue> {
     let name = &check.service;
     let first = *check.limited.first()?;
     let text = format!("The rate limit of {name} slowed its check down from {} on", time(first));
-    Some(Clue { is_trouble: true, ..clue("rate-limit", name, first, text, &[]) })
+    Some(Clue { is_trouble: true, ..clue(ClueKind::RateLimit, name, first, text, &[]) })
 }
 
 fn remark(it: &Finding) -> Clue {
     Clue {
         is_trouble: true,
-        ..clue(&it.kind, &it.member, it.from, format!("{} {}", it.member, it.text), &[])
+        ..clue_named(&it.kind, &it.member, it.from, format!("{} {}", it.member, it.text), &[])
     }
 }
 
 /// An application can pass its checks on new connections, while the requests that met the fault still hang.
 fn still_hanging(it: &Finding) -> Clue {
     let text = format!("Although the checks passed at the end, {} {}", it.member, it.text);
-    Clue { is_trouble: true, ..clue(&it.kind, &it.member, it.from, text, &[]) }
+    Clue { is_trouble: true, ..clue_named(&it.kind, &it.member, it.from, text, &[]) }
 }

@@ -1,12 +1,12 @@
 //! Explains a failure by the size of the data: a limit is too small for it, or the work on it took long or never ended.
 
 use super::outage::Outage;
-use super::{Scene, clue, time};
+use super::{Scene, clue, clue_named, time};
 use crate::analysis::data_size::{length, noun};
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::{data_size, ms};
-use firedrill_checkers::record::NodeIndex;
 use firedrill_checkers::record::data::{Work, WorkKind};
+use firedrill_checkers::record::{FaultKind, NodeIndex};
 
 const ALL_BUT_LOSS: &[Symptom] = &[Symptom::Outage, Symptom::Redundancy, Symptom::Application];
 
@@ -16,7 +16,7 @@ pub(super) fn clues(scene: &Scene, outage: Option<&Outage>) -> Vec<Clue> {
     };
     let limits = scene.measured.data.iter().flat_map(|it| &it.exceeded).map(|limit| {
         let explains = if used.out_of_memory.contains(limit) { ALL_BUT_LOSS } else { &[Symptom::Redundancy] };
-        clue(&limit.kind, &limit.member, scene.first_fault, limit.text.clone(), explains)
+        clue_named(&limit.kind, &limit.member, scene.first_fault, limit.text.clone(), explains)
     });
     let size = used.data_size.unwrap_or(0);
     limits
@@ -47,7 +47,8 @@ fn repeated(scene: &Scene, all: &[Work], size: u64) -> Option<Clue> {
                 attempts.len(),
                 ms(longest)
             );
-            let kind = if first.kind == WorkKind::Copy { "endless-copy" } else { "endless-start" };
+            let kind =
+                if first.kind == WorkKind::Copy { ClueKind::EndlessCopy } else { ClueKind::EndlessStart };
             (attempts.len() > 1 && attempts.iter().all(|it| is_partial(it)))
                 .then(|| clue(kind, &name, first.from, text, ALL_BUT_LOSS))
         })
@@ -68,10 +69,10 @@ fn within(scene: &Scene, all: &[Work], outage: &Outage, size: u64) -> Option<Clu
         .is_some_and(|(_, at)| at < work.until);
     let (kind, ending) = match is_start {
         true if leads && !is_replaced && scene.copies(outage.shard).len() > 1 => {
-            ("primary-loads", ", and no other node took over")
+            (ClueKind::PrimaryLoads, ", and no other node took over")
         }
-        true => ("slow-start", ""),
-        false => ("slow-copy", ""),
+        true => (ClueKind::SlowStart, ""),
+        false => (ClueKind::SlowCopy, ""),
     };
     let text = format!(
         "From {} on, {name} was {} {} for {}{ending}",
@@ -99,6 +100,6 @@ fn unsaved(scene: &Scene, all: &[Work], size: u64) -> Option<Clue> {
         .journal
         .faults
         .iter()
-        .any(|it| it.kind == "terminate")
-        .then(|| clue("unfinished-save", &name, work.until, text, &[Symptom::Loss]))
+        .any(|it| it.fault_kind() == FaultKind::Terminate)
+        .then(|| clue(ClueKind::UnfinishedSave, &name, work.until, text, &[Symptom::Loss]))
 }

@@ -1,8 +1,8 @@
 //! Reads the logs of real programs for known lines, for errors that outlast the faults, and for a program's last words.
 
 use super::outage::Outage;
-use super::{Scene, clue, time};
-use crate::result::cause::{Clue, Symptom};
+use super::{Scene, clue, clue_named, time};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::Crash;
 use firedrill_checkers::record::{
@@ -168,7 +168,7 @@ impl<'a> Log<'a> {
                 let text = format!("{name} {}. It logged {}", sign.means, occurrences(first.at, times));
                 clues.push(Clue {
                     line: first.quoted(),
-                    ..clue(&sign.kind, &name, first.at, text, &explains)
+                    ..clue_named(&sign.kind, &name, first.at, text, &explains)
                 });
             }
         }
@@ -186,7 +186,8 @@ impl<'a> Log<'a> {
             let name = scene.name(first.node);
             let text = format!("At {}, {name} gave a reason for not failing over", time(first.at));
             let line = quoted(&first.text[FAILOVER_BLOCKED.len()..]);
-            clues.push(Clue { line, ..clue("no-failover", &name, first.at, text, &[Symptom::Outage]) });
+            clues
+                .push(Clue { line, ..clue(ClueKind::NoFailover, &name, first.at, text, &[Symptom::Outage]) });
         }
         clues
     }
@@ -237,7 +238,7 @@ impl<'a> Log<'a> {
             Clue {
                 line: first.quoted(),
                 is_trouble: true,
-                ..clue("repeated-error", &name, first.at, text, &[Symptom::Redundancy])
+                ..clue(ClueKind::RepeatedError, &name, first.at, text, &[Symptom::Redundancy])
             }
         };
         groups.into_values().min_by_key(rank).map(describe).into_iter().collect()

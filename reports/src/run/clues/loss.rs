@@ -1,7 +1,7 @@
 //! Explains lost writes by the node that acknowledged them, and by the restart or the failover after which they were gone.
 
 use super::{Scene, time};
-use crate::result::cause::{Clue, Symptom::Loss};
+use crate::result::cause::{Clue, ClueKind, Symptom::Loss};
 use crate::run::lanes::{Absence, Interval, Lane};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{Life, NodeClass, Role, SimTime};
@@ -57,7 +57,7 @@ impl Lost {
             "The application confirmed writes {}, although they had not reached a database that could store them",
             own.period()
         );
-        Some(super::clue("confirmed-unsent", "", own.first, text, &[Loss]))
+        Some(super::clue(ClueKind::ConfirmedUnsent, "", own.first, text, &[Loss]))
     }
 
     /// Finds a replaced primary that has outlasted its successor, without having followed it in between.
@@ -81,7 +81,7 @@ impl Lost {
             old.name,
             if has_restarted { "returned and led again" } else { "led again" }
         );
-        let kind = if has_restarted { "old-primary-returned" } else { "old-primary-leads" };
+        let kind = if has_restarted { ClueKind::OldPrimaryReturned } else { ClueKind::OldPrimaryLeads };
         Some(super::clue(kind, &old.name, self.first, text, &[Loss]))
     }
 
@@ -96,10 +96,10 @@ impl Lost {
             .iter()
             .find(|it| it.what == Absence::Cut && it.from < self.last && self.first < it.until);
         let (kind, when) = match cut {
-            Some(cut) if self.last <= cut.until => ("stale-primary", " while it was cut off"),
-            Some(_) => ("stale-primary", ", during its cut and after it"),
-            None if self.last > promoted => ("stale-primary", ""),
-            None => ("not-replicated", ""),
+            Some(cut) if self.last <= cut.until => (ClueKind::StalePrimary, " while it was cut off"),
+            Some(_) => (ClueKind::StalePrimary, ", during its cut and after it"),
+            None if self.last > promoted => (ClueKind::StalePrimary, ""),
+            None => (ClueKind::NotReplicated, ""),
         };
         let text = format!(
             "{} acknowledged writes {}{when}, although they had not reached {}, which took over at {} without them",
@@ -145,8 +145,8 @@ impl Lost {
             primary.is_some_and(|lane| lane.node == start.node) && scene.measured.failover.count == 0;
         let (kind, text) = if scene.measured.rpo.everything && stayed {
             let (kind, how) = match is_wiped {
-                true => ("empty-volume", "with a new, empty volume"),
-                false => ("not-stored", "without its data"),
+                true => (ClueKind::EmptyVolume, "with a new, empty volume"),
+                false => (ClueKind::NotStored, "without its data"),
             };
             let others = if scene.copies(self.shard).len() > 1 {
                 ", so the replicas copied its empty state"
@@ -163,7 +163,7 @@ impl Lost {
         } else if self.is_interrupted(scene) && !is_wiped {
             let period = self.period();
             (
-                "not-stored",
+                ClueKind::NotStored,
                 format!(
                     "Writes were acknowledged {period} before they were safe on a disk or a replica, and were gone when {name} returned at {}",
                     time(at)
@@ -171,7 +171,7 @@ impl Lost {
             )
         } else {
             (
-                "lost-in-restart",
+                ClueKind::LostInRestart,
                 format!(
                     "Writes that were acknowledged {} were gone after {name} had restarted at {}",
                     self.period(),

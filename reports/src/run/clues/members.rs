@@ -3,20 +3,20 @@
 use super::logs::Log;
 use super::outage::Outage;
 use super::{Scene, clue, time};
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::{Crash, NEW_ADDRESS};
-use firedrill_checkers::record::{Life, NodeClass, NodeIndex, Sentence, SimTime};
+use firedrill_checkers::record::{FaultKind, Life, NodeClass, NodeIndex, Sentence, SimTime};
 
 /// A member that exits this often is in a crash loop.
 const LOOP_MIN: usize = 3;
 
 /// The notes about a failed hook or probe, each with the kind of its clue and the words before the note.
-const HOOKS: [(Sentence, &str, &str); 4] = [
-    (Sentence::PreStopFailed, "failed-hook", "was asked to stop"),
-    (Sentence::StoppedForPostStart, "failed-hook", "was restarted"),
-    (Sentence::StoppedForProbe, "failed-probe", "was restarted"),
-    (Sentence::GraceOver, "grace-period", "had not stopped, and was killed"),
+const HOOKS: [(Sentence, ClueKind, &str); 4] = [
+    (Sentence::PreStopFailed, ClueKind::FailedHook, "was asked to stop"),
+    (Sentence::StoppedForPostStart, ClueKind::FailedHook, "was restarted"),
+    (Sentence::StoppedForProbe, ClueKind::FailedProbe, "was restarted"),
+    (Sentence::GraceOver, ClueKind::GracePeriod, "had not stopped, and was killed"),
 ];
 
 /// The symptoms that an event of a member can explain.
@@ -44,13 +44,13 @@ pub(super) fn exits(scene: &Scene, log: &Log, outage: Option<&Outage>, signs: &[
         let restarts = |node| starts(scene, node).any(|start| start > first.at);
         let (kind, text) = match own.len() {
             times @ LOOP_MIN.. => (
-                "crash-loop",
+                ClueKind::CrashLoop,
                 format!("{name} exited {} times from {at} on, first with {how}", count(times as u64)),
             ),
             _ if lane.is_some_and(|lane| !restarts(lane.node)) => {
-                ("stays-down", format!("{name} exited with {how} at {at}, and nothing restarted it"))
+                (ClueKind::StaysDown, format!("{name} exited with {how} at {at}, and nothing restarted it"))
             }
-            _ => ("exit", format!("{name} exited with {how} at {at}")),
+            _ => (ClueKind::Exit, format!("{name} exited with {how} at {at}")),
         };
         let has_sign = signs.iter().any(|sign| sign.member == *name);
         let line = if has_sign { String::new() } else { log.last_words(lane.map(|lane| lane.node), first) };
@@ -72,16 +72,16 @@ fn starts<'a>(scene: &'a Scene, node: NodeIndex) -> impl DoubleEndedIterator<Ite
 
 /// Returns the first failed hook, the first failed probe and the first grace period that ran out.
 pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Clue> {
-    let trouble = |kind: &str, node: NodeIndex, at: SimTime, words: &str, line: &str| {
+    let trouble = |kind: ClueKind, node: NodeIndex, at: SimTime, words: &str, line: &str| {
         let name = scene.name(node);
         let mut explains = symptoms(scene, &name, at, outage);
         // A member that does not hand over causes an outage when it is killed, which can be a whole grace period later.
         let is_before = outage.is_some_and(|it| at <= it.until) && !explains.contains(&Symptom::Outage);
-        explains.extend((is_before && kind == "failed-hook").then_some(Symptom::Outage));
+        explains.extend((is_before && kind == ClueKind::FailedHook).then_some(Symptom::Outage));
         let text = format!("At {}, {name} {words}", time(at));
         Clue { line: line.to_owned(), is_trouble: true, ..clue(kind, &name, at, text, &explains) }
     };
-    let noted = |(note, kind, words): (Sentence, &str, &str)| {
+    let noted = |(note, kind, words): (Sentence, ClueKind, &str)| {
         let line = log.after_fault().find(|line| note.matches(line.text))?;
         Some(trouble(kind, line.node, line.at, words, line.text))
     };
@@ -90,13 +90,13 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
     let killed = journal.life.iter().find(|event| {
         let fault =
             journal.faults.iter().rfind(|it| it.began <= event.instant && it.targets.contains(&event.node));
-        event.life == Life::Killed && fault.is_some_and(|fault| fault.kind == "terminate")
+        event.life == Life::Killed && fault.is_some_and(|fault| fault.fault_kind() == FaultKind::Terminate)
     });
     if let Some(event) = killed
-        && clues.iter().all(|clue| clue.kind != "grace-period")
+        && clues.iter().all(|clue| clue.clue_kind() != ClueKind::GracePeriod)
     {
         let words = "had not stopped within its grace period, and was killed";
-        clues.push(trouble("grace-period", event.node, event.instant.at, words, ""));
+        clues.push(trouble(ClueKind::GracePeriod, event.node, event.instant.at, words, ""));
     }
     clues
 }
@@ -107,7 +107,7 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
     let measured = scene.measured;
     let end = scene.records.end;
     let Some(flaw) = measured.whole.as_ref().and_then(|whole| whole.flaws.first()) else {
-        let differ = |what| clue("not-whole", "", end, format!("At the end, {what}"), ABOUT);
+        let differ = |what| clue(ClueKind::NotWhole, "", end, format!("At the end, {what}"), ABOUT);
         return measured.disagreement.iter().map(differ).collect();
     };
     let lane = scene.lanes.lanes.iter().find(|lane| lane.name == flaw.member);
@@ -116,12 +116,13 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
     let went_down =
         lane.and_then(|lane| lane.absences.last()).filter(|it| it.until >= end && start < Some(it.from));
     let (kind, since) = match (went_down, start) {
-        (Some(_), Some(_)) => ("not-whole", String::new()),
-        (Some(absence), None) => {
-            ("stays-down", format!(". It has been {} since {}", absence.what.word(), time(absence.from)))
-        }
-        (None, Some(start)) => ("not-whole", format!(". It had restarted at {}", time(start))),
-        (None, None) => ("not-whole", String::new()),
+        (Some(_), Some(_)) => (ClueKind::NotWhole, String::new()),
+        (Some(absence), None) => (
+            ClueKind::StaysDown,
+            format!(". It has been {} since {}", absence.what.word(), time(absence.from)),
+        ),
+        (None, Some(start)) => (ClueKind::NotWhole, format!(". It had restarted at {}", time(start))),
+        (None, None) => (ClueKind::NotWhole, String::new()),
     };
     let mut found = clue(kind, &flaw.member, end, format!("At the end, {}{since}", flaw.what), ABOUT);
     if !explained.contains(&flaw.member)
@@ -135,7 +136,13 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
     let moved =
         log.after_fault().find(|line| line.text.starts_with(NEW_ADDRESS) && is_data(line.node)).map(|line| {
             let name = scene.name(line.node);
-            clue("new-address", &name, line.at, format!("At {}, {name} {}", time(line.at), line.text), ABOUT)
+            clue(
+                ClueKind::NewAddress,
+                &name,
+                line.at,
+                format!("At {}, {name} {}", time(line.at), line.text),
+                ABOUT,
+            )
         });
     [found].into_iter().chain(moved).collect()
 }

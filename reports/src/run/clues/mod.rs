@@ -13,7 +13,7 @@ mod restore;
 mod roles;
 
 use super::lanes::{Lane, Lanes, lanes};
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, Sentence, SimTime};
 
@@ -173,7 +173,12 @@ fn time(at: SimTime) -> String {
     format!("{:.1} s", at.as_ms() / 1e3)
 }
 
-fn clue(kind: &str, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
+fn clue(kind: ClueKind, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
+    clue_named(kind.name(), member, at, text, explains)
+}
+
+/// Builds a clue whose kind comes from the records or from a server profile, and may therefore be one that [`ClueKind`] lacks.
+fn clue_named(kind: &str, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
     let kind = kind.to_owned();
     let member = member.to_owned();
     Clue { kind, member, at_ms: at.as_ms(), text, explains: explains.to_vec(), ..Clue::default() }

@@ -4,10 +4,10 @@ use super::logs::Log;
 use super::{Scene, clue, time};
 use crate::analysis::clients::{because, waited_for_the_heal};
 use crate::analysis::cover::{listed, seconds};
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::run::lanes::{Absence, Lane, MarkAt};
 use firedrill_checkers::measure::Measurement;
-use firedrill_checkers::record::{Life, Mark, NodeClass, Purpose, SimTime};
+use firedrill_checkers::record::{FaultKind, Life, Mark, NodeClass, Purpose, SimTime};
 use std::collections::BTreeMap;
 
 const ABOUT: &[Symptom] = &[Symptom::Outage];
@@ -113,7 +113,7 @@ impl Outage {
         let copies = scene.copies(self.shard);
         let arbiters = Vec::from_iter(scene.of_class(NodeClass::Arbiter));
         let mut clues = Vec::new();
-        if let Some(mut away) = self.away(scene, &copies, copies.len()) {
+        if let Some(mut away) = self.away(scene, &copies, copies.len(), ClueKind::NoCopy) {
             away.text = match copies.len() {
                 1 => format!(
                     "{}, and it was the only data node{of_shard}, so no replica could take over",
@@ -121,10 +121,7 @@ impl Outage {
                 ),
                 _ => format!("{}, so no data node{of_shard} was left", away.text),
             };
-            clues.push(Clue {
-                kind: if away.kind.is_empty() { "no-copy".to_owned() } else { away.kind },
-                ..away
-            });
+            clues.push(away);
         }
         let voters = match arbiters.is_empty() {
             true if clues.is_empty() && (scene.known.needs_majority || scene.has_equals(self.shard)) => {
@@ -134,24 +131,20 @@ impl Outage {
             false => Some((arbiters, "arbiter")),
         };
         if let Some((group, noun)) = voters
-            && let Some(away) = self.away(scene, &group, group.len().div_ceil(2))
+            && let Some(away) = self.away(scene, &group, group.len().div_ceil(2), ClueKind::NoMajority)
         {
             let left = group.iter().filter(|lane| self.absence(lane).is_none()).count();
             let text = match group.len() {
                 1 => format!("{}, and it was the only {noun}", away.text),
                 all => format!("{}, which left {left} of {all} {noun}s, and that is no majority", away.text),
             };
-            clues.push(Clue {
-                kind: if away.kind.is_empty() { "no-majority".to_owned() } else { away.kind },
-                text,
-                ..away
-            });
+            clues.push(Clue { text, ..away });
         }
         clues
     }
 
-    /// Begins a clue if at least so many of these members were away. It has a kind only if they shared a machine.
-    fn away(&self, scene: &Scene, group: &[&Lane], least: usize) -> Option<Clue> {
+    /// Begins a clue if at least so many of these members were away. It has the given kind, unless they shared a machine.
+    fn away(&self, scene: &Scene, group: &[&Lane], least: usize, kind: ClueKind) -> Option<Clue> {
         let away: Vec<_> = group.iter().filter_map(|lane| Some((lane, self.absence(lane)?))).collect();
         if away.len() < least {
             return None;
@@ -172,7 +165,7 @@ impl Outage {
             (false, 1) => format!("{names} was {} from {} on", how.word(), time(at)),
             (false, _) => format!("{names} were unavailable from {} on", time(at)),
         };
-        Some(clue(if is_shared { "shared-machine" } else { "" }, "", at, text, ABOUT))
+        Some(clue(if is_shared { ClueKind::SharedMachine } else { kind }, "", at, text, ABOUT))
     }
 
     /// Names a fault that took no member away, but lasted for most of the outage.
@@ -184,9 +177,8 @@ impl Outage {
             let until = fault.healed.map_or(self.until, |healed| healed.at.min(self.until));
             fault.effects > 0 && 2 * until.0.saturating_sub(fault.began.at.max(self.from).0) > self.length()
         });
-        let mut partial =
-            covering.filter(|fault| ["disk", "clock", "hang", "cut"].contains(&fault.kind.as_str()));
-        Vec::from_iter(partial.next().map(|fault| {
+        let mut partial = covering.filter_map(|fault| Some((fault, during(fault.fault_kind())?)));
+        Vec::from_iter(partial.next().map(|(fault, kind)| {
             let is_kept = scene.measured.failover.count == 0
                 && scene.copies(self.shard).len() > 1
                 && !scene.has_equals(self.shard);
@@ -197,7 +189,7 @@ impl Outage {
                 fault.label,
                 if is_kept { ", and no replica took over" } else { "" }
             );
-            clue(&format!("during-{}", fault.kind), "", self.from, text, ABOUT)
+            clue(kind, "", self.from, text, ABOUT)
         }))
     }
 
@@ -210,7 +202,7 @@ impl Outage {
             && let Some(blocker) = measured.failover.hindrance
         {
             let text = format!("No replica was promoted after {}: {}", time(self.from), because(&blocker));
-            return vec![clue("no-failover", "", self.from, text, ABOUT)];
+            return vec![clue(ClueKind::NoFailover, "", self.from, text, ABOUT)];
         }
         let lost = self.lost_primary(scene);
         Vec::from_iter(lost.and_then(|lost| {
@@ -240,7 +232,12 @@ impl Outage {
             time(back),
             self.end()
         );
-        Some(self.with_complaint(scene, log, clue("after-return", &lost.0.name, back, text, ABOUT), back))
+        Some(self.with_complaint(
+            scene,
+            log,
+            clue(ClueKind::AfterReturn, &lost.0.name, back, text, ABOUT),
+            back,
+        ))
     }
 
     fn last_step(&self, scene: &Scene, log: &Log, primary: LostPrimary<'_>) -> Option<Clue> {
@@ -263,7 +260,7 @@ impl Outage {
                     time(at),
                     self.end()
                 );
-                self.with_complaint(scene, log, clue("after-failover", &new.name, at, text, ABOUT), at)
+                self.with_complaint(scene, log, clue(ClueKind::AfterFailover, &new.name, at, text, ABOUT), at)
             }
             (Some(_), Some(first), _) | (Some(_), None, Some(first)) if self.is_late(first.at) => {
                 let text = match return_of(primary).filter(|back| *back < first.at) {
@@ -280,11 +277,11 @@ impl Outage {
                         after(first.at)
                     ),
                 };
-                quoting(first, clue("slow-detection", &scene.name(first.by), first.at, text, ABOUT))
+                quoting(first, clue(ClueKind::SlowDetection, &scene.name(first.by), first.at, text, ABOUT))
             }
             (Some((new, at)), ..) => {
                 let text = format!("{lost}, and {} took over only {} later", new.name, after(at));
-                clue("slow-failover", &new.name, at, text, ABOUT)
+                clue(ClueKind::SlowFailover, &new.name, at, text, ABOUT)
             }
             (None, Some(first), None) => {
                 let text = format!(
@@ -292,7 +289,7 @@ impl Outage {
                     scene.name(first.by),
                     time(first.at)
                 );
-                quoting(first, clue("no-agreement", &scene.name(first.by), first.at, text, ABOUT))
+                quoting(first, clue(ClueKind::NoAgreement, &scene.name(first.by), first.at, text, ABOUT))
             }
             (None, _, declared) => return self.no_takeover(scene, primary, declared),
         })
@@ -307,14 +304,18 @@ impl Outage {
         let declared =
             declared.map(|it| format!(" and was declared down at {}", time(it.at))).unwrap_or_default();
         let text = format!("{}{declared}, but {} did not take over", loss_of(lost), listed(&ready));
-        (!ready.is_empty()).then(|| clue("no-failover", &lost.0.name, lost.1, text, ABOUT))
+        (!ready.is_empty()).then(|| clue(ClueKind::NoFailover, &lost.0.name, lost.1, text, ABOUT))
     }
 
     /// Names the connection on which the clients waited, or the error that they got.
     pub fn complaints(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
         let text = format!("Clients could not write from {} until {}", time(self.from), self.end());
-        let found =
-            self.with_complaint(scene, log, clue("client-error", "", self.from, text, ABOUT), self.from);
+        let found = self.with_complaint(
+            scene,
+            log,
+            clue(ClueKind::ClientError, "", self.from, text, ABOUT),
+            self.from,
+        );
         Vec::from_iter((!found.line.is_empty()).then_some(found))
     }
 
@@ -324,6 +325,17 @@ impl Outage {
             clue.line = line;
         }
         clue
+    }
+}
+
+/// Returns the kind of clue for an outage during a fault that need not take any member away.
+fn during(fault: FaultKind) -> Option<ClueKind> {
+    match fault {
+        FaultKind::Disk => Some(ClueKind::DuringDisk),
+        FaultKind::Clock => Some(ClueKind::DuringClock),
+        FaultKind::Hang => Some(ClueKind::DuringHang),
+        FaultKind::Cut => Some(ClueKind::DuringCut),
+        _ => None,
     }
 }
 

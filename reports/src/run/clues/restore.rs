@@ -3,7 +3,7 @@
 use super::logs::Log;
 use super::{Scene, clue, time};
 use crate::analysis::application::length;
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::plural;
 use firedrill_checkers::record::SimTime;
 
@@ -16,7 +16,7 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
         Some(Clue {
             line: it.error.clone()?,
             is_trouble: true,
-            ..clue("runbook-failed", &it.member, at, text, ALL)
+            ..clue(ClueKind::RunbookFailed, &it.member, at, text, ALL)
         })
     });
     let slow =
@@ -24,7 +24,7 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
             let began =
                 scene.records.runbooks.iter().find(|it| it.cycle.is_some()).map_or(SimTime(0), |it| it.began);
             let text = format!("The restore takes {}", crate::analysis::restore::time(it));
-            clue("restore-time", "", began, text, &[Symptom::Outage])
+            clue(ClueKind::RestoreTime, "", began, text, &[Symptom::Outage])
         });
     failed.into_iter().chain(loss(scene, log)).chain(slow).chain(unfenced(scene)).collect()
 }
@@ -36,8 +36,9 @@ fn unfenced(scene: &Scene) -> Option<Clue> {
         time(at)
     );
     let has_two = scene.measured.split_brain.grade >= 2 && scene.measured.restore.is_none();
-    has_two
-        .then(|| clue("unfenced", "", at, text, &[Symptom::Loss, Symptom::SplitBrain, Symptom::Redundancy]))
+    has_two.then(|| {
+        clue(ClueKind::Unfenced, "", at, text, &[Symptom::Loss, Symptom::SplitBrain, Symptom::Redundancy])
+    })
 }
 
 fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
@@ -51,23 +52,24 @@ fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
     let newest = SimTime(began.0.saturating_sub((age.ms * 1e3) as u64));
     let (kind, text) = match restore.holes {
         _ if restore.is_past_point => {
-            ("missed-point", "The restored data has writes from after `RESTORE_TIME`".to_owned())
+            (ClueKind::MissedPoint, "The restored data has writes from after `RESTORE_TIME`".to_owned())
         }
         Some(holes @ 1..) => (
-            "torn-backup",
+            ClueKind::TornBackup,
             format!(
                 "The restored data lacks {} although it has later ones, so that state never existed",
                 plural(holes, "write")
             ),
         ),
         _ if age.censored => {
-            ("empty-backup", "The restore succeeded, but brought back none of the writes".to_owned())
+            (ClueKind::EmptyBackup, "The restore succeeded, but brought back none of the writes".to_owned())
         }
-        _ if restore.is_to_point => {
-            ("missed-point", format!("The restored data ends {} before `RESTORE_TIME`", length(age.ms)))
-        }
+        _ if restore.is_to_point => (
+            ClueKind::MissedPoint,
+            format!("The restored data ends {} before `RESTORE_TIME`", length(age.ms)),
+        ),
         _ if age.ms > 1.5 * restore.cycle_ms => (
-            "stale-backup",
+            ClueKind::StaleBackup,
             format!(
                 "The restored data ends at {}, although a backup is due every {cycle}, so later ones are missing or unusable",
                 time(newest)
@@ -75,7 +77,7 @@ fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
         ),
         _ => {
             return Some(clue(
-                "backup-cycle",
+                ClueKind::BackupCycle,
                 "",
                 began,
                 format!(

@@ -3,17 +3,17 @@
 use super::{Scene, clue, terms, time};
 use crate::analysis::cover::seconds;
 use crate::analysis::{consistency, damage};
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::run::lanes::label_of;
-use firedrill_checkers::record::{NodeClass, SimTime};
+use firedrill_checkers::record::{FaultKind, NodeClass, SimTime};
 
 pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
     let unnamed = |kind, text, symptom| clue(kind, "", scene.first_fault, text, &[symptom]);
     let address = scene.measured.split_brain.shared_address.as_ref().map(damage::shared_address);
     let all = [
-        address.map(|text| unnamed("shared-address", text, Symptom::SplitBrain)),
+        address.map(|text| unnamed(ClueKind::SharedAddress, text, Symptom::SplitBrain)),
         consistency::violation(scene.measured)
-            .map(|text| unnamed("not-linearizable", text, Symptom::Inconsistency)),
+            .map(|text| unnamed(ClueKind::NotLinearizable, text, Symptom::Inconsistency)),
         failover(scene),
     ];
     all.into_iter().flatten().collect()
@@ -23,9 +23,9 @@ pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
 fn circumstances(scene: &Scene, at: SimTime) -> String {
     let mut begun =
         scene.records.journal.faults.iter().filter(|fault| fault.began.at <= at && fault.effects > 0);
-    let active = begun
-        .clone()
-        .find(|fault| fault.kind != "command" && fault.healed.is_none_or(|healed| healed.at > at));
+    let active = begun.clone().find(|fault| {
+        fault.fault_kind() != FaultKind::Command && fault.healed.is_none_or(|healed| healed.at > at)
+    });
     let fault = active.map(|fault| ("during", fault)).or_else(|| Some(("after", begun.next_back()?)));
     fault
         .map(|(when, fault)| format!(", {when} the fault \u{201c}{}\u{201d}", label_of(fault)))
@@ -62,7 +62,7 @@ pub(super) fn two_primaries(scene: &Scene) -> Option<Clue> {
     );
     let explains =
         if split.grade == 4 { &[Symptom::SplitBrain, Symptom::Loss][..] } else { &[Symptom::SplitBrain] };
-    Some(clue("two-primaries", &first.name, at, text, explains))
+    Some(clue(ClueKind::TwoPrimaries, &first.name, at, text, explains))
 }
 
 fn failover(scene: &Scene) -> Option<Clue> {
@@ -73,5 +73,5 @@ fn failover(scene: &Scene) -> Option<Clue> {
     let promotions = lanes.flat_map(|lane| terms(lane).map(move |at| (lane, at)));
     let (lane, at) = promotions.filter(|(_, at)| *at > scene.first_fault).min_by_key(|(_, at)| *at)?;
     let text = format!("{} became the primary at {}{}", lane.name, time(at), circumstances(scene, at));
-    Some(clue("failover", &lane.name, at, text, &[Symptom::Failover]))
+    Some(clue(ClueKind::Failover, &lane.name, at, text, &[Symptom::Failover]))
 }

@@ -3,7 +3,7 @@
 use crate::run::lanes::node_name;
 use crate::text::ms;
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::{Fact, Instant, Mark, NodeIndex, Records, Role, Shard, SimTime};
+use firedrill_checkers::record::{Fact, FaultKind, Instant, Mark, NodeIndex, Records, Role, Shard, SimTime};
 use std::collections::BTreeMap;
 
 /// Candidates that stand within this time of the first, in microseconds, compete for the same votes.
@@ -84,7 +84,9 @@ fn split(records: &Records, candidates: &Candidates, elected: Option<SimTime>) -
     // Candidates on different sides of a cut, or beside too few voters, lose for that reason.
     let was_hindered = records.journal.faults.iter().any(|fault| {
         let is_active = fault.began.at <= first && fault.healed.is_none_or(|healed| healed.at > first);
-        is_active && fault.kind == "cut" && together().any(|(_, node)| fault.targets.contains(node))
+        is_active
+            && fault.fault_kind() == FaultKind::Cut
+            && together().any(|(_, node)| fault.targets.contains(node))
     });
     let at = together().next_back()?.0;
     let then = match elected {

@@ -3,6 +3,7 @@
 
 mod page;
 mod picture;
+mod standing;
 
 pub use page::page;
 
@@ -17,6 +18,7 @@ use crate::text::{Style, count, percent, plural, printable};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::LossCauses;
 use serde::Serialize;
+use standing::Standing;
 use std::collections::BTreeMap;
 
 /// The result of comparing A with B. Its JSON is a public interface: fields keep name, type and unit; more may be added.
@@ -182,26 +184,26 @@ impl Sides {
         }
         let newly_failing: Vec<NewlyFailing> =
             comparison.scenarios.iter().filter_map(NewlyFailing::of).collect();
-        let any = |word: &str| metrics.iter().any(|metric| metric.verdict == word);
+        let any = |wanted: Standing| metrics.iter().any(|metric| metric.standing() == wanted);
         let open = || {
             let changed = metrics.iter().filter(|m| m.worse + m.better > 0);
-            changed.filter(|m| m.verdict == "unsure" && gate.counts(&m.metric))
+            changed.filter(|m| m.standing() == Standing::Unsure && gate.counts(&m.metric))
         };
-        let verdict = if comparison.verdict == Change::Regressed {
-            "worse"
+        let standing = if comparison.verdict == Change::Regressed {
+            Standing::Worse
         } else if matches!(comparison.verdict, Change::Unpaired | Change::Undecided) {
-            "unsure"
-        } else if any("worse") {
-            "trade-off"
+            Standing::Unsure
+        } else if any(Standing::Worse) {
+            Standing::TradeOff
         } else if open().any(SideMetric::may_be_worse) {
             // A few runs that lose data count for more than many that are faster.
-            "unsure"
-        } else if any("better") {
-            "better"
+            Standing::Unsure
+        } else if any(Standing::Better) {
+            Standing::Better
         } else if metrics.is_empty() || open().next().is_some() {
-            "unsure"
+            Standing::Unsure
         } else {
-            "equal"
+            Standing::Equal
         };
         let losing = metrics.iter().filter(|m| m.name == "rpo.writes" && m.worse + m.better > 0);
         let both = |m: &SideMetric| [Losses::of("a", &m.scenario, a), Losses::of("b", &m.scenario, b)];
@@ -211,6 +213,7 @@ impl Sides {
         let (a, b) = names;
         let differs = comparison.scenarios.iter().any(|scenario| scenario.counted_differently);
         let notes = differs.then(|| COUNTED_DIFFERENTLY.to_owned()).into_iter().collect();
+        let verdict = standing.name();
         Sides { a, b, verdict, pairs, metrics, unpaired, newly_failing, losses, notes, ..Sides::default() }
     }
 
@@ -271,9 +274,9 @@ impl Sides {
 
     /// What B gains and what that costs: `lost writes 900 -> 50, at the cost of failed requests 0 -> 700`.
     fn trade_off(&self) -> String {
-        let list = |word: &str| {
+        let list = |wanted: Standing| {
             let mut figures: Vec<&SideMetric> = Vec::new();
-            for metric in self.metrics.iter().filter(|metric| metric.verdict == word) {
+            for metric in self.metrics.iter().filter(|metric| metric.standing() == wanted) {
                 if figures.iter().all(|named| named.name != metric.name) {
                     figures.push(metric);
                 }
@@ -284,18 +287,19 @@ impl Sides {
             };
             figures.iter().map(change).collect::<Vec<_>>().join(", ")
         };
-        match list("better") {
+        match list(Standing::Better) {
             gains if gains.is_empty() => {
-                format!("B is worse only in figures that are not gated: {}", list("worse"))
+                format!("B is worse only in figures that are not gated: {}", list(Standing::Worse))
             }
-            gains => format!("B is a trade-off: {gains}, at the cost of {}", list("worse")),
+            gains => format!("B is a trade-off: {gains}, at the cost of {}", list(Standing::Worse)),
         }
     }
 
     /// How large the difference is in the figure that decides, or else in the first one.
     fn interval(&self) -> Option<String> {
         let known = || self.metrics.iter().filter(|metric| metric.interval.is_some());
-        let metric = known().find(|metric| metric.verdict == self.verdict).or_else(|| known().next())?;
+        let metric =
+            known().find(|metric| metric.standing() == self.standing()).or_else(|| known().next())?;
         Some(format!("B less A, median with 95 % confidence: {} {}", metric.label, metric.interval_text()?))
     }
 
@@ -307,7 +311,9 @@ impl Sides {
 
     /// The verdict without the figure that decides it.
     fn what(&self) -> String {
-        let figures = |word: &str| self.metrics.iter().filter(|metric| metric.verdict == word).count() as u64;
+        let figures = |wanted: Standing| {
+            self.metrics.iter().filter(|metric| metric.standing() == wanted).count() as u64
+        };
         let more = match self.left_out().next() {
             Some(_) => "the same seeds on both sides",
             None => "more seeds",
@@ -318,31 +324,35 @@ impl Sides {
             )
         };
         let all = |is: fn(&SideMetric) -> bool| self.changed().next().is_some() && self.changed().all(is);
-        let what = match (self.verdict, figures("worse"), figures("better")) {
+        let what = match (self.standing(), figures(Standing::Worse), figures(Standing::Better)) {
             _ if self.pairs == 0 => {
                 return "Nothing was compared: A and B have no seed of a scenario in common".to_owned();
             }
-            ("trade-off", ..) => return self.trade_off(),
-            ("unsure", ..) if !self.unproven.is_empty() => "The runs do not prove which of A and B is better",
-            ("worse", 0, _) => "B breaks expectations that A meets",
-            ("worse", worse, better @ 1..) => {
+            (Standing::TradeOff, ..) => return self.trade_off(),
+            (Standing::Unsure, ..) if !self.unproven.is_empty() => {
+                "The runs do not prove which of A and B is better"
+            }
+            (Standing::Worse, 0, _) => "B breaks expectations that A meets",
+            (Standing::Worse, worse, better @ 1..) => {
                 let figures = plural(worse, "figure");
                 return format!("B is worse than A in {figures} and better in {}", count(better));
             }
-            ("worse", ..) => "B is worse than A",
-            ("better", ..) => "B is better than A",
-            ("equal", ..)
+            (Standing::Worse, ..) => "B is worse than A",
+            (Standing::Better, ..) => "B is better than A",
+            (Standing::Equal, ..)
                 if self.left_out().any(|one| one.side == "b" && one.only_here && one.failed > 0) =>
             {
                 "A and B are equal in what both ran, and a scenario fails that only B has"
             }
-            ("equal", ..) if self.changed().any(|metric| metric.verdict != "equal") => {
+            (Standing::Equal, ..) if self.changed().any(|metric| metric.standing() != Standing::Equal) => {
                 "A and B are equal in the gated figures"
             }
-            ("equal", ..) if self.metrics.iter().any(|metric| metric.verdict != "equal") => {
+            (Standing::Equal, ..)
+                if self.metrics.iter().any(|metric| metric.standing() != Standing::Equal) =>
+            {
                 return format!("A and B are equal in {}", plural(self.pairs, "pair"));
             }
-            ("equal", ..) => "A and B are equal",
+            (Standing::Equal, ..) => "A and B are equal",
             _ if self.changed().next().is_none() => {
                 return format!("No difference, in too few pairs to call A and B equal, so run {more}");
             }
@@ -362,12 +372,14 @@ impl Sides {
     pub fn sentence(&self) -> String {
         let what = self.what();
         let is_cost = |metric: &SideMetric| metric.metric.verdict == Change::TradeOff;
-        let decides = || self.changed().filter(|metric| metric.verdict == self.verdict && !is_cost(metric));
+        let decides =
+            || self.changed().filter(|metric| metric.standing() == self.standing() && !is_cost(metric));
         let decides = decides().find(|metric| metric.may_be_worse()).or_else(|| decides().next());
         let shown = decides.map_or(String::new(), |decides| {
             let SideMetric { metric, label, worse, better, .. } = decides;
             let (a, b) = metric.typical();
-            let leans_to_better = self.verdict == "better" || decides.verdict == "unsure" && better > worse;
+            let leans_to_better = self.standing() == Standing::Better
+                || decides.standing() == Standing::Unsure && better > worse;
             let changed = if leans_to_better { better } else { worse };
             let changed = count(*changed);
             let pairs = count(metric.pairs);
@@ -418,21 +430,22 @@ impl SideMetric {
 
     /// The words of a comparison with a baseline.
     fn first_word(&self) -> &'static str {
-        match self.verdict {
+        match self.standing() {
             _ if self.metric.verdict == Change::TradeOff => "COST",
-            "worse" => "REGRESSED",
-            "better" => "IMPROVED",
-            "equal" => "EQUAL",
+            Standing::Worse => "REGRESSED",
+            Standing::Better => "IMPROVED",
+            Standing::Equal => "EQUAL",
             _ => "UNSURE",
         }
     }
 
     fn mood(&self) -> Mood {
-        match self.first_word() {
-            "REGRESSED" => Mood::Bad,
-            "IMPROVED" => Mood::Good,
-            "EQUAL" => Mood::Plain,
-            _ => Mood::Unsure,
+        match self.standing() {
+            _ if self.metric.verdict == Change::TradeOff => Mood::Unsure,
+            Standing::Worse => Mood::Bad,
+            Standing::Better => Mood::Good,
+            Standing::Equal => Mood::Plain,
+            Standing::TradeOff | Standing::Unsure => Mood::Unsure,
         }
     }
 
@@ -445,7 +458,7 @@ impl SideMetric {
 
     /// Too few pairs show it, but more of them are worse than better.
     fn may_be_worse(&self) -> bool {
-        self.verdict == "unsure" && self.worse > self.better
+        self.standing() == Standing::Unsure && self.worse > self.better
     }
 }
 

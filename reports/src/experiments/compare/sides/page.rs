@@ -1,6 +1,7 @@
 //! Renders the HTML page of `compare`, with the verdict, a chart for each figure that changed, and a table.
 
 use super::picture::slopes;
+use super::standing::Standing;
 use super::{SideMetric, Sides};
 use crate::formats::html::document;
 use crate::text::count;
@@ -16,7 +17,7 @@ const PICTURES_MAX: usize = 8;
 pub fn page(sides: &Sides, about: &[String]) -> String {
     let title = sides.sentence();
     let mut changed: Vec<&SideMetric> = sides.changed().collect();
-    changed.compact_sort_by_key(|metric| metric.verdict != "worse");
+    changed.compact_sort_by_key(|metric| metric.standing() != Standing::Worse);
     let body = html! {
         p.product { "Firedrill compare" } "\n"
         h1 { (title) } "\n"
