@@ -46,8 +46,22 @@ pub fn write_line(line: &RunLine, out: &mut dyn io::Write) -> io::Result<()> {
 /// # Errors
 /// It is none, or one of a newer version.
 pub fn read_line(text: &[u8]) -> Result<RunLine, String> {
-    check_line(text)?;
-    run(text).map_err(|error| error.to_string())
+    parse_line(text).map_err(|error| error.to_string())
+}
+
+/// Why a line of `runs.jsonl` could not be read.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+pub enum LineError {
+    #[error("a run of version {0}, and this program reads up to {LINE_VERSION}: use a newer firedrill")]
+    NewerVersion(u32),
+    #[error(transparent)]
+    NoRun(#[from] serde_json::Error),
+}
+
+fn parse_line(text: &[u8]) -> Result<RunLine, LineError> {
+    check_version(text)?;
+    Ok(run(text)?)
 }
 
 /// The run in a line that was checked. This and the functions below are compiled here: `serde_json` in the place of a call would
@@ -98,13 +112,17 @@ pub fn records(text: &[u8]) -> serde_json::Result<Records> {
 /// # Errors
 /// It is of a newer one.
 pub fn check_line(text: &[u8]) -> Result<(), String> {
+    check_version(text).map_err(|error| error.to_string())
+}
+
+/// The same as [`check_line`], with an error that has a type.
+#[doc(hidden)]
+pub fn check_version(text: &[u8]) -> Result<(), LineError> {
     let named = text.trim_ascii_start().strip_prefix(b"{\"run\":");
     let digits = named.map(|named| named.split(|byte| !byte.is_ascii_digit()).next().unwrap_or_default());
     let version = digits.and_then(|digits| std::str::from_utf8(digits).ok()?.parse::<u32>().ok());
     match version {
-        Some(newer) if newer > LINE_VERSION => Err(format!(
-            "a run of version {newer}, and this program reads up to {LINE_VERSION}: use a newer firedrill"
-        )),
+        Some(newer) if newer > LINE_VERSION => Err(LineError::NewerVersion(newer)),
         _ => Ok(()),
     }
 }
@@ -153,10 +171,10 @@ pub fn read_lines(mut input: impl BufRead) -> Result<ReadLines, ReadError> {
         if text.trim_ascii().is_empty() {
             continue;
         }
-        match read_line(&text) {
+        match parse_line(&text) {
             Ok(line) => read.lines.push(line),
             Err(_) if text.last() != Some(&b'\n') => read.torn = true,
-            Err(why) => return Err(ReadError { line: number, why }),
+            Err(error) => return Err(ReadError { line: number, why: error.to_string() }),
         }
     }
     Ok(read)

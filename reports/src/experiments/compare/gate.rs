@@ -43,13 +43,28 @@ impl std::str::FromStr for Gate {
 
     /// Reads `auto`, `all`, or names of figures with commas between them.
     fn from_str(text: &str) -> Result<Gate, String> {
+        Gate::parse(text).map_err(|error| error.to_string())
+    }
+}
+
+/// A name in a gate that no compared figure has.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+#[error("`{0}` is not a compared figure; write `auto`, `all`, or some of these: {names}", names = Vec::from_iter(compared()).join(", "))]
+pub struct UnknownFigure(String);
+
+fn compared() -> impl Iterator<Item = &'static str> {
+    METRICS.iter().map(|metric| metric.name)
+}
+
+impl Gate {
+    /// The same as `from_str`, with an error that has a type.
+    #[doc(hidden)]
+    pub fn parse(text: &str) -> Result<Gate, UnknownFigure> {
         let canonical = |name: &str| registry::find(name).map(|metric| metric.name);
         let figure = |name: &str| {
-            let compared = || METRICS.iter().map(|metric| metric.name);
-            compared().find(|known| canonical(known) == canonical(name.trim())).ok_or_else(|| {
-                let names = compared().collect::<Vec<_>>().join(", ");
-                format!("`{name}` is not a compared figure; write `auto`, `all`, or some of these: {names}")
-            })
+            let known = compared().find(|known| canonical(known) == canonical(name.trim()));
+            known.ok_or_else(|| UnknownFigure(name.to_owned()))
         };
         match text.trim() {
             "auto" => Ok(Gate::Auto),
@@ -57,9 +72,7 @@ impl std::str::FromStr for Gate {
             names => names.split(',').map(figure).collect::<Result<_, _>>().map(Gate::Only),
         }
     }
-}
 
-impl Gate {
     pub(super) fn counts(&self, metric: &MetricComparison) -> bool {
         !matches!(self, Gate::Only(names) if !names.contains(&metric.metric.as_str()))
     }

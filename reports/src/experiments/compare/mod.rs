@@ -19,6 +19,8 @@ mod unpaired;
 
 pub use first_difference::{FirstDifference, parts_at};
 pub use gate::Gate;
+#[doc(hidden)]
+pub use gate::UnknownFigure;
 pub use sides::{SideMetric, Sides, page};
 pub use unpaired::Unpaired;
 
