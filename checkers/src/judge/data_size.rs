@@ -4,7 +4,7 @@ use crate::measure::{Measurement, TestedData};
 use crate::record::data::{DataUse, Limit, WorkKind};
 use crate::record::{
     ClueKind, Fact, FaultKind, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records,
-    Role, Sentence, SimTime,
+    Role, SimTime, StorageHarm,
 };
 
 /// The kinds of faults during which a data node gets no writes.
@@ -76,7 +76,7 @@ fn lost_log(records: &Records, node: NodeIndex) -> Limit {
 fn has_unseen_copy(records: &Records, used: &DataUse, is_restore: bool) -> bool {
     let wipes = |it: &&FaultRecord| match is_restore {
         true => it.fault_kind() == FaultKind::Restore,
-        false => Sentence::VolumeLost.occurs_in(&it.label) || it.label.contains("its data wiped"),
+        false => matches!(it.storage_harm(), Some(StorageHarm::VolumeLost | StorageHarm::DataWiped)),
     };
     let Some((fault, size)) = records.journal.faults.iter().find(wipes).zip(used.data_size) else {
         return false;

@@ -6,7 +6,7 @@
 
 use super::index::Run;
 use crate::record::{
-    Fact, FaultRecord, KUBERNETES_STEP, Life, NodeClass, NodeIndex, Records, Sentence, SimTime,
+    Fact, FaultRecord, KubernetesEvent, Life, NodeClass, NodeIndex, Note, PodChange, Records, SimTime,
 };
 use firedrill_terms::CompactSort;
 use std::collections::BTreeMap;
@@ -57,16 +57,16 @@ impl Consequences {
     fn add_pod_steps(&mut self, records: &Records) {
         let steps = records.observations.iter().filter_map(|seen| {
             let Fact::Note(note) = &seen.fact else { return None };
-            let step = note.strip_prefix(KUBERNETES_STEP)?;
-            Some((seen.instant.at, Sentence::pod_of(step)?, step))
+            let Note::Kubernetes(event) = Note::parse(note) else { return None };
+            let KubernetesEvent::Pod { name, change } = KubernetesEvent::parse(event) else { return None };
+            Some((seen.instant.at, name, change))
         });
-        let steps: Vec<(SimTime, &str, &str)> = steps.collect();
-        for (index, &(at, pod, step)) in steps.iter().enumerate() {
-            let is_deletion = Sentence::PodDeleted.matches(step) || Sentence::PodEvicted.matches(step);
-            let is_last = |step: &str| {
-                Sentence::PodGone.matches(step) || (Sentence::PodReady.matches(step) && !is_deletion)
-            };
-            let last = steps[index..].iter().find(|(_, other, step)| *other == pod && is_last(step));
+        let steps: Vec<(SimTime, &str, PodChange)> = steps.collect();
+        for (index, &(at, pod, change)) in steps.iter().enumerate() {
+            let is_deletion = change == PodChange::Terminating;
+            let is_last =
+                |later: PodChange| later == PodChange::Gone || (later == PodChange::Ready && !is_deletion);
+            let last = steps[index..].iter().find(|(_, other, later)| *other == pod && is_last(*later));
             let until = last.map_or(records.end, |(at, ..)| *at);
             self.periods.push((at, until));
             let nodes = (0..).map(NodeIndex).zip(&records.topology.nodes);

@@ -15,6 +15,7 @@ pub mod backups;
 pub mod data;
 pub mod impacts;
 mod kinds;
+mod parsed;
 pub mod programs;
 pub mod roll_calls;
 pub mod runbooks;
@@ -25,6 +26,8 @@ pub mod witnessed;
 pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
 #[doc(hidden)]
 pub use kinds::{ClueKind, FaultKind};
+#[doc(hidden)]
+pub use parsed::{KubernetesEvent, Note, PodChange, StorageHarm, SummaryNote};
 #[doc(hidden)]
 pub use sentence::Sentence;
 

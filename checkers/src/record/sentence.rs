@@ -3,7 +3,6 @@
 //! Records, summaries and scenarios keep these facts only as text, and notes are a part of a run's digest. So their wording is a
 //! file format, which only this module knows. A fact that is never stored needs an ordinary type instead.
 
-use super::{FaultKind, FaultRecord};
 use std::fmt::Display;
 
 /// The place of a value in a wording.
@@ -55,6 +54,8 @@ pub enum Sentence {
     Route,
     /// A part of the label of a fault.
     VolumeLost,
+    /// A part of the label of a fault.
+    DataWiped,
     /// The label of a fault, with its targets.
     DiskHangs,
     /// The label of a fault, with its targets and the delay.
@@ -114,6 +115,7 @@ impl Sentence {
             Sentence::PodGone => "pod {} is gone",
             Sentence::Route => "Service {} leads to {}",
             Sentence::VolumeLost => ", its volume lost",
+            Sentence::DataWiped => ", its data wiped",
             Sentence::DiskHangs => "disk of {} hangs",
             Sentence::DiskSlow => "disk of {} takes {} longer for each sync",
             Sentence::Command => "operator to {}: {}",
@@ -156,7 +158,9 @@ impl Sentence {
 
     /// Whether the whole text is such a sentence.
     pub fn matches(self, text: &str) -> bool {
-        self.read(text).is_some()
+        // Nearly all lines of a long log differ in their first byte, which is much quicker to compare.
+        let first = self.wording().as_bytes().first();
+        (self.wording().starts_with(GAP) || text.as_bytes().first() == first) && self.read(text).is_some()
     }
 
     /// Whether a longer text has such a sentence.
@@ -197,17 +201,6 @@ fn occurs(wording: &str, text: &str) -> bool {
     wording.split(GAP).try_fold(text, |rest, part| Some(rest.split_once(part)?.1)).is_some()
 }
 
-impl FaultRecord {
-    /// Returns the words of an operator's command. If it had no effect, the reason follows them.
-    #[doc(hidden)]
-    pub fn command(&self) -> Option<&str> {
-        if self.fault_kind() != FaultKind::Command {
-            return None;
-        }
-        Sentence::Command.read(&self.label)?.pop()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -237,6 +230,7 @@ mod tests {
             (Sentence::PodGone, "pod db-0 is gone"),
             (Sentence::Route, "Service db leads to db-0, db-1"),
             (Sentence::VolumeLost, ", its volume lost"),
+            (Sentence::DataWiped, ", its data wiped"),
             (Sentence::DiskHangs, "disk of db-1 hangs"),
             (Sentence::DiskSlow, "disk of db-1 takes 2s longer for each sync"),
             (Sentence::Command, "operator to db-1: SHUTDOWN"),

@@ -13,7 +13,7 @@ use crate::result::cause::Clue;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, plural};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::{FaultKind, Sentence};
+use firedrill_checkers::record::{FaultKind, SummaryNote};
 
 /// The failures that a reviewer may ask about, each with the kinds of faults that test it.
 const FAILURES: [(&str, &[&str]); 12] = [
@@ -490,7 +490,7 @@ impl<'a> Account<'a> {
     /// Names the failures that no run of the deployment has met with an effect.
     pub fn untested_failures(&self) -> Option<String> {
         let faults = self.campaign.cover.faults.as_ref()?;
-        let is_untrue = |note: &String| Sentence::StoryUnproven.read(note).is_some();
+        let is_untrue = |note: &String| SummaryNote::parse(note) == SummaryNote::MissingEvidence;
         let effective = self.summaries().filter(|s| s.runs > s.inert && !s.unproven.iter().any(is_untrue));
         let tested: Vec<&String> = effective.filter_map(|s| faults.get(&s.name)).flatten().collect();
         let is_tested = |kinds: &[&str]| tested.iter().any(|kind| kinds.contains(&kind.as_str()));

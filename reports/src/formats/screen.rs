@@ -24,7 +24,7 @@ use crate::text::{
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
 use firedrill_checkers::measure::Span;
-use firedrill_checkers::record::Sentence;
+use firedrill_checkers::record::{Sentence, SummaryNote};
 use firedrill_checkers::stats::{Distribution, Sample};
 use std::io;
 
@@ -128,8 +128,10 @@ impl Screen {
             table.row(["note", &remark]);
         }
         // A scenario that passes has no complaints, but the line on lost writes still needs its reason.
-        for note in
-            s.notes.iter().filter(|note| s.verdict == Verdict::Ok && Sentence::NoFinalState.matches(note))
+        for note in s
+            .notes
+            .iter()
+            .filter(|note| s.verdict == Verdict::Ok && SummaryNote::parse(note) == SummaryNote::NoFinalState)
         {
             table.row(["note", note]);
         }

@@ -2,7 +2,7 @@
 
 use super::lanes::outage_fault;
 use crate::result::StoredRun;
-use firedrill_checkers::record::{Fact, KUBERNETES_STEP, NodeClass, Role, Sentence};
+use firedrill_checkers::record::{Fact, KubernetesEvent, NodeClass, Note, PodChange, Role};
 
 pub(crate) struct PodStep<'a> {
     pub name: &'static str,
@@ -12,45 +12,61 @@ pub(crate) struct PodStep<'a> {
     pub span: (f64, f64),
 }
 
-const NAMES: [&str; 6] = ["detection", "eviction", "scheduling", "start", "readiness", "routing"];
-const DETECTION: usize = 0;
-const READINESS: usize = 4;
-const ROUTING: usize = 5;
+/// The stages of a pod's return, in their order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Detection,
+    Eviction,
+    Scheduling,
+    Start,
+    Readiness,
+    Routing,
+}
 
-/// Returns the index of the step that an event ends for this pod.
-fn ended_by(event: &str, pod: &str) -> Option<usize> {
-    if let Some([_, backends]) = Sentence::Route.read(event).as_deref() {
-        return backends.split(", ").any(|name| name == pod).then_some(ROUTING);
+impl Stage {
+    fn name(self) -> &'static str {
+        match self {
+            Stage::Detection => "detection",
+            Stage::Eviction => "eviction",
+            Stage::Scheduling => "scheduling",
+            Stage::Start => "start",
+            Stage::Readiness => "readiness",
+            Stage::Routing => "routing",
+        }
     }
-    [
-        Sentence::PodNotReady,
-        Sentence::PodGone,
-        Sentence::PodScheduled,
-        Sentence::PodStarted,
-        Sentence::PodReady,
-    ]
-    .iter()
-    .position(|step| step.read(event).is_some_and(|values| values[0] == pod))
+
+    fn ended_by(event: &KubernetesEvent<'_>, pod: &str) -> Option<Stage> {
+        match event {
+            KubernetesEvent::Route { pods } if pods.contains(&pod) => Some(Stage::Routing),
+            KubernetesEvent::Pod { name, change } if *name == pod => match change {
+                PodChange::NotReady => Some(Stage::Detection),
+                PodChange::Gone => Some(Stage::Eviction),
+                PodChange::Scheduled => Some(Stage::Scheduling),
+                PodChange::Started => Some(Stage::Start),
+                PodChange::Ready => Some(Stage::Readiness),
+                PodChange::Terminating | PodChange::Other => None,
+            },
+            _ => None,
+        }
+    }
 }
 
 fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<PodStep<'a>> {
     let mut steps = Vec::<PodStep<'a>>::new();
-    let mut next = DETECTION;
-    let deletions = [Sentence::PodDeleted, Sentence::PodEvicted].map(|step| step.with(&[&pod]));
-    for (at, event) in events {
+    let mut passed = None;
+    for (at, text) in events {
+        let event = KubernetesEvent::parse(text);
         // Kubernetes need not detect what it was told to do.
-        if deletions.iter().any(|words| words == event) {
-            next = next.max(DETECTION + 1);
+        if event == (KubernetesEvent::Pod { name: pod, change: PodChange::Terminating }) {
+            passed = passed.max(Some(Stage::Detection));
         }
-        if let Some(step) =
-            ended_by(event, pod).filter(|it| *it >= next && (*it != ROUTING || next > READINESS))
-        {
-            steps.push(PodStep {
-                name: NAMES[step],
-                event,
-                span: (steps.last().map_or(0.0, |last| last.span.1), at),
-            });
-            next = step + 1;
+        let Some(stage) = Stage::ended_by(&event, pod) else { continue };
+        // A route that comes before the pod is ready has not brought it back.
+        let is_early_route = stage == Stage::Routing && passed < Some(Stage::Readiness);
+        if Some(stage) > passed && !is_early_route {
+            let from = steps.last().map_or(0.0, |last| last.span.1);
+            steps.push(PodStep { name: stage.name(), event: text, span: (from, at) });
+            passed = Some(stage);
         }
     }
     steps
@@ -75,13 +91,11 @@ pub(crate) fn of(run: &StoredRun) -> Option<(&str, Vec<PodStep<'_>>)> {
         .min_by_key(|(node, _)| !was_primary(*node))?
         .1
         .host;
-    let events =
-        records.observations.iter().filter(|it| it.instant.at >= zero).filter_map(|it| match &it.fact {
-            Fact::Note(note) => {
-                Some((it.instant.at.as_ms() - zero.as_ms(), note.strip_prefix(KUBERNETES_STEP)?))
-            }
-            _ => None,
-        });
+    let events = records.observations.iter().filter(|it| it.instant.at >= zero).filter_map(|it| {
+        let Fact::Note(note) = &it.fact else { return None };
+        let Note::Kubernetes(event) = Note::parse(note) else { return None };
+        Some((it.instant.at.as_ms() - zero.as_ms(), event))
+    });
     Some((pod, divide(events, pod))).filter(|(_, steps)| !steps.is_empty())
 }
 

@@ -3,7 +3,7 @@
 use crate::measure::LoggedReason;
 use crate::meter::availability::rto::Outage;
 use crate::meter::index::Run;
-use crate::record::{FAILOVER_BLOCKED, Fact};
+use crate::record::{Fact, Note};
 
 /// Later reasons mostly follow from the first ones, and a result must stay short.
 const REASONS_MAX: usize = 3;
@@ -14,7 +14,7 @@ pub(super) fn find(run: &Run, outage: &Outage) -> Vec<LoggedReason> {
     let during = outage.fault_at..=outage.end();
     for seen in run.records.observations.iter().filter(|seen| during.contains(&seen.instant.at)) {
         let Fact::Note(note) = &seen.fact else { continue };
-        let Some(text) = note.strip_prefix(FAILOVER_BLOCKED) else { continue };
+        let Note::FailoverBlocked(text) = Note::parse(note) else { continue };
         let node = &run.records.topology.nodes[usize::from(seen.node.0)].name;
         match reasons.iter().position(|known| without_digits(&known.text).eq(without_digits(text))) {
             Some(at) if !reasons[at].nodes.contains(node) => reasons[at].nodes.push(node.clone()),
@@ -36,6 +36,7 @@ fn without_digits(text: &str) -> impl Iterator<Item = char> {
 mod tests {
     use super::*;
     use crate::meter::tests::builder::*;
+    use crate::record::FAILOVER_BLOCKED;
 
     /// The reasons of a run in which `a` is killed at 10 s, and writes succeed again on `next` from 40 s on.
     fn reasons(next: crate::record::NodeIndex) -> Vec<String> {

@@ -23,7 +23,7 @@ use crate::measure::{Interval, SharedAddress, SplitBrain};
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
-use crate::record::{Instant, NodeIndex, Outcome, Sentence, SimTime};
+use crate::record::{Instant, NodeIndex, Outcome, SimTime, StorageHarm};
 use firedrill_terms::CompactSort;
 
 /// The maximum number of periods with two writable primaries that a measurement lists. Further periods count
@@ -95,7 +95,9 @@ fn without_hangs(run: &Run, shard: usize, line: &ShardLine, acks: &Acks) -> Vec<
         return periods;
     }
     let faults = run.records.journal.faults.iter();
-    for fault in faults.filter(|fault| fault.effects > 0 && Sentence::DiskHangs.matches(&fault.label)) {
+    for fault in
+        faults.filter(|fault| fault.effects > 0 && fault.storage_harm() == Some(StorageHarm::DiskHangs))
+    {
         let healed = fault.healed.map_or(run.records.end, |healed| healed.at);
         for &node in &fault.targets {
             let answers = acks.within(shard, node, fault.began.at, healed).iter().map(|ack| ack.completed.at);

@@ -6,9 +6,7 @@ use crate::run::lanes::{Interval, failure_word, lanes, outage_fault, role_word};
 use crate::run::timeline::{Weight, timeline};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
-use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, Instant, MessageRecord, Outcome, Purpose, Records, SimTime,
-};
+use firedrill_checkers::record::{Fact, Instant, MessageRecord, Note, Outcome, Purpose, Records, SimTime};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,7 +88,7 @@ fn events(run: &StoredRun) -> Vec<Value> {
 /// The lines that the members logged, each with its time and its node, and the number of lines that were left out.
 fn logs(records: &Records) -> Value {
     let lines = records.observations.iter().filter_map(|seen| match &seen.fact {
-        Fact::Note(text) if !text.starts_with(FAILOVER_BLOCKED) => Some((seen, text)),
+        Fact::Note(text) if !matches!(Note::parse(text), Note::FailoverBlocked(_)) => Some((seen, text)),
         _ => None,
     });
     let mut alike = BTreeMap::<_, Vec<usize>>::new();

@@ -5,9 +5,7 @@ use super::{Scene, clue, clue_named, time};
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, Observation, Sentence, SimTime,
-};
+use firedrill_checkers::record::{Fact, NodeClass, NodeIndex, Note, Observation, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SECOND: u64 = 1_000_000;
@@ -52,6 +50,7 @@ pub(super) struct Line<'a> {
     pub node: NodeIndex,
     pub at: SimTime,
     pub text: &'a str,
+    pub note: Note<'a>,
 }
 
 /// The lines of the servers and of the clients. The models' notes are left out, because only replays record them.
@@ -113,11 +112,12 @@ fn occurrences(first: SimTime, times: usize) -> String {
 impl<'a> Log<'a> {
     pub fn of(scene: &Scene<'a>) -> Log<'a> {
         let records = scene.records;
-        let line = |seen: &'a Observation| match &seen.fact {
-            Fact::Note(text) if !text.starts_with(KUBERNETES_STEP) => {
-                Some(Line { node: seen.node, at: seen.instant.at, text })
+        let line = |seen: &'a Observation| {
+            let Fact::Note(text) = &seen.fact else { return None };
+            match Note::parse(text) {
+                Note::Kubernetes(_) => None,
+                note => Some(Line { node: seen.node, at: seen.instant.at, text, note }),
             }
-            _ => None,
         };
         let observations: &[Observation] =
             if records.programs.is_some() { &records.observations } else { &[] };
@@ -146,7 +146,8 @@ impl<'a> Log<'a> {
         let mut clues = Vec::new();
         for sign in &scene.known.signs {
             let is_sign = |line: &&Line| {
-                !line.text.starts_with(FAILOVER_BLOCKED) && sign.texts.iter().any(|it| line.text.contains(it))
+                !matches!(line.note, Note::FailoverBlocked(_))
+                    && sign.texts.iter().any(|it| line.text.contains(it))
             };
             let lines: Vec<&Line> = self.after_fault().filter(is_sign).collect();
             let mut explains = sign.explains.clone();
@@ -180,12 +181,14 @@ impl<'a> Log<'a> {
                 .flat_map(super::terms)
                 .any(|at| at > line.at && at.0 < line.at.0 + 2 * SECOND)
         };
-        let reasons =
-            self.after_fault().filter(in_outage).filter(|line| line.text.starts_with(FAILOVER_BLOCKED));
-        if let Some(first) = reasons.into_iter().find(|line| !failed_over(line)) {
+        let mut reasons = self.after_fault().filter(in_outage).filter_map(|line| match line.note {
+            Note::FailoverBlocked(reason) => Some((line, reason)),
+            _ => None,
+        });
+        if let Some((first, reason)) = reasons.find(|(line, _)| !failed_over(line)) {
             let name = scene.name(first.node);
             let text = format!("At {}, {name} gave a reason for not failing over", time(first.at));
-            let line = quoted(&first.text[FAILOVER_BLOCKED.len()..]);
+            let line = quoted(reason);
             clues
                 .push(Clue { line, ..clue(ClueKind::NoFailover, &name, first.at, text, &[Symptom::Outage]) });
         }
@@ -255,7 +258,7 @@ impl<'a> Log<'a> {
         let is_own = |line: &&Line| {
             line.node == node
                 && period.contains(&line.at)
-                && ![Sentence::CheckFails, Sentence::CheckPasses].iter().any(|own| own.matches(line.text))
+                && !matches!(line.note, Note::CheckFails | Note::CheckPasses)
         };
         let is_code = |text: &str| {
             text.starts_with([' ', '\t'])
@@ -282,8 +285,9 @@ impl<'a> Log<'a> {
     pub fn last_words(&self, node: Option<NodeIndex>, crash: &Crash) -> String {
         let is_last =
             |line: &&Line| Some(line.node) == node && line.at <= crash.at && line.at.0 + SECOND > crash.at.0;
-        let mut lines: Vec<&str> = self.servers.iter().filter(is_last).map(|line| line.text).collect();
-        lines.retain(|line| !Sentence::ProgramEnds.matches(line) && !line.starts_with(FAILOVER_BLOCKED));
+        let is_logged = |line: &&Line| !matches!(line.note, Note::ProgramExits | Note::FailoverBlocked(_));
+        let mut lines: Vec<&str> =
+            self.servers.iter().filter(is_last).filter(is_logged).map(|line| line.text).collect();
         if lines.is_empty() {
             lines = crash.last_lines.iter().map(String::as_str).collect();
         }

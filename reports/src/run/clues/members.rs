@@ -5,18 +5,18 @@ use super::outage::Outage;
 use super::{Scene, clue, time};
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::count;
-use firedrill_checkers::record::programs::{Crash, NEW_ADDRESS};
-use firedrill_checkers::record::{FaultKind, Life, NodeClass, NodeIndex, Sentence, SimTime};
+use firedrill_checkers::record::programs::Crash;
+use firedrill_checkers::record::{FaultKind, Life, NodeClass, NodeIndex, Note, SimTime};
 
 /// A member that exits this often is in a crash loop.
 const LOOP_MIN: usize = 3;
 
 /// The notes about a failed hook or probe, each with the kind of its clue and the words before the note.
-const HOOKS: [(Sentence, ClueKind, &str); 4] = [
-    (Sentence::PreStopFailed, ClueKind::FailedHook, "was asked to stop"),
-    (Sentence::StoppedForPostStart, ClueKind::FailedHook, "was restarted"),
-    (Sentence::StoppedForProbe, ClueKind::FailedProbe, "was restarted"),
-    (Sentence::GraceOver, ClueKind::GracePeriod, "had not stopped, and was killed"),
+const HOOKS: [(Note, ClueKind, &str); 4] = [
+    (Note::PreStopFailed, ClueKind::FailedHook, "was asked to stop"),
+    (Note::PostStartFailed, ClueKind::FailedHook, "was restarted"),
+    (Note::ProbeFailed, ClueKind::FailedProbe, "was restarted"),
+    (Note::GracePeriodOver, ClueKind::GracePeriod, "had not stopped, and was killed"),
 ];
 
 /// The symptoms that an event of a member can explain.
@@ -81,8 +81,8 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
         let text = format!("At {}, {name} {words}", time(at));
         Clue { line: line.to_owned(), is_trouble: true, ..clue(kind, &name, at, text, &explains) }
     };
-    let noted = |(note, kind, words): (Sentence, ClueKind, &str)| {
-        let line = log.after_fault().find(|line| note.matches(line.text))?;
+    let noted = |(note, kind, words): (Note, ClueKind, &str)| {
+        let line = log.after_fault().find(|line| line.note == note)?;
         Some(trouble(kind, line.node, line.at, words, line.text))
     };
     let mut clues: Vec<Clue> = HOOKS.into_iter().filter_map(noted).collect();
@@ -134,7 +134,7 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
     }
     let is_data = |node| scene.of_class(NodeClass::Data).any(|lane| lane.node == node);
     let moved =
-        log.after_fault().find(|line| line.text.starts_with(NEW_ADDRESS) && is_data(line.node)).map(|line| {
+        log.after_fault().find(|line| line.note == Note::NewAddress && is_data(line.node)).map(|line| {
             let name = scene.name(line.node);
             clue(
                 ClueKind::NewAddress,

@@ -15,7 +15,7 @@ mod roles;
 use super::lanes::{Lane, Lanes, lanes};
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use firedrill_checkers::measure::Measurement;
-use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, Sentence, SimTime};
+use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, SimTime, StorageHarm};
 
 #[doc(hidden)]
 pub use firedrill_checkers::symptoms::KnownBug;
@@ -150,7 +150,7 @@ impl Scene<'_> {
         faults.any(|fault| {
             fault.targets.contains(&node)
                 && fault.began.at <= at
-                && Sentence::VolumeLost.occurs_in(&fault.label)
+                && fault.storage_harm() == Some(StorageHarm::VolumeLost)
         })
     }
 

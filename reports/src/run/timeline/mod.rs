@@ -12,8 +12,8 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{Measurement, Step};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, Failure, Instant, KUBERNETES_STEP, Life, Mark, NodeClass, NodeIndex, Operation,
-    Outcome, Purpose, Records, Role, SENT_AGAIN, SimTime,
+    Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Note, Operation, Outcome, Purpose, Records,
+    Role, SENT_AGAIN, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -324,8 +324,8 @@ impl TimelineBuilder<'_> {
                     }
                 }
                 // The whole line has a note of its own, and the cause of the outage quotes the reason.
-                Fact::Note(note) if note.starts_with(FAILOVER_BLOCKED) => {}
-                Fact::Note(note) if note.starts_with(KUBERNETES_STEP) => {
+                Fact::Note(note) if matches!(Note::parse(note), Note::FailoverBlocked(_)) => {}
+                Fact::Note(note) if matches!(Note::parse(note), Note::Kubernetes(_)) => {
                     self.add(o.instant, self.weight(o.instant, Weight::Turn), note.clone())
                 }
                 Fact::Note(note) => {
