@@ -4,7 +4,7 @@ use firedrill_checkers::bench::rng::Rng;
 use firedrill_checkers::linear::Overall;
 use firedrill_checkers::transactions::OPEN;
 use firedrill_checkers::transactions::store::{
-    self, Answer, Comparison, Entry, Found, Operation, Range, Request, Step, Store,
+    self, Answer, Comparison, Entry, Found, Operation, Range, Request, RequestOp, Store,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,7 +64,7 @@ fn draw(rng: &mut Rng) -> (Store, Vec<(usize, Answer)>) {
         }
         let request = store.operations[i].request.clone();
         let reads =
-            matches!(&request, Request::Transaction { then, .. } if matches!(then[0], Step::Range(_)));
+            matches!(&request, Request::Transaction { then, .. } if matches!(then[0], RequestOp::Range(_)));
         let last = simulated.states.len() - 1;
         let before = (reads && last >= 2).then(|| {
             let states = simulated.states[..last].to_vec();
@@ -90,16 +90,16 @@ fn request(rng: &mut Rng, n: usize, states: usize) -> Request {
     let one = Range { start: key.clone(), ..Range::default() };
     let all = Range { start: "a".into(), end: "d".into(), limit: rng.below(4) as i64, ..Range::default() };
     let lease = rng.below(4).saturating_sub(1) as i64;
-    let put = Step::Put { key: key.clone(), value: n.to_string(), lease };
+    let put = RequestOp::Put { key: key.clone(), value: n.to_string(), lease };
     let revision = (1 + rng.below(states as u64) as i64).max(2) % 9;
     let (comparisons, then, otherwise) = match rng.below(8) {
         0 | 1 => (vec![], vec![put], vec![]),
-        2 => (vec![], vec![Step::Delete { key }], vec![]),
-        3 => (vec![Comparison { key, revision, version: 0 }], vec![put], vec![Step::Range(one)]),
-        4 => (vec![Comparison { key, revision: 0, version: 2 }], vec![put], vec![Step::Range(one)]),
+        2 => (vec![], vec![RequestOp::Delete { key }], vec![]),
+        3 => (vec![Comparison { key, revision, version: 0 }], vec![put], vec![RequestOp::Range(one)]),
+        4 => (vec![Comparison { key, revision: 0, version: 2 }], vec![put], vec![RequestOp::Range(one)]),
         5 => return Request::LeaseRevoke { lease: 1 + rng.below(2) as i64 },
-        6 => (vec![], vec![Step::Range(one)], vec![]),
-        _ => (vec![], vec![Step::Range(all)], vec![]),
+        6 => (vec![], vec![RequestOp::Range(one)], vec![]),
+        _ => (vec![], vec![RequestOp::Range(all)], vec![]),
     };
     Request::Transaction { comparisons, then, otherwise }
 }
@@ -123,7 +123,7 @@ impl Simulated {
             Request::Transaction { comparisons, then, otherwise } => {
                 answer.failure = !comparisons.iter().all(|c| self.holds(c));
                 for step in if answer.failure { otherwise } else { then } {
-                    if matches!(step, Step::Put { lease, .. } if *lease != 0 && !self.leases.contains(lease))
+                    if matches!(step, RequestOp::Put { lease, .. } if *lease != 0 && !self.leases.contains(lease))
                     {
                         return None;
                     }
@@ -153,17 +153,17 @@ impl Simulated {
 }
 
 /// A step's result, and whether it changed something.
-fn take(step: &Step, state: &mut State, next: i64) -> (Found, bool) {
+fn take(step: &RequestOp, state: &mut State, next: i64) -> (Found, bool) {
     match step {
-        Step::Put { key, value, lease } => {
+        RequestOp::Put { key, value, lease } => {
             state.insert(key.clone(), (value.clone(), next, *lease));
             (Found::default(), true)
         }
-        Step::Delete { key } => {
+        RequestOp::Delete { key } => {
             let deleted = i64::from(state.remove(key).is_some());
             (Found { deleted, ..Found::default() }, deleted > 0)
         }
-        Step::Range(range) => {
+        RequestOp::Range(range) => {
             let within = |key: &str| match range.end.as_str() {
                 "" => key == range.start,
                 end => range.start.as_str() <= key && key < end,
@@ -188,7 +188,7 @@ fn take(step: &Step, state: &mut State, next: i64) -> (Found, bool) {
 fn read(operation: &Operation) -> Option<&Range> {
     match &operation.request {
         Request::Transaction { then, .. } => match then.as_slice() {
-            [Step::Range(range)] if operation.answer.is_some() => Some(range),
+            [RequestOp::Range(range)] if operation.answer.is_some() => Some(range),
             _ => None,
         },
         _ => None,
@@ -199,8 +199,8 @@ fn read(operation: &Operation) -> Option<&Range> {
 fn is_doubtful(store: &Store, key: &str) -> bool {
     let touches = |operation: &Operation| match &operation.request {
         Request::Transaction { then, .. } => then.iter().any(|step| match step {
-            Step::Put { key: other, .. } | Step::Delete { key: other } => other == key,
-            Step::Range(_) => false,
+            RequestOp::Put { key: other, .. } | RequestOp::Delete { key: other } => other == key,
+            RequestOp::Range(_) => false,
         }),
         Request::LeaseRevoke { .. } => true,
         Request::LeaseGrant | Request::LeaseGrantOf { .. } => false,
@@ -250,7 +250,7 @@ fn a_correct_store_raises_no_false_alarm_and_old_answers_and_lost_keys_are_found
 }
 
 fn put(key: &str, lease: i64) -> Request {
-    let then = vec![Step::Put { key: key.into(), value: "1".into(), lease }];
+    let then = vec![RequestOp::Put { key: key.into(), value: "1".into(), lease }];
     Request::Transaction { comparisons: vec![], then, otherwise: vec![] }
 }
 

@@ -5,7 +5,7 @@ use firedrill_checkers::bench::rng::Rng;
 use firedrill_checkers::import::{self, Transactional};
 use firedrill_checkers::linear::{self, Ending, Overall};
 use firedrill_checkers::transactions::bank::{self, Action, Bank};
-use firedrill_checkers::transactions::{Class, History, Level, OPEN, Report, Step, check};
+use firedrill_checkers::transactions::{Class, History, Level, MicroOp, OPEN, Report, check};
 use std::collections::BTreeMap;
 
 /// What a small transaction does: lists are `a` and `b`, values are numbers.
@@ -39,11 +39,11 @@ fn history(small: &[Small]) -> History {
     events.sort_unstable();
     let mut number = BTreeMap::new();
     for (_, is_end, t) in events {
-        let steps = |history: &mut History, done: bool| -> Vec<Step> {
+        let steps = |history: &mut History, done: bool| -> Vec<MicroOp> {
             let step = |s: &Does| match s {
-                Does::Append(key, v) => Step::Append { key: *key as u32, value: v + 1 },
+                Does::Append(key, v) => MicroOp::Append { key: *key as u32, value: v + 1 },
                 Does::Read(key, seen) if done => history.list(*key as u32, seen.iter().map(|v| v + 1)),
-                Does::Read(key, _) => Step::Unread { key: *key as u32 },
+                Does::Read(key, _) => MicroOp::Unread { key: *key as u32 },
             };
             small[t].steps.iter().map(step).collect()
         };

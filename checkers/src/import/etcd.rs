@@ -18,7 +18,9 @@
 //! watch saw may or may not have happened.
 
 use super::error::Problem;
-use crate::transactions::store::{Answer, Comparison, Entry, Found, Operation, Range, Request, Step, Store};
+use crate::transactions::store::{
+    Answer, Comparison, Entry, Found, Operation, Range, Request, RequestOp, Store,
+};
 use crate::transactions::{OPEN, Origin};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -112,7 +114,7 @@ impl Reports {
         };
         let reads_only = match &request {
             Request::Transaction { then, otherwise, .. } => {
-                then.iter().chain(otherwise).all(|step| matches!(step, Step::Range(_)))
+                then.iter().chain(otherwise).all(|step| matches!(step, RequestOp::Range(_)))
             }
             Request::LeaseGrant | Request::LeaseGrantOf { .. } | Request::LeaseRevoke { .. } => false,
         };
@@ -181,8 +183,8 @@ impl Operation {
         };
         let branches = then.iter().map(|step| (step, false)).chain(otherwise.iter().map(|step| (step, true)));
         branches.filter_map(|(step, failure)| match step {
-            Step::Put { key, value, .. } => Some(((key.clone(), value.clone()), failure)),
-            Step::Delete { .. } | Step::Range(_) => None,
+            RequestOp::Put { key, value, .. } => Some(((key.clone(), value.clone()), failure)),
+            RequestOp::Delete { .. } | RequestOp::Range(_) => None,
         })
     }
 }
@@ -396,7 +398,7 @@ impl Input {
         Ok(Some(match self.kind {
             Kind::Range => {
                 let range = self.range.as_ref().ok_or("a `range` without its `Range`")?;
-                let then = vec![Step::Range(range.range())];
+                let then = vec![RequestOp::Range(range.range())];
                 Request::Transaction { comparisons: Vec::new(), then, otherwise: Vec::new() }
             }
             Kind::Txn => self.txn.as_ref().ok_or("a `txn` without its `Txn`")?.request(),
@@ -443,13 +445,15 @@ impl TxnIn {
 }
 
 impl StepIn {
-    fn step(&self) -> Step {
+    fn step(&self) -> RequestOp {
         match self.kind {
-            StepKind::Range => Step::Range(self.range.range()),
-            StepKind::Put => {
-                Step::Put { key: self.put.key.clone(), value: self.put.value.text(), lease: self.put.lease }
-            }
-            StepKind::Delete => Step::Delete { key: self.delete.key.clone() },
+            StepKind::Range => RequestOp::Range(self.range.range()),
+            StepKind::Put => RequestOp::Put {
+                key: self.put.key.clone(),
+                value: self.put.value.text(),
+                lease: self.put.lease,
+            },
+            StepKind::Delete => RequestOp::Delete { key: self.delete.key.clone() },
         }
     }
 }

@@ -448,7 +448,7 @@ fn growing<'a>(columns: &'a Columns, lane: &Lane<'_>) -> (Problem, Growing<'a>) 
     for (step, &origin) in problem.steps.iter_mut().zip(&problem.origin) {
         if step.kind == Kind::ReadList {
             let number = reads.partition_point(|r| r.0 < origin as usize);
-            *step = search::Step { a: number as u32, b: 0, ..*step };
+            *step = search::Transition { a: number as u32, b: 0, ..*step };
         }
     }
     (problem, machine)

@@ -35,7 +35,7 @@
 
 use super::columns::{Kind, OPEN};
 use super::search::machine::Machine;
-use super::search::{Class, Found, Problem, Step, decide, depth, worthwhile};
+use super::search::{Class, Found, Problem, Transition, decide, depth, worthwhile};
 use super::{Options, Overall};
 use std::collections::BTreeMap;
 
@@ -211,7 +211,7 @@ fn problem<M: Model>(model: &M, calls: &[Call<M::Operation>], part: &[usize]) ->
     let mut classes: BTreeMap<u32, Class> = BTreeMap::new();
     for i in by_invocation {
         let a = *first.entry(&calls[i].operation).or_insert(i) as u32;
-        let step = Step { kind: Kind::Append, a, b: OPEN };
+        let step = Transition { kind: Kind::Append, a, b: OPEN };
         let inv = position[&(i, false)];
         match position.get(&(i, true)) {
             Some(&ret) => {
@@ -263,7 +263,7 @@ impl<M: Model> Machine for Stepper<'_, M> {
         0
     }
 
-    fn step(&mut self, state: u32, step: Step) -> Option<u32> {
+    fn step(&mut self, state: u32, step: Transition) -> Option<u32> {
         if let Some(known) = self.after.get(&(state, step.a)) {
             return *known;
         }
@@ -281,7 +281,7 @@ impl<M: Model> Machine for Stepper<'_, M> {
         after
     }
 
-    fn observes(&self, step: Step) -> bool {
+    fn observes(&self, step: Transition) -> bool {
         self.model.observes(&self.calls[step.a as usize].operation)
     }
 }

@@ -687,7 +687,7 @@ pub struct LoggedReason {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverBlocker {
     /// The requirement of a failover that was not met.
-    pub at: Step,
+    pub at: FailoverRequirement,
     /// The kind of node that votes on failovers.
     pub voters: Voters,
     /// The number of voters that were down or cut off for more than half of the last part of the outage (its
@@ -700,7 +700,7 @@ pub struct FailoverBlocker {
 /// A requirement of a failover. Each variant describes what is the case when its requirement is not met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Step {
+pub enum FailoverRequirement {
     /// No replica was up.
     Replicas,
     /// No majority of the voters was up.
@@ -730,6 +730,9 @@ pub enum Step {
     /// Too few sentinels were outside TILT mode to form a quorum.
     Tilt,
 }
+
+// Earlier releases have this name.
+pub use FailoverRequirement as Step;
 
 /// The kind of node that votes on failovers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

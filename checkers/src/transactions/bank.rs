@@ -9,7 +9,7 @@
 //! For example, `transfer 1 from a to b` followed by `read {a 9, b 1}` is valid. The two reads `{a 9, b 1}`
 //! and `{a 9, b 0}` are a violation.
 
-use super::report::{Anomaly, Class, Level, Report, Statistics, Step};
+use super::report::{Anomaly, Class, CycleStep, Level, Report, Statistics};
 use super::{OPEN, Origin};
 use crate::linear::model::{Call, Judgement, Model, check as search};
 use crate::linear::{Described, Ending, Options, Overall};
@@ -173,8 +173,10 @@ impl Bank {
         let expected = total(seen);
         let (other, found) =
             self.reads().map(|(i, seen)| (i, total(seen))).find(|(_, sum)| *sum != expected)?;
-        let step =
-            |i: usize, sum: i128| Step { transaction: self.describe(i), part: format!("saw {sum} in all") };
+        let step = |i: usize, sum: i128| CycleStep {
+            transaction: self.describe(i),
+            part: format!("saw {sum} in all"),
+        };
         Some(Anomaly {
             class: Class::TornRead,
             name: Class::TornRead.name(),
@@ -211,7 +213,7 @@ impl Bank {
     }
 
     fn no_order(&self, calls: &[(usize, Call<Action>)], found: &Judgement) -> Anomaly {
-        let stuck = found.stuck.and_then(|at| calls.get(at)).map(|(i, _)| Step {
+        let stuck = found.stuck.and_then(|at| calls.get(at)).map(|(i, _)| CycleStep {
             transaction: self.describe(*i),
             part: "no order of the transfers gets past this one".into(),
         });

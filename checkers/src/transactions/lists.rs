@@ -17,8 +17,8 @@
 //! `T2: read x = []` is invoked after `T1: append 1 to x` was acknowledged.
 
 use super::graph::{Edge, Graph, Kind, Node};
-use super::report::{Anomaly, Class, Report, Statistics, Step as CycleStep};
-use super::{History, OPEN, Step};
+use super::report::{Anomaly, Class, CycleStep, Report, Statistics};
+use super::{History, MicroOp, OPEN};
 use crate::linear::columns::Token;
 use crate::linear::{Ending, Overall};
 use firedrill_terms::CompactSort;
@@ -110,7 +110,7 @@ impl<'a> Orders<'a> {
         let mut appended: BTreeMap<(u32, Token), u32> = BTreeMap::new();
         for (t, transaction) in (0..).zip(&history.transactions) {
             for step in &transaction.steps {
-                if let Step::Append { key, value } = step
+                if let MicroOp::Append { key, value } = step
                     && appended.insert((*key, *value), t).is_some()
                 {
                     return None;
@@ -156,7 +156,7 @@ impl<'a> Orders<'a> {
         for t in (0..self.happened.len()).filter(|&t| self.happened[t]) {
             let mut last: BTreeMap<u32, Option<usize>> = BTreeMap::new();
             for step in &self.history.transactions[t].steps {
-                let Step::Append { key, value } = step else { continue };
+                let MicroOp::Append { key, value } = step else { continue };
                 let at = position.get(&(*key, *value)).copied();
                 let before = last.insert(*key, at);
                 if before.is_some_and(|before| at.is_some() && before.is_none_or(|b| Some(b) > at)) {
@@ -194,7 +194,7 @@ impl<'a> Orders<'a> {
 
     /// The first transaction that read at least so many elements of a list.
     fn reader(&self, k: usize, length: u32) -> usize {
-        let reads = |step: &Step| matches!(step, Step::List { key, shared, .. } if *key as usize == k && *shared >= length);
+        let reads = |step: &MicroOp| matches!(step, MicroOp::List { key, shared, .. } if *key as usize == k && *shared >= length);
         let reader = self
             .history
             .transactions
@@ -239,8 +239,8 @@ impl<'a> Orders<'a> {
         let mut own: BTreeMap<u32, (Option<u32>, Vec<Token>)> = BTreeMap::new();
         for step in &self.history.transactions[t].steps {
             match step {
-                Step::Append { key, value } => own.entry(*key).or_default().1.push(*value),
-                Step::List { key, shared, tail } if tail.is_empty() => {
+                MicroOp::Append { key, value } => own.entry(*key).or_default().1.push(*value),
+                MicroOp::List { key, shared, tail } if tail.is_empty() => {
                     let (before, appended) = own.entry(*key).or_default();
                     let spine = &self.history.keys[*key as usize].spine[..*shared as usize];
                     let outside = shared.checked_sub(appended.len() as u32);
@@ -259,7 +259,7 @@ impl<'a> Orders<'a> {
                         self.read(t, *key as usize, n, &ends[*key as usize], graph, found);
                     }
                 }
-                Step::List { key, shared, .. } => {
+                MicroOp::List { key, shared, .. } => {
                     let longer = self.reader(*key as usize, *shared + 1);
                     let name = &self.history.keys[*key as usize].name;
                     let summary =
@@ -270,7 +270,7 @@ impl<'a> Orders<'a> {
                         &[(longer, "read one list"), (t, "read another")],
                     );
                 }
-                Step::Unread { .. } | Step::Write { .. } | Step::Value { .. } => {}
+                MicroOp::Unread { .. } | MicroOp::Write { .. } | MicroOp::Value { .. } => {}
             }
         }
     }
@@ -378,8 +378,8 @@ impl<'a> Orders<'a> {
     /// What a transaction appended to a list and no read shows.
     fn hidden(&self, k: u32, t: u32) -> String {
         let spine = &self.history.keys[k as usize].spine;
-        let hidden = |step: &Step| match step {
-            Step::Append { key, value } if *key == k && !spine.contains(value) => {
+        let hidden = |step: &MicroOp| match step {
+            MicroOp::Append { key, value } if *key == k && !spine.contains(value) => {
                 Some(self.history.value(*value))
             }
             _ => None,

@@ -26,7 +26,7 @@ pub mod registers;
 mod report;
 pub mod store;
 
-pub use report::{Anomaly, Class, Level, Report, Statistics, Step as CycleStep};
+pub use report::{Anomaly, Class, CycleStep, Level, Report, Statistics};
 
 use crate::linear::columns::{Interner, Token};
 use crate::linear::{Described, Ending, Options};
@@ -68,7 +68,7 @@ pub struct Transaction {
     /// How it ended, as its client knows.
     pub ending: Ending,
     /// What it did, in order. Of a transaction that did not complete reads tell nothing.
-    pub steps: Vec<Step>,
+    pub steps: Vec<MicroOp>,
     /// Clock readings and lines, where there are any.
     pub origin: Origin,
 }
@@ -88,7 +88,7 @@ pub struct Origin {
 
 /// One operation of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum MicroOp {
     /// Added an element to a list.
     Append {
         /// Which list.
@@ -126,6 +126,9 @@ pub enum Step {
     },
 }
 
+// Earlier releases have this name.
+pub use MicroOp as Step;
+
 impl History {
     /// Adds an object; objects are numbered from 0.
     pub fn key(&mut self, name: &str) -> u32 {
@@ -134,7 +137,7 @@ impl History {
     }
 
     /// A transaction begins; its number.
-    pub fn invoke(&mut self, process: i64, steps: Vec<Step>) -> usize {
+    pub fn invoke(&mut self, process: i64, steps: Vec<MicroOp>) -> usize {
         self.events += 1;
         self.transactions.push(Transaction {
             process,
@@ -148,7 +151,7 @@ impl History {
     }
 
     /// It committed, and this is what it did and saw.
-    pub fn commit(&mut self, transaction: usize, steps: Vec<Step>) {
+    pub fn commit(&mut self, transaction: usize, steps: Vec<MicroOp>) {
         self.end(transaction, Ending::Ok);
         self.transactions[transaction].steps = steps;
     }
@@ -166,7 +169,7 @@ impl History {
     }
 
     /// The read of a list, beside the longest one seen so far.
-    pub fn list(&mut self, key: u32, elements: impl Iterator<Item = Token>) -> Step {
+    pub fn list(&mut self, key: u32, elements: impl Iterator<Item = Token>) -> MicroOp {
         let spine = &mut self.keys[key as usize].spine;
         let mut shared = 0;
         let mut tail = Vec::new();
@@ -182,7 +185,7 @@ impl History {
                 tail.push(element);
             }
         }
-        Step::List { key, shared: shared as u32, tail }
+        MicroOp::List { key, shared: shared as u32, tail }
     }
 
     /// A transaction in words.
@@ -206,14 +209,14 @@ impl History {
         }
     }
 
-    fn spell(&self, step: &Step) -> String {
+    fn spell(&self, step: &MicroOp) -> String {
         let name = |key: &u32| &self.keys[*key as usize].name;
         match step {
-            Step::Append { key, value } => format!("append {} to {}", self.value(*value), name(key)),
-            Step::Write { key, value } => format!("write {} to {}", self.value(*value), name(key)),
-            Step::Value { key, value } => format!("read {} = {}", name(key), self.value(*value)),
-            Step::Unread { key } => format!("read {} (result unknown)", name(key)),
-            Step::List { key, shared, tail } => {
+            MicroOp::Append { key, value } => format!("append {} to {}", self.value(*value), name(key)),
+            MicroOp::Write { key, value } => format!("write {} to {}", self.value(*value), name(key)),
+            MicroOp::Value { key, value } => format!("read {} = {}", name(key), self.value(*value)),
+            MicroOp::Unread { key } => format!("read {} (result unknown)", name(key)),
+            MicroOp::List { key, shared, tail } => {
                 let spine = &self.keys[*key as usize].spine[..*shared as usize];
                 let all: Vec<Token> = spine.iter().chain(tail).copied().collect();
                 let last: Vec<String> =
@@ -235,7 +238,7 @@ const ELEMENTS_SHOWN: usize = 8;
 
 /// Judges a history of transactions, whatever they work on.
 pub fn check(history: &History, options: &Options) -> Report {
-    let registers = |step: &Step| matches!(step, Step::Write { .. } | Step::Value { .. });
+    let registers = |step: &MicroOp| matches!(step, MicroOp::Write { .. } | MicroOp::Value { .. });
     match history.transactions.iter().flat_map(|t| &t.steps).any(registers) {
         true => registers::check(history, options),
         false => lists::check(history),

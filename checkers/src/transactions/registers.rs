@@ -2,8 +2,8 @@
 //! writes, so a search with a budget looks for one. The initial value of a register is unknown, and is taken
 //! from the first read that precedes any write to it.
 
-use super::report::{Anomaly, Class, Level, Report, Statistics, Step as CycleStep};
-use super::{History, Step};
+use super::report::{Anomaly, Class, CycleStep, Level, Report, Statistics};
+use super::{History, MicroOp};
 use crate::linear::columns::{NIL, Token};
 use crate::linear::model::{Call, Model, check as search};
 use crate::linear::{Ending, Options, Overall};
@@ -57,10 +57,10 @@ pub fn check(history: &History, options: &Options) -> Report {
     let mut calls = Vec::new();
     let mut rows = Vec::new();
     for (t, transaction) in history.transactions.iter().enumerate() {
-        let access = |step: &Step| match step {
-            Step::Write { key, value } => Some(Access { key: *key, value: *value, writes: true }),
-            Step::Value { key, value } => Some(Access { key: *key, value: *value, writes: false }),
-            Step::Append { .. } | Step::List { .. } | Step::Unread { .. } => None,
+        let access = |step: &MicroOp| match step {
+            MicroOp::Write { key, value } => Some(Access { key: *key, value: *value, writes: true }),
+            MicroOp::Value { key, value } => Some(Access { key: *key, value: *value, writes: false }),
+            MicroOp::Append { .. } | MicroOp::List { .. } | MicroOp::Unread { .. } => None,
         };
         let known = transaction.ending == Ending::Ok;
         let operation: Vec<Access> =
@@ -102,7 +102,7 @@ fn unwritten(history: &History) -> Option<Anomaly> {
     let mut first_write: Vec<Option<usize>> = vec![None; history.keys.len()];
     for (t, transaction) in history.transactions.iter().enumerate() {
         for step in &transaction.steps {
-            let Step::Write { key, value } = step else { continue };
+            let MicroOp::Write { key, value } = step else { continue };
             *written.entry((*key, *value)).or_insert(false) |= transaction.ending != Ending::Failed;
             let first = &mut first_write[*key as usize];
             let earlier = first.is_none_or(|f| transaction.completed < history.transactions[f].completed);
@@ -117,7 +117,7 @@ fn unwritten(history: &History) -> Option<Anomaly> {
             continue;
         }
         for step in &transaction.steps {
-            let Step::Value { key, value } = step else { continue };
+            let MicroOp::Value { key, value } = step else { continue };
             let writes = written.get(&(*key, *value)).copied();
             if writes == Some(true) {
                 continue;

@@ -126,7 +126,7 @@ impl Class {
 
 /// A transaction of a contradiction.
 #[derive(Clone, Debug, Serialize)]
-pub struct Step {
+pub struct CycleStep {
     /// The transaction.
     #[serde(flatten)]
     pub transaction: Described,
@@ -144,7 +144,7 @@ pub struct Anomaly {
     /// One sentence.
     pub summary: String,
     /// The transactions that prove it. Of a circle each comes before the next, and the last before the first.
-    pub steps: Vec<Step>,
+    pub steps: Vec<CycleStep>,
     /// Whether they are a circle.
     pub circle: bool,
 }

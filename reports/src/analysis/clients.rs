@@ -7,7 +7,7 @@ use crate::result::{Figure, ScenarioSummary, UnfinishedWork, Verdict};
 use crate::text::{count, ms, plural, printable};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{
-    AllWaited, FailoverBlocker, LoggedReason, LossCauses, Measurement, Span, Step, Voters,
+    AllWaited, FailoverBlocker, FailoverRequirement, LoggedReason, LossCauses, Measurement, Span, Voters,
 };
 
 /// Differences below this (the usual deadline of a probe) are not worth a sentence.
@@ -31,36 +31,36 @@ pub(crate) fn because(hindrance: &FailoverBlocker) -> String {
         Voters::Coordinators => ("coordinator", "coordinators"),
     };
     match at {
-        Step::Replicas => "no replica was up".to_owned(),
-        Step::Majority => format!("{down} of {of} {all} were down, and the rest is no majority"),
-        Step::Suspicion if *voters == Voters::Sentinels && *of == 0 => "there are no sentinels".to_owned(),
-        Step::Suspicion => "no other node suspected the primary".to_owned(),
-        Step::Verdict => format!("too few {all} agreed that the primary was down"),
-        Step::Election if *voters == Voters::Primaries => {
+        FailoverRequirement::Replicas => "no replica was up".to_owned(),
+        FailoverRequirement::Majority => format!("{down} of {of} {all} were down, and the rest is no majority"),
+        FailoverRequirement::Suspicion if *voters == Voters::Sentinels && *of == 0 => "there are no sentinels".to_owned(),
+        FailoverRequirement::Suspicion => "no other node suspected the primary".to_owned(),
+        FailoverRequirement::Verdict => format!("too few {all} agreed that the primary was down"),
+        FailoverRequirement::Election if *voters == Voters::Primaries => {
             "no replica got the votes of a majority of the primaries that have slots".to_owned()
         }
-        Step::Election => format!("no {one} got the votes of a majority"),
-        Step::Choice if *voters == Voters::Coordinators => {
+        FailoverRequirement::Election => format!("no {one} got the votes of a majority"),
+        FailoverRequirement::Choice if *voters == Voters::Coordinators => {
             "no replica was fit to be promoted (ASYNC ones only without `sync_failover_only`)".to_owned()
         }
-        Step::Time => "the primary was back before it was declared down".to_owned(),
-        Step::Reason => "the primary was up".to_owned(),
-        Step::Confirmation => "the primary was up, but too few replicas confirmed its writes".to_owned(),
-        Step::Choice => "no replica was fit to be promoted".to_owned(),
-        Step::Promotion => {
+        FailoverRequirement::Time => "the primary was back before it was declared down".to_owned(),
+        FailoverRequirement::Reason => "the primary was up".to_owned(),
+        FailoverRequirement::Confirmation => "the primary was up, but too few replicas confirmed its writes".to_owned(),
+        FailoverRequirement::Choice => "no replica was fit to be promoted".to_owned(),
+        FailoverRequirement::Promotion => {
             "the chosen replica did not take the role: it refused the order, or did not answer".to_owned()
         }
-        Step::Tilt => {
+        FailoverRequirement::Tilt => {
             "too many sentinels were in TILT: for 30 s after a stall (slow look-ups of names, a slow disk) or a jump of the clock \
              they do not act"
                 .to_owned()
         }
-        Step::Priority => "`replica-priority` 0 forbids it for each replica that was up".to_owned(),
-        Step::Link => {
+        FailoverRequirement::Priority => "`replica-priority` 0 forbids it for each replica that was up".to_owned(),
+        FailoverRequirement::Link => {
             "each replica had been without its primary for longer than ten times `down-after-milliseconds`"
                 .to_owned()
         }
-        Step::Candidacy => {
+        FailoverRequirement::Candidacy => {
             "no replica stood for election: each may never stand (`cluster-replica-no-failover`), or had been without \
              its primary for longer than `cluster-replica-validity-factor` allows (0 sets no limit)"
                 .to_owned()
@@ -469,13 +469,13 @@ mod tests {
         let mut lines = runs(|m| {
             m.failover.count = 0;
             m.rto.after_heal = span(600.0, false);
-            m.failover.hindrance = of(Step::Majority, Voters::Primaries, 2);
+            m.failover.hindrance = of(FailoverRequirement::Majority, Voters::Primaries, 2);
         });
         let note = |lines: &[RunLine]| remarks(&summarise(lines)).concat();
         let majority = "2 of 3 primaries were down, and the rest is no majority";
         let told = note(&lines);
         assert!(told.contains(&format!("in 3 of 3 runs: {majority}; writes were not served")), "{told}");
-        lines[0].measurement.failover.hindrance = of(Step::Election, Voters::Sentinels, 1);
+        lines[0].measurement.failover.hindrance = of(FailoverRequirement::Election, Voters::Sentinels, 1);
         let told = note(&lines);
         let both = format!("{majority} (in 2 runs); no sentinel got the votes of a majority (in 1 run); ");
         assert!(told.contains(&both), "{told}");

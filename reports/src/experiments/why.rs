@@ -7,7 +7,7 @@ use crate::formats::svg::{Drawing, Scale, round_ticks, unit};
 use crate::result::Seed;
 use crate::run::timeline::votes;
 use crate::text::{Style, capitalised, ms, percent, printable};
-use firedrill_checkers::measure::{Measurement, Step};
+use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::record::Records;
 use maud::{PreEscaped, html};
 use serde::Serialize;
@@ -106,7 +106,7 @@ pub fn cause(records: &Records, m: &Measurement, expectation: &str) -> Option<St
         .zip(m.rto.first)
         .map(|(elect, outage)| (elect + phases.promote.unwrap_or(0.0)) / outage.ms.max(1.0));
     let took_long = attempts.is_none_or(|share| share >= MUCH);
-    let can_win = m.failover.hindrance.is_none_or(|hindrance| hindrance.at != Step::Majority);
+    let can_win = m.failover.hindrance.is_none_or(|hindrance| hindrance.at != FailoverRequirement::Majority);
     let split = if took_long && can_win { votes::split_votes(records).into_iter().next() } else { None };
     let given_up = || if took_long { votes::given_up(records) } else { None };
     split.map(|split| split.text).or_else(|| why_unserved(m)).or_else(given_up).or_else(|| clients::cause(m))

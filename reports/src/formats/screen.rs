@@ -15,7 +15,7 @@ use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
 use crate::analysis::targets;
 use crate::analysis::{damage, data_size};
-use crate::result::cover::Step;
+use crate::result::cover::AdvisedChange;
 use crate::result::{Campaign, FailureLine, Figure, ScenarioResult, ScenarioSummary, Verdict};
 use crate::table::{Cell, Table, wrap};
 use crate::text::{
@@ -236,10 +236,11 @@ impl Screen {
         let cover = &campaign.cover;
         let is_about_application = account.summaries().any(|s| s.application.is_some());
         let is_open = |s: &ScenarioSummary| s.verdict != Verdict::Ok && !s.is_accepted();
-        let cures_drill = |step: &Step| {
+        let cures_drill = |step: &AdvisedChange| {
             cover.are_drills && account.summaries().any(|s| is_open(s) && step.fits.contains(&s.name))
         };
-        let is_useful = |step: &Step| !step.lines.is_empty() || is_about_application || cures_drill(step);
+        let is_useful =
+            |step: &AdvisedChange| !step.lines.is_empty() || is_about_application || cures_drill(step);
         if cover.advice.is_none() && cover.candidates.iter().any(is_useful) {
             write!(
                 out,
@@ -707,7 +708,7 @@ mod tests {
     #[test]
     fn a_change_for_a_failed_drill_is_shown_even_without_its_lines() {
         let mut campaign = gallery(1);
-        let mut step = Step::new("Wait for a replica.", "", Vec::new());
+        let mut step = AdvisedChange::new("Wait for a replica.", "", Vec::new());
         step.fits.push("sentinel/primary-crash".to_owned());
         campaign.cover.are_drills = true;
         campaign.cover.candidates = vec![step];

@@ -84,7 +84,7 @@ pub struct Cover {
     pub faults: Option<BTreeMap<String, Vec<String>>>,
     /// The changes that fit the causes of the failures, and were not measured.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub candidates: Vec<Step>,
+    pub candidates: Vec<AdvisedChange>,
     /// The changes that help most, if they were measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advice: Option<Advice>,
@@ -121,13 +121,13 @@ pub struct Advice {
     /// The figures without a change.
     pub today: Vec<Figures>,
     /// The changes, with the most helpful one first.
-    pub steps: Vec<Step>,
+    pub steps: Vec<AdvisedChange>,
     /// The scenarios that were left out, because they are inconclusive on the model.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub inconclusive: Vec<String>,
     /// The changes that the folders of the servers suggest, and that could not be made. They have no figures.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub untested: Vec<Step>,
+    pub untested: Vec<AdvisedChange>,
     /// Whether the changes were measured on the real programs, and not on a model.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub on_real_programs: bool,
@@ -140,7 +140,7 @@ pub struct Advice {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct Step {
+pub struct AdvisedChange {
     /// What to do, as a sentence.
     pub change: String,
     /// What the change costs outside of these scenarios, as a sentence.
@@ -161,6 +161,9 @@ pub struct Step {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fits: Vec<String>,
 }
+
+// Earlier releases have this name.
+pub use AdvisedChange as Step;
 
 /// One line of a user's file, before and after a change. Passwords are masked.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

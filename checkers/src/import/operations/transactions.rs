@@ -8,7 +8,7 @@ use crate::import::syntax::words::{Function, Type};
 use crate::linear::Ending;
 use crate::linear::columns::NIL;
 use crate::transactions::bank::{Action, Bank, Operation};
-use crate::transactions::{History, OPEN, Origin, Step};
+use crate::transactions::{History, MicroOp, OPEN, Origin};
 use std::collections::BTreeMap;
 
 /// Counts lines as events go by.
@@ -88,7 +88,7 @@ impl Transactions {
     }
 
     /// The steps of a transaction: `[[:append 1 2] [:r 1 [2]]]`.
-    fn steps(&mut self, event: &Event<'_>, done: bool) -> Result<Vec<Step>, Problem> {
+    fn steps(&mut self, event: &Event<'_>, done: bool) -> Result<Vec<MicroOp>, Problem> {
         let wrong = || {
             Problem::new(
                 event.value_at,
@@ -108,14 +108,14 @@ impl Transactions {
             steps.push(match f.strip_prefix(b":").unwrap_or(f) {
                 b"append" => {
                     self.lists = true;
-                    Step::Append { key, value: token(&mut self.history.values, value) }
+                    MicroOp::Append { key, value: token(&mut self.history.values, value) }
                 }
                 b"w" | b"write" => {
                     self.registers = true;
-                    Step::Write { key, value: token(&mut self.history.values, value) }
+                    MicroOp::Write { key, value: token(&mut self.history.values, value) }
                 }
                 b"r" | b"read" if done => self.read(key, value),
-                b"r" | b"read" => Step::Unread { key },
+                b"r" | b"read" => MicroOp::Unread { key },
                 other => {
                     return Err(Problem::unknown_word(event.value_at, "step", other, &["append", "w", "r"]));
                 }
@@ -127,7 +127,7 @@ impl Transactions {
         Ok(steps)
     }
 
-    fn read(&mut self, key: u32, value: Raw<'_>) -> Step {
+    fn read(&mut self, key: u32, value: Raw<'_>) -> MicroOp {
         match value {
             Raw::Vector(list) => {
                 self.lists = true;
@@ -135,10 +135,10 @@ impl Transactions {
                 self.history.list(key, tokens.into_iter())
             }
             // Nothing: an empty list, or a register without value. Which of the two the end tells.
-            Raw::Nil => Step::Value { key, value: NIL },
+            Raw::Nil => MicroOp::Value { key, value: NIL },
             value => {
                 self.registers = true;
-                Step::Value { key, value: token(&mut self.history.values, value) }
+                MicroOp::Value { key, value: token(&mut self.history.values, value) }
             }
         }
     }
@@ -146,8 +146,8 @@ impl Transactions {
     pub fn finish(mut self) -> History {
         if !self.registers {
             for step in self.history.transactions.iter_mut().flat_map(|t| &mut t.steps) {
-                if let Step::Value { key, value: NIL } = *step {
-                    *step = Step::List { key, shared: 0, tail: Vec::new() };
+                if let MicroOp::Value { key, value: NIL } = *step {
+                    *step = MicroOp::List { key, shared: 0, tail: Vec::new() };
                 }
             }
         }

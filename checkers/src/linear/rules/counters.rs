@@ -7,7 +7,7 @@
 use crate::linear::columns::{Interner, Kind, Lane, OPEN, Token};
 use crate::linear::evidence::explain::Core;
 use crate::linear::evidence::report::{Class, Finding};
-use crate::linear::search::Step;
+use crate::linear::search::Transition;
 use crate::linear::search::machine::Machine;
 
 /// The number that a token stands for.
@@ -96,7 +96,7 @@ impl Machine for Sum<'_> {
         (-self.least) as u32
     }
 
-    fn step(&mut self, state: u32, step: Step) -> Option<u32> {
+    fn step(&mut self, state: u32, step: Transition) -> Option<u32> {
         let number = i128::from(number(self.values, step.a));
         if step.kind == Kind::Append {
             return u32::try_from(i128::from(state) + number).ok();
@@ -104,7 +104,7 @@ impl Machine for Sum<'_> {
         (step.kind == Kind::Read && i128::from(state) + self.least == number).then_some(state)
     }
 
-    fn observes(&self, step: Step) -> bool {
+    fn observes(&self, step: Transition) -> bool {
         step.kind == Kind::Read
     }
 }

@@ -9,7 +9,7 @@
 use super::super::columns::mix;
 use super::machine::Machine;
 use super::table::Fingerprints;
-use super::{Answer, Found, LOOKS_A_STEP, Problem, Step, twins};
+use super::{Answer, Found, LOOKS_A_STEP, Problem, Transition, twins};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -325,7 +325,7 @@ impl<'a, M: Machine> Breadth<'a, M> {
     }
 
     /// Places each open operation that may come next; what cannot is `blocked`.
-    fn place_open(&mut self, from: &Configuration, blocked: &mut Vec<Step>, passage: &mut Passage) {
+    fn place_open(&mut self, from: &Configuration, blocked: &mut Vec<Transition>, passage: &mut Passage) {
         let missing = self.open_mask & !from.placed;
         self.looks += u64::from(missing.count_ones());
         for at in bits(missing) {
@@ -349,7 +349,7 @@ impl<'a, M: Machine> Breadth<'a, M> {
         &mut self,
         from: &Configuration,
         position: u32,
-        blocked: &mut Vec<Step>,
+        blocked: &mut Vec<Transition>,
         passage: &mut Passage,
     ) {
         let classes = &self.problem.classes;

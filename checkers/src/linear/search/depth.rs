@@ -12,7 +12,7 @@
 
 use super::super::columns::mix;
 use super::machine::Machine;
-use super::{Answer, Found, LOOKS_A_STEP, Problem, Step, twins};
+use super::{Answer, Found, LOOKS_A_STEP, Problem, Transition, twins};
 
 /// Configurations remembered at most: half a gigabyte with the table's slack.
 const MEMORY_MAX: usize = 1 << 23;
@@ -107,7 +107,7 @@ struct Depth<'a, M> {
     first_twin: Vec<(u64, u32)>,
     listing: u64,
     /// Operations that are open and cannot come next; a buffer.
-    blocked: Vec<Step>,
+    blocked: Vec<Transition>,
     placed: usize,
     /// The latest completion that was first in the list, and whose it is: no order got past it.
     furthest: (u32, u32),
@@ -229,7 +229,7 @@ impl<'a, M: Machine> Depth<'a, M> {
         false
     }
 
-    fn step_of(&self, next: u32) -> Step {
+    fn step_of(&self, next: u32) -> Transition {
         match next & CLASS {
             0 => self.problem.steps[next as usize],
             _ => self.problem.classes[(next & !CLASS) as usize].step,
@@ -304,7 +304,7 @@ impl<'a, M: Machine> Depth<'a, M> {
 
     /// The first observation to complete, if nothing that replaces the state can come before it: until then the state
     /// only grows, so every step must lead there.
-    fn next_read(&self) -> Option<Step> {
+    fn next_read(&self) -> Option<Transition> {
         if !M::GUIDED {
             return None;
         }
@@ -330,7 +330,7 @@ impl<'a, M: Machine> Depth<'a, M> {
     }
 
     /// The same for unknown operations.
-    fn list_classes(&mut self, bound: u32, goal: Step, read: Option<Step>) {
+    fn list_classes(&mut self, bound: u32, goal: Transition, read: Option<Transition>) {
         self.looks += self.used.len() as u64;
         for c in 0..self.used.len() {
             let step = self.problem.classes[c].step;

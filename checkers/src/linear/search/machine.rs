@@ -1,7 +1,7 @@
 //! Defines how operations change a state. States are represented as small integers.
 
 use super::super::columns::{Interner, Kind, NIL, Token, mix};
-use super::Step;
+use super::Transition;
 
 /// A sequential object. States are numbers that the machine gives out; equal states have equal numbers.
 pub(in super::super) trait Machine {
@@ -9,30 +9,30 @@ pub(in super::super) trait Machine {
     fn initial(&self) -> u32;
 
     /// The state after the step, or `None` if it cannot happen in this state with this result.
-    fn step(&mut self, state: u32, step: Step) -> Option<u32>;
+    fn step(&mut self, state: u32, step: Transition) -> Option<u32>;
 
     /// Whether the step leaves every state as it is.
-    fn observes(&self, step: Step) -> bool;
+    fn observes(&self, step: Transition) -> bool;
 
     /// Whether the step changes the state, and only some states let it happen.
-    fn demands(&self, _step: Step) -> bool {
+    fn demands(&self, _step: Transition) -> bool {
         false
     }
 
     /// States such that any other differs from one of them in nothing that these operations could tell; `None` if there
     /// is no telling.
-    fn starts(&self, _steps: &mut dyn Iterator<Item = Step>) -> Option<Vec<u32>> {
+    fn starts(&self, _steps: &mut dyn Iterator<Item = Transition>) -> Option<Vec<u32>> {
         None
     }
 
     /// Whether an unknown operation of this form can make any difference to the history.
-    fn could_matter(&self, _step: Step) -> bool {
+    fn could_matter(&self, _step: Transition) -> bool {
         true
     }
 
     /// Whether, in this state, an unknown `step` can help an operation that is open and cannot happen now. Must not be
     /// narrower than the truth; the default is no opinion.
-    fn could_help(&self, _state: u32, _step: Step, _blocked: &[Step]) -> bool {
+    fn could_help(&self, _state: u32, _step: Transition, _blocked: &[Transition]) -> bool {
         true
     }
 
@@ -40,12 +40,12 @@ pub(in super::super) trait Machine {
     const GUIDED: bool = false;
 
     /// Whether the step may put any other state in place of what is there; one that does not only adds to it.
-    fn replaces(&self, _step: Step) -> bool {
+    fn replaces(&self, _step: Transition) -> bool {
         true
     }
 
     /// Whether `goal`, which observes, can still happen after `step` if nothing but steps that add come in between.
-    fn may_lead_to(&mut self, _state: u32, _step: Step, _goal: Step) -> bool {
+    fn may_lead_to(&mut self, _state: u32, _step: Transition, _goal: Transition) -> bool {
         true
     }
 }
@@ -60,7 +60,7 @@ impl Machine for Register {
     }
 
     #[inline]
-    fn step(&mut self, state: u32, step: Step) -> Option<u32> {
+    fn step(&mut self, state: u32, step: Transition) -> Option<u32> {
         match step.kind {
             Kind::Read => (state == step.a).then_some(state),
             Kind::Write => Some(step.a),
@@ -71,7 +71,7 @@ impl Machine for Register {
     }
 
     #[inline]
-    fn observes(&self, step: Step) -> bool {
+    fn observes(&self, step: Transition) -> bool {
         match step.kind {
             Kind::Read | Kind::NotEqual => true,
             Kind::Cas => step.a == step.b,
@@ -79,12 +79,12 @@ impl Machine for Register {
         }
     }
 
-    fn demands(&self, step: Step) -> bool {
+    fn demands(&self, step: Transition) -> bool {
         step.kind == Kind::Cas
     }
 
     /// Every value that is named, and one for all the others.
-    fn starts(&self, steps: &mut dyn Iterator<Item = Step>) -> Option<Vec<u32>> {
+    fn starts(&self, steps: &mut dyn Iterator<Item = Transition>) -> Option<Vec<u32>> {
         let mut named: Vec<Token> =
             steps.flat_map(|step| [step.a, step.b]).chain([NIL, Token::MAX]).collect();
         named.sort_unstable();
@@ -94,7 +94,7 @@ impl Machine for Register {
 
     /// In any order an unknown write can be left out unless the next operation sees its value (or sees that the value
     /// before is gone), and the same holds of an unknown compare-and-set.
-    fn could_help(&self, state: u32, step: Step, blocked: &[Step]) -> bool {
+    fn could_help(&self, state: u32, step: Transition, blocked: &[Transition]) -> bool {
         match step.kind {
             Kind::Write if step.a == state => false,
             Kind::Write => blocked.iter().any(|b| match b.kind {
@@ -252,7 +252,7 @@ impl Machine for Growing<'_> {
         0
     }
 
-    fn step(&mut self, state: u32, step: Step) -> Option<u32> {
+    fn step(&mut self, state: u32, step: Transition) -> Option<u32> {
         match step.kind {
             Kind::Read => (self.states[state as usize] == self.content(step.a)).then_some(state),
             Kind::ReadList => (self.states[state as usize] == self.reads[step.a as usize]).then_some(state),
@@ -270,19 +270,19 @@ impl Machine for Growing<'_> {
         }
     }
 
-    fn observes(&self, step: Step) -> bool {
+    fn observes(&self, step: Transition) -> bool {
         matches!(step.kind, Kind::Read | Kind::ReadList)
     }
 
     const GUIDED: bool = true;
 
-    fn replaces(&self, step: Step) -> bool {
+    fn replaces(&self, step: Transition) -> bool {
         step.kind == Kind::Write
     }
 
     /// What is added must be what the goal read at this place. With pieces that differ this leaves one way to go, where
     /// any order of the open appends would have to be tried.
-    fn may_lead_to(&mut self, state: u32, step: Step, goal: Step) -> bool {
+    fn may_lead_to(&mut self, state: u32, step: Transition, goal: Transition) -> bool {
         if (step.kind, goal.kind) != (Kind::Append, Kind::Read) {
             return true;
         }

@@ -57,7 +57,7 @@ pub(super) struct Answer {
 
 /// One operation as the searches see it. Two that are equal do the same in every state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Step {
+pub(super) struct Transition {
     /// What it does.
     pub kind: Kind,
     /// First argument.
@@ -66,7 +66,7 @@ pub(super) struct Step {
     pub b: Token,
 }
 
-impl Step {
+impl Transition {
     /// For sorting those that do the same next to each other.
     fn key(self) -> u128 {
         u128::from(self.kind as u8) << 64 | u128::from(self.a) << 32 | u128::from(self.b)
@@ -77,7 +77,7 @@ impl Step {
 #[derive(Clone, Debug)]
 pub(super) struct Class {
     /// The effect.
-    pub step: Step,
+    pub step: Transition,
     /// When each was invoked.
     pub inv: Vec<u32>,
     /// Which operation of the lane each is.
@@ -88,7 +88,7 @@ pub(super) struct Class {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Problem {
     /// Operations with a known outcome, in order of invocation.
-    pub steps: Vec<Step>,
+    pub steps: Vec<Transition>,
     /// Their invocations.
     pub inv: Vec<u32>,
     /// Their completions.
@@ -111,7 +111,7 @@ impl Problem {
         let mut problem = Problem { events: lane.events, ..Problem::default() };
         let mut unknown = Vec::new();
         for i in 0..lane.len() {
-            let step = Step { kind: lane.kind[i], a: lane.a[i], b: lane.b[i] };
+            let step = Transition { kind: lane.kind[i], a: lane.a[i], b: lane.b[i] };
             if step.kind == Kind::Aborted {
                 continue;
             }
@@ -133,7 +133,7 @@ impl Problem {
 /// then how many there are.
 fn twins(problem: &Problem) -> (Vec<u32>, Vec<u32>, usize) {
     let all = || problem.steps.iter().copied().chain(problem.classes.iter().map(|class| class.step));
-    let mut order: Vec<(Step, usize)> = all().zip(0..).collect();
+    let mut order: Vec<(Transition, usize)> = all().zip(0..).collect();
     order.sort_unstable_by_key(|(step, _)| step.key());
     let mut numbers = vec![0; order.len()];
     let mut count = 0;
@@ -145,7 +145,7 @@ fn twins(problem: &Problem) -> (Vec<u32>, Vec<u32>, usize) {
     (numbers, of_classes, count)
 }
 
-fn classes(mut unknown: Vec<(Step, u32, u32)>) -> Vec<Class> {
+fn classes(mut unknown: Vec<(Transition, u32, u32)>) -> Vec<Class> {
     unknown.sort_by_key(|(s, inv, _)| (s.key(), *inv));
     let mut classes: Vec<Class> = Vec::new();
     for (step, inv, origin) in unknown {

@@ -7,7 +7,7 @@
 
 use super::breadth::{self, Mode};
 use super::machine::Machine;
-use super::{Answer, Found, Problem, Step, classes};
+use super::{Answer, Found, Problem, Transition, classes};
 
 /// Events that the first stretch has before the operation that is to be refuted begins.
 const FIRST: u32 = 8;
@@ -73,7 +73,7 @@ fn search(
 /// What happens between these positions, the first and the last included. What was open at the beginning is optional.
 fn stretch(problem: &Problem, machine: &impl Machine, from: u32, to: u32) -> Problem {
     let mut part = Problem { events: to - from + 1, ..Problem::default() };
-    let mut unknown: Vec<(Step, u32, u32)> = Vec::new();
+    let mut unknown: Vec<(Transition, u32, u32)> = Vec::new();
     let since = |position: u32| (position + 1).saturating_sub(from);
     for i in 0..problem.inv.partition_point(|&inv| inv <= to) {
         let step = problem.steps[i];

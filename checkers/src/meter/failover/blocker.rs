@@ -8,7 +8,7 @@
 //! throughout, the cluster was waiting for another shard, and that shard is examined instead.
 
 use super::timeline::MarkAt;
-use crate::measure::{FailoverBlocker, Step, Voters};
+use crate::measure::{FailoverBlocker, FailoverRequirement, Voters};
 use crate::meter::availability::rto::Outage;
 use crate::meter::index::Run;
 use crate::record::{
@@ -28,29 +28,29 @@ pub(crate) fn find(run: &Run, outage: &Outage) -> Option<FailoverBlocker> {
         let since = |mark| during.last(mark).is_some_and(|at| at >= elected);
         match (since(Mark::Aborted), since(Mark::Promoting)) {
             (false, _) => return None,
-            (true, true) => Step::Promotion,
+            (true, true) => FailoverRequirement::Promotion,
             (true, false) => during.for_choice(),
         }
     } else if during.lacks_confirmations() {
-        Step::Confirmation
+        FailoverRequirement::Confirmation
     } else if during.replicas().all(|node| during.is_down(node)) {
-        Step::Replicas
+        FailoverRequirement::Replicas
     } else if of > 0 && (of - down) * 2 <= of {
-        Step::Majority
+        FailoverRequirement::Majority
     } else if during.nobody_may_stand() {
-        Step::Candidacy
+        FailoverRequirement::Candidacy
     } else if voters == Voters::Coordinators {
         during.for_leader()
     } else if during.last(Mark::Declared).is_some() {
-        Step::Election
+        FailoverRequirement::Election
     } else if during.is_kept_by_tilt(&all) {
-        Step::Tilt
+        FailoverRequirement::Tilt
     } else if during.last(Mark::Suspected).is_some() {
-        Step::Verdict
+        FailoverRequirement::Verdict
     } else if of > 0 && during.has_nothing_to_suspect() {
-        Step::Reason
+        FailoverRequirement::Reason
     } else {
-        Step::Suspicion
+        FailoverRequirement::Suspicion
     };
     Some(FailoverBlocker { at, voters, down, of })
 }
@@ -143,7 +143,7 @@ impl<'a, 'r> OutageView<'a, 'r> {
     }
 
     /// Returns why no replica was fit for promotion, as reported by the sentinel that looked for one.
-    fn for_choice(&self) -> Step {
+    fn for_choice(&self) -> FailoverRequirement {
         let unfit = self.run.records.observations.iter().rev().find_map(|o| match &o.fact {
             Fact::Gauge { name, value }
                 if name == UNFIT && usize::from(o.shard.0) == self.shard && self.contains(o.instant.at) =>
@@ -154,11 +154,11 @@ impl<'a, 'r> OutageView<'a, 'r> {
         });
         let is = |number: f64| unfit.is_some_and(|unfit| (unfit - number).abs() < 0.5);
         if is(3.0) {
-            Step::Priority
+            FailoverRequirement::Priority
         } else if is(5.0) {
-            Step::Link
+            FailoverRequirement::Link
         } else {
-            Step::Choice
+            FailoverRequirement::Choice
         }
     }
 
@@ -178,14 +178,14 @@ impl<'a, 'r> OutageView<'a, 'r> {
     }
 
     /// Returns the missing step in a system whose leader decides alone, without votes.
-    fn for_leader(&self) -> Step {
+    fn for_leader(&self) -> FailoverRequirement {
         let is_back =
             |primary| self.run.timeline.out_for(primary, self.from, self.until) < self.until.0 - self.from.0;
         match self.primary(self.shard) {
-            _ if self.last(Mark::Declared).is_some() => Step::Choice,
-            _ if self.was_up_throughout() => Step::Reason,
-            Some(primary) if is_back(primary) => Step::Time,
-            _ => Step::Suspicion,
+            _ if self.last(Mark::Declared).is_some() => FailoverRequirement::Choice,
+            _ if self.was_up_throughout() => FailoverRequirement::Reason,
+            Some(primary) if is_back(primary) => FailoverRequirement::Time,
+            _ => FailoverRequirement::Suspicion,
         }
     }
 
@@ -277,34 +277,37 @@ mod tests {
         story.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
     }
 
-    fn at_step(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<(Step, u32)> {
+    fn at_step(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<(FailoverRequirement, u32)> {
         hindrance(happens).map(|hindrance| (hindrance.at, hindrance.down))
     }
 
     #[test]
     fn the_first_step_that_was_not_taken_is_named() {
-        assert_eq!(at_step(|_, _| ()), Some((Step::Suspicion, 0)));
+        assert_eq!(at_step(|_, _| ()), Some((FailoverRequirement::Suspicion, 0)));
         let verdict = at_step(|story, _| story.mark(15_000, Mark::Suspected, A));
-        assert_eq!(verdict, Some((Step::Verdict, 0)));
+        assert_eq!(verdict, Some((FailoverRequirement::Verdict, 0)));
         let election = at_step(|story, _| story.mark(15_000, Mark::Declared, A));
-        assert_eq!(election, Some((Step::Election, 0)));
+        assert_eq!(election, Some((FailoverRequirement::Election, 0)));
         let choice = |story: &mut RunBuilder| {
             story.mark(15_000, Mark::Elected, A);
             story.mark(15_100, Mark::Aborted, A);
         };
-        assert_eq!(at_step(|story, _| choice(story)), Some((Step::Choice, 0)));
+        assert_eq!(at_step(|story, _| choice(story)), Some((FailoverRequirement::Choice, 0)));
         let said = |reason: f64| {
             at_step(move |story, sentinels| {
                 choice(story);
                 story.gauge(15_100, sentinels[0], "unfit", reason);
             })
         };
-        assert_eq!([said(3.0), said(5.0)], [Some((Step::Priority, 0)), Some((Step::Link, 0))]);
+        assert_eq!(
+            [said(3.0), said(5.0)],
+            [Some((FailoverRequirement::Priority, 0)), Some((FailoverRequirement::Link, 0))]
+        );
         let tried = at_step(|story, _| {
             choice(story);
             story.mark(15_050, Mark::Promoting, B);
         });
-        assert_eq!(tried, Some((Step::Promotion, 0)), "a replica had been chosen");
+        assert_eq!(tried, Some((FailoverRequirement::Promotion, 0)), "a replica had been chosen");
     }
 
     #[test]
@@ -321,11 +324,23 @@ mod tests {
         };
         assert_eq!(
             [tilted(3, 45_000, None), tilted(1, 45_000, Some(Mark::Suspected))],
-            [Some(Step::Tilt); 2]
+            [Some(FailoverRequirement::Tilt); 2]
         );
-        assert_eq!(tilted(1, 45_000, None), Some(Step::Suspicion), "the others saw nothing either");
-        assert_eq!(tilted(2, 45_000, Some(Mark::Declared)), Some(Step::Election), "the quorum was there");
-        assert_eq!(tilted(3, 26_000, None), Some(Step::Suspicion), "it was over, and still nothing happened");
+        assert_eq!(
+            tilted(1, 45_000, None),
+            Some(FailoverRequirement::Suspicion),
+            "the others saw nothing either"
+        );
+        assert_eq!(
+            tilted(2, 45_000, Some(Mark::Declared)),
+            Some(FailoverRequirement::Election),
+            "the quorum was there"
+        );
+        assert_eq!(
+            tilted(3, 26_000, None),
+            Some(FailoverRequirement::Suspicion),
+            "it was over, and still nothing happened"
+        );
     }
 
     #[test]
@@ -348,7 +363,7 @@ mod tests {
         };
         assert_eq!(
             [at(true), at(false)].map(|found| found.map(|found| found.at)),
-            [Some(Step::Choice), Some(Step::Time)]
+            [Some(FailoverRequirement::Choice), Some(FailoverRequirement::Time)]
         );
     }
 
@@ -362,12 +377,16 @@ mod tests {
                 }
             })
         };
-        assert_eq!(down(2, 38_000), Some((Step::Majority, 2)));
-        assert_eq!(down(1, 38_000), Some((Step::Suspicion, 1)), "two of three are a majority");
-        assert_eq!(down(2, 30_000), Some((Step::Suspicion, 0)), "they were back, and still nothing happened");
+        assert_eq!(down(2, 38_000), Some((FailoverRequirement::Majority, 2)));
+        assert_eq!(down(1, 38_000), Some((FailoverRequirement::Suspicion, 1)), "two of three are a majority");
+        assert_eq!(
+            down(2, 30_000),
+            Some((FailoverRequirement::Suspicion, 0)),
+            "they were back, and still nothing happened"
+        );
         let replicas =
             at_step(|story, _| [B, C].iter().for_each(|node| story.life(9_000, *node, Life::Killed)));
-        assert_eq!(replicas, Some((Step::Replicas, 0)));
+        assert_eq!(replicas, Some((FailoverRequirement::Replicas, 0)));
     }
 
     /// The old primary is back before the replica that took its role accepts a write, and is confirmed.
@@ -400,12 +419,12 @@ mod tests {
                 nodes.iter().for_each(|node| story.gauge(15_100, *node, "may_stand", 0.0));
             })
         };
-        assert_eq!(barred(&[B, C]), Some((Step::Candidacy, 0)));
-        assert_eq!(barred(&[B]), Some((Step::Election, 0)), "the other one stood");
+        assert_eq!(barred(&[B, C]), Some((FailoverRequirement::Candidacy, 0)));
+        assert_eq!(barred(&[B]), Some((FailoverRequirement::Election, 0)), "the other one stood");
     }
 
     /// Measures a run in which the primary `a` is up the whole time, but writes fail from 10 s to 40 s.
-    fn while_up(voters: Voters, happens: impl Fn(&mut RunBuilder)) -> Option<Step> {
+    fn while_up(voters: Voters, happens: impl Fn(&mut RunBuilder)) -> Option<FailoverRequirement> {
         let mut story = RunBuilder::new(60_000);
         story.node("v1", NodeClass::Arbiter, None);
         story.good_probes(0, 10_000, 100, A);
@@ -429,11 +448,15 @@ mod tests {
             let refused = story.records.history.operations.iter_mut().find(|o| o.invoked.at >= asked);
             refused.expect("a probe was sent").outcome = Outcome::Fail(Failure::Unsafe);
         };
-        assert_eq!(while_up(Voters::Coordinators, refuse), Some(Step::Confirmation));
-        assert_eq!(while_up(Voters::Sentinels, refuse), Some(Step::Confirmation));
-        assert_eq!(while_up(Voters::Coordinators, lose_a_replica), Some(Step::Reason), "it may be ASYNC");
-        assert_eq!(while_up(Voters::Coordinators, |_| ()), Some(Step::Reason));
-        assert_eq!(while_up(Voters::Sentinels, |_| ()), Some(Step::Suspicion));
+        assert_eq!(while_up(Voters::Coordinators, refuse), Some(FailoverRequirement::Confirmation));
+        assert_eq!(while_up(Voters::Sentinels, refuse), Some(FailoverRequirement::Confirmation));
+        assert_eq!(
+            while_up(Voters::Coordinators, lose_a_replica),
+            Some(FailoverRequirement::Reason),
+            "it may be ASYNC"
+        );
+        assert_eq!(while_up(Voters::Coordinators, |_| ()), Some(FailoverRequirement::Reason));
+        assert_eq!(while_up(Voters::Sentinels, |_| ()), Some(FailoverRequirement::Suspicion));
     }
 
     #[test]

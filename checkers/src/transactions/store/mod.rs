@@ -20,7 +20,7 @@ mod revisions;
 mod words;
 
 use super::Origin;
-use super::report::{Anomaly, Class, Level, Report, Statistics, Step as Part};
+use super::report::{Anomaly, Class, CycleStep, Level, Report, Statistics};
 use crate::linear::Overall;
 use replay::{Replay, Search};
 use revisions::Revisions;
@@ -63,9 +63,9 @@ pub enum Request {
         /// What must hold.
         comparisons: Vec<Comparison>,
         /// Done if it does.
-        then: Vec<Step>,
+        then: Vec<RequestOp>,
         /// Done if it does not.
-        otherwise: Vec<Step>,
+        otherwise: Vec<RequestOp>,
     },
     /// Get a lease whose number is not known.
     LeaseGrant,
@@ -109,7 +109,7 @@ pub struct Comparison {
 
 /// A step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Step {
+pub enum RequestOp {
     /// Read keys.
     Range(Range),
     /// Set a key.
@@ -127,6 +127,9 @@ pub enum Step {
         key: String,
     },
 }
+
+// Earlier releases have this name.
+pub use RequestOp as Step;
 
 /// What was answered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -236,12 +239,12 @@ impl Store {
         }
     }
 
-    fn part(&self, i: usize, part: String) -> Part {
-        Part { transaction: self.operations[i].describe(), part }
+    fn part(&self, i: usize, part: String) -> CycleStep {
+        CycleStep { transaction: self.operations[i].describe(), part }
     }
 }
 
-fn anomaly(class: Class, summary: &str, steps: Vec<Part>) -> Anomaly {
+fn anomaly(class: Class, summary: &str, steps: Vec<CycleStep>) -> Anomaly {
     Anomaly { class, name: class.name(), summary: summary.to_owned(), steps, circle: false }
 }
 
@@ -257,7 +260,7 @@ impl Range {
 
 impl Operation {
     /// The steps that were taken, as far as the answer shows.
-    fn done(&self) -> &[Step] {
+    fn done(&self) -> &[RequestOp] {
         let failure = self.answer.as_ref().is_some_and(|answer| answer.failure);
         match &self.request {
             Request::Transaction { otherwise, .. } if failure => otherwise,
@@ -267,7 +270,7 @@ impl Operation {
     }
 
     /// The steps of both branches.
-    fn steps(&self) -> impl Iterator<Item = &Step> {
+    fn steps(&self) -> impl Iterator<Item = &RequestOp> {
         let (then, otherwise) = match &self.request {
             Request::Transaction { then, otherwise, .. } => (then.as_slice(), otherwise.as_slice()),
             Request::LeaseGrant | Request::LeaseGrantOf { .. } | Request::LeaseRevoke { .. } => {
@@ -280,15 +283,15 @@ impl Operation {
     /// Keys that it sets or deletes if it happens.
     fn keys(&self) -> impl Iterator<Item = &str> {
         self.steps().filter_map(|step| match step {
-            Step::Put { key, .. } | Step::Delete { key } => Some(key.as_str()),
-            Step::Range(_) => None,
+            RequestOp::Put { key, .. } | RequestOp::Delete { key } => Some(key.as_str()),
+            RequestOp::Range(_) => None,
         })
     }
 
     /// Whether its answer shows that it made a revision.
     fn writes(&self) -> bool {
         let found = self.answer.iter().flat_map(|answer| &answer.found);
-        self.done().iter().any(|step| matches!(step, Step::Put { .. }))
+        self.done().iter().any(|step| matches!(step, RequestOp::Put { .. }))
             || found.into_iter().any(|f| f.deleted > 0)
     }
 

@@ -1,6 +1,6 @@
 //! Formats the operations of a store as text.
 
-use super::{Comparison, Entry, Found, Operation, Request, Step};
+use super::{Comparison, Entry, Found, Operation, Request, RequestOp};
 use crate::linear::{Described, Ending};
 
 impl Operation {
@@ -45,13 +45,13 @@ impl Comparison {
     }
 }
 
-impl Step {
+impl RequestOp {
     fn words(&self, found: Option<&Found>) -> String {
         match self {
-            Step::Put { key, value, lease: 0 } => format!("put {key} = {value}"),
-            Step::Put { key, value, lease } => format!("put {key} = {value} with lease {lease}"),
-            Step::Delete { key } => format!("delete {key}"),
-            Step::Range(range) => {
+            RequestOp::Put { key, value, lease: 0 } => format!("put {key} = {value}"),
+            RequestOp::Put { key, value, lease } => format!("put {key} = {value} with lease {lease}"),
+            RequestOp::Delete { key } => format!("delete {key}"),
+            RequestOp::Range(range) => {
                 let keys = if range.end.is_empty() {
                     range.start.clone()
                 } else {

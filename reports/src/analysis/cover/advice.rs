@@ -2,7 +2,7 @@
 
 use super::objectives::{longest_outage, outage_in_words};
 use super::{listed, seconds};
-use crate::result::cover::{Advice, ChangedLine, Figures, Step};
+use crate::result::cover::{Advice, AdvisedChange, ChangedLine, Figures};
 use crate::result::{ScenarioResult, Verdict};
 use crate::table::{Table, wrap};
 use crate::text::{NOT_MEASURED, Style, plural, printable};
@@ -70,10 +70,15 @@ fn met(scenarios: &[Figures]) -> usize {
     scenarios.iter().filter(|s| s.met).count()
 }
 
-impl Step {
+impl AdvisedChange {
     /// A change with its cost and the figures that were measured with it.
-    pub fn new(change: &str, cost: &str, scenarios: Vec<Figures>) -> Step {
-        Step { change: change.to_owned(), cost: cost.to_owned(), scenarios, ..Step::default() }
+    pub fn new(change: &str, cost: &str, scenarios: Vec<Figures>) -> AdvisedChange {
+        AdvisedChange {
+            change: change.to_owned(),
+            cost: cost.to_owned(),
+            scenarios,
+            ..AdvisedChange::default()
+        }
     }
 
     /// The steps for a deployment that already runs, with their label and their source. Every output shows them with the change.
@@ -280,8 +285,8 @@ pub(crate) fn paragraph(label: &str, text: &str, width: usize) -> String {
 }
 
 /// Numbers the changes for a terminal.
-pub(crate) fn steps(all: &[Step], width: usize) -> String {
-    let step = |(step, number): (&Step, u32)| {
+pub(crate) fn steps(all: &[AdvisedChange], width: usize) -> String {
+    let step = |(step, number): (&AdvisedChange, u32)| {
         let lines: String = step.diff().iter().map(|line| paragraph("", line, width)).collect();
         let change = paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost), width);
         let rollout = step.rollout_in_words().map(|text| paragraph("", &text, width)).unwrap_or_default();
@@ -330,8 +335,8 @@ mod tests {
         let advice = Advice {
             today: vec![Figures { lost_everything: true, ..figures(false, 6.0, 22.0).remove(0) }],
             steps: vec![
-                Step::new("A.", "", figures(true, 6.0, 2.0)),
-                Step::new("B.", "", figures(false, 12.0, 0.0)),
+                AdvisedChange::new("A.", "", figures(true, 6.0, 2.0)),
+                AdvisedChange::new("B.", "", figures(false, 12.0, 0.0)),
             ],
             ..Advice::default()
         };

@@ -4,7 +4,7 @@ use super::advice::helps;
 use super::objectives::{Measured, Row};
 use crate::analysis::account::{Account, Explanation};
 use crate::result::Campaign;
-use crate::result::cover::Step;
+use crate::result::cover::AdvisedChange;
 use crate::text::{capitalised, plural};
 use std::slice;
 
@@ -23,7 +23,7 @@ pub(crate) struct Finding<'a> {
     worse: Option<Row<'a>>,
     pub cause: Explanation<'a>,
     /// The changes that no earlier finding has, with their numbers.
-    pub changes: Vec<(usize, &'a Step)>,
+    pub changes: Vec<(usize, &'a AdvisedChange)>,
     /// The numbers of its other changes.
     earlier_changes: Vec<usize>,
 }
@@ -36,11 +36,11 @@ pub(crate) struct Findings<'a> {
     /// A sentence about those that do not fit.
     pub more: Option<String>,
     /// The changes that belong to none of them.
-    pub other_changes: Vec<(usize, &'a Step)>,
+    pub other_changes: Vec<(usize, &'a AdvisedChange)>,
 }
 
 /// Returns the changes in the order of their numbers, each with the scenarios that it helps.
-fn changes(campaign: &Campaign) -> Vec<(&Step, Vec<&String>)> {
+fn changes(campaign: &Campaign) -> Vec<(&AdvisedChange, Vec<&String>)> {
     let Some(advice) = &campaign.cover.advice else {
         return campaign.cover.candidates.iter().map(|step| (step, step.fits.iter().collect())).collect();
     };

@@ -8,7 +8,7 @@ use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::findings::{Finding, Findings};
 use crate::analysis::cover::sentences::{self, no_advice};
 use crate::formats::svg::swimlanes;
-use crate::result::cover::Step;
+use crate::result::cover::AdvisedChange;
 use crate::result::{Campaign, ScenarioSummary};
 use maud::{Markup, html};
 
@@ -66,7 +66,7 @@ fn timeline(campaign: &Campaign, one: &Finding<'_>) -> Markup {
     html! { div.timeline { (figure("wide", &svg, "")) (legend(&svg)) } }
 }
 
-fn change(number: Option<usize>, step: &Step) -> Markup {
+fn change(number: Option<usize>, step: &AdvisedChange) -> Markup {
     let class = |line: &str| match line.chars().next() {
         Some('-') => "bad",
         Some('+') => "good",

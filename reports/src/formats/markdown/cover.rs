@@ -11,7 +11,7 @@ use crate::analysis::cover::sentences::{
 use crate::analysis::cover::subject::{introduction, title};
 use crate::analysis::headline::{Mood, answers};
 use crate::result::Campaign;
-use crate::result::cover::Step;
+use crate::result::cover::AdvisedChange;
 
 pub(super) fn cover(campaign: &Campaign) -> String {
     let [verdict, ..] = answers(campaign);
@@ -114,7 +114,7 @@ fn finding((one, number): (&Finding<'_>, usize)) -> String {
 }
 
 /// No line of a diff begins with a backtick, so none can end its block.
-fn change(number: Option<usize>, step: &Step) -> String {
+fn change(number: Option<usize>, step: &AdvisedChange) -> String {
     let diff =
         String::from_iter(step.diff().iter().map(|line| format!("{}\n", crate::text::printable(line))));
     format!(

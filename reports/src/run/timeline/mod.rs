@@ -9,7 +9,7 @@ use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::measure::{Measurement, Step};
+use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
     Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Note, Operation, Outcome, Purpose, Records,
@@ -484,7 +484,7 @@ impl TimelineBuilder<'_> {
     /// The first split vote is a cause, unless no candidate could have won. Further ones only repeat it.
     fn split_votes(&mut self, measured: Option<&Measurement>) {
         let hindrance = measured.and_then(|m| m.failover.hindrance);
-        if hindrance.is_some_and(|hindrance| hindrance.at == Step::Majority) {
+        if hindrance.is_some_and(|hindrance| hindrance.at == FailoverRequirement::Majority) {
             return;
         }
         for (nth, split) in votes::split_votes(self.records).into_iter().enumerate() {

@@ -1,7 +1,7 @@
 //! Computes the correct response to a request in the replayed state, and compares it with the recorded
 //! response.
 
-use super::super::{Answer, Comparison, Found, Range, Request, Step};
+use super::super::{Answer, Comparison, Found, Range, Request, RequestOp};
 use super::{Change, Changes, Mismatch, Replay, Seen, StoredValue};
 
 impl<'a> Replay<'a> {
@@ -26,7 +26,7 @@ impl<'a> Replay<'a> {
             let found = answer.and_then(|answer| answer.found.get(n));
             let wrong = |key: &'a str, what: String| Mismatch { operation: i, key, at: before, what };
             match step {
-                Step::Put { key, value, lease } => {
+                RequestOp::Put { key, value, lease } => {
                     if let Some(what) = self.leases.refusal(*lease, revision) {
                         return Err(wrong(key, what));
                     }
@@ -40,7 +40,7 @@ impl<'a> Replay<'a> {
                         Change::Put(StoredValue { value, revision, version, lease: Some(*lease) }),
                     ));
                 }
-                Step::Delete { key } => match (self.look(key, before, &changes), found) {
+                RequestOp::Delete { key } => match (self.look(key, before, &changes), found) {
                     (Seen::There(_), Some(Found { deleted: 0, .. })) => {
                         return Err(wrong(key, format!("`{key}` is there at revision {before}")));
                     }
@@ -52,7 +52,7 @@ impl<'a> Replay<'a> {
                     }
                     (Seen::Absent | Seen::Unsure(_), _) => {}
                 },
-                Step::Range(range) => {
+                RequestOp::Range(range) => {
                     if let Some((key, at, what)) = found.and_then(|f| self.range(range, f, before, &changes))
                     {
                         return Err(Mismatch { operation: i, key, at, what });

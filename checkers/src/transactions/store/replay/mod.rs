@@ -4,7 +4,7 @@ mod answers;
 
 use super::leases::Leases;
 use super::revisions::Revisions;
-use super::{Found, Operation, Range, Request, Step, Store, anomaly};
+use super::{Found, Operation, Range, Request, RequestOp, Store, anomaly};
 use crate::transactions::report::{Anomaly, Class};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -400,8 +400,8 @@ fn open_keys<'a>(store: &'a Store, revisions: &Revisions<'_>) -> BTreeSet<&'a st
         let operation = &store.operations[i];
         open.extend(operation.keys());
         if let Request::LeaseRevoke { lease: ended } = operation.request {
-            let attached = |step: &'a Step| match step {
-                Step::Put { key, lease, .. } if *lease == ended => Some(key.as_str()),
+            let attached = |step: &'a RequestOp| match step {
+                RequestOp::Put { key, lease, .. } if *lease == ended => Some(key.as_str()),
                 _ => None,
             };
             open.extend(store.operations.iter().flat_map(Operation::steps).filter_map(attached));
@@ -421,8 +421,8 @@ impl Operation {
     fn ranges(&self) -> impl Iterator<Item = (&Operation, &Range, &Found)> {
         let found = self.answer.iter().flat_map(|answer| &answer.found);
         self.done().iter().zip(found).filter_map(move |(step, found)| match step {
-            Step::Range(range) => Some((self, range, found)),
-            Step::Put { .. } | Step::Delete { .. } => None,
+            RequestOp::Range(range) => Some((self, range, found)),
+            RequestOp::Put { .. } | RequestOp::Delete { .. } => None,
         })
     }
 }
