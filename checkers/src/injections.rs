@@ -110,7 +110,7 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
     faults.compact_sort_by_key(|(_, fault)| fault.began);
     let mut marks = marks.into_iter().peekable();
     let mut moment = InjectionStage::Calm;
-    let mut strikes = Vec::with_capacity(faults.len());
+    let mut injected = Vec::with_capacity(faults.len());
     // When the last of the faults before had ended.
     let mut ended = SimTime::default();
     for (at, fault) in faults {
@@ -124,12 +124,12 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
         let lasts = if fault.fault_kind() == FaultKind::Command { fault.began.at } else { SimTime(u64::MAX) };
         ended = ended.max(fault.healed.map_or(lasts, |healed| healed.at));
         let why = records.journal.without_effect.get(&at).cloned();
-        strikes.push(InjectedFault { kind: fault.kind.clone(), moment, inert: fault.effects == 0, why });
+        injected.push(InjectedFault { kind: fault.kind.clone(), moment, inert: fault.effects == 0, why });
         if matches!(moment, InjectionStage::Calm | InjectionStage::After) {
             moment = InjectionStage::Detect;
         }
     }
-    strikes
+    injected
 }
 
 // These aliases keep the names of earlier releases working.
@@ -175,7 +175,7 @@ mod tests {
                 fact,
             });
         }
-        strikes(&records).into_iter().map(|strike| strike.moment).collect()
+        strikes(&records).into_iter().map(|fault| fault.moment).collect()
     }
 
     #[test]
@@ -232,7 +232,7 @@ mod tests {
             records.journal.faults.push(fault);
         }
         records.journal.without_effect.insert(0, "it was over too early".into());
-        let told: Vec<_> = strikes(&records).into_iter().map(|strike| (strike.inert, strike.why)).collect();
+        let told: Vec<_> = strikes(&records).into_iter().map(|fault| (fault.inert, fault.why)).collect();
         assert_eq!(told, [(true, Some("it was over too early".into())), (false, None)]);
     }
 

@@ -176,8 +176,8 @@ impl<'a> Judge<'a> {
     /// The client now knows what it saw, and what the writers of that knew.
     fn learn(&mut self, client: usize, key: u32, shown: &Set) {
         let before = self.seen.get(&(client, key));
-        let news = shown.iter().filter(|value| before.is_none_or(|before| !before.contains(*value)));
-        for write in news.filter_map(|value| self.writes.get(value)) {
+        let newly_shown = shown.iter().filter(|value| before.is_none_or(|before| !before.contains(*value)));
+        for write in newly_shown.filter_map(|value| self.writes.get(value)) {
             for (known, more) in self.known[client].iter_mut().zip(&write.knew) {
                 *known = (*known).max(*more);
             }
@@ -243,14 +243,14 @@ mod tests {
 
     #[test]
     fn reads_that_show_all_in_any_order_break_nothing() {
-        let story = Story::new().append(0, 0, 1).append(1, 0, 2).read(0, 0, &[2, 1]).read(1, 0, &[1, 2]);
-        assert_eq!(story.found(), (0, 0, 0));
+        let builder = Story::new().append(0, 0, 1).append(1, 0, 2).read(0, 0, &[2, 1]).read(1, 0, &[1, 2]);
+        assert_eq!(builder.found(), (0, 0, 0));
     }
 
     #[test]
     fn a_client_that_misses_its_own_append() {
-        let story = Story::new().append(0, 0, 1).read(0, 0, &[]);
-        assert_eq!(story.found(), (1, 0, 1));
+        let builder = Story::new().append(0, 0, 1).read(0, 0, &[]);
+        assert_eq!(builder.found(), (1, 0, 1));
     }
 
     #[test]
@@ -260,25 +260,25 @@ mod tests {
 
     #[test]
     fn a_client_that_sees_less_than_before() {
-        let story = Story::new().append(0, 0, 1).read(1, 0, &[1]).read(1, 0, &[]);
-        assert_eq!(story.found(), (0, 1, 1));
+        let builder = Story::new().append(0, 0, 1).read(1, 0, &[1]).read(1, 0, &[]);
+        assert_eq!(builder.found(), (0, 1, 1));
     }
 
     #[test]
     fn the_effect_without_its_cause_over_two_keys() {
         // Client 1 saw 1 on key 0 and then wrote 2 on key 1; client 2 sees 2 and not 1.
-        let story =
+        let builder =
             Story::new().append(0, 0, 1).read(1, 0, &[1]).append(1, 1, 2).read(2, 1, &[2]).read(2, 0, &[]);
-        assert_eq!(story.found(), (0, 0, 1));
+        assert_eq!(builder.found(), (0, 0, 1));
     }
 
     #[test]
     fn a_write_of_unknown_outcome_is_owed_to_nobody() {
-        let story = Story::new()
+        let builder = Story::new()
             .tell(0, 0, Action::Append(1), Outcome::Info(Failure::Timeout))
             .read(0, 0, &[])
             .append(0, 0, 2)
             .read(1, 0, &[2]);
-        assert_eq!(story.found(), (0, 0, 0));
+        assert_eq!(builder.found(), (0, 0, 0));
     }
 }

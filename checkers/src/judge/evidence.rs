@@ -137,11 +137,11 @@ fn kept_data(records: &Records, seen: &Witnessed) -> Option<String> {
     let destroys = |fault: &&FaultRecord| {
         matches!(fault.fault_kind(), FaultKind::Crash | FaultKind::Restore) || fault.planned
     };
-    let struck = Vec::from_iter(records.journal.faults.iter().filter(destroys).flat_map(|it| &it.targets));
-    if struck.is_empty() {
+    let targets = Vec::from_iter(records.journal.faults.iter().filter(destroys).flat_map(|it| &it.targets));
+    if targets.is_empty() {
         return Some("no fault destroyed a volume".to_owned());
     }
-    let (at, path) = seen.kept_data.iter().find(|(at, _)| struck.contains(&at))?;
+    let (at, path) = seen.kept_data.iter().find(|(at, _)| targets.contains(&at))?;
     Some(format!(
         "the data of {} survived in {path}, which it shares with another container or with its host. Give the data a named volume or a claim of its own",
         node(records, *at).name

@@ -178,9 +178,9 @@ fn of_period(
     let failures = check.attempts.iter().filter(|it| period.contains(&it.began) && it.error.is_some());
     let late_failures = failures.clone().filter(|it| it.began >= possible);
     let is_data = |node: &NodeIndex| records.topology.nodes[usize::from(node.0)].class == NodeClass::Data;
-    let strikes_data =
+    let hits_data =
         records.journal.faults.iter().any(|it| it.began.at == period.start && it.targets.iter().any(is_data));
-    let missed = database.filter(|it| strikes_data && has_missed(check, period, it.at)).map(|_| {
+    let missed = database.filter(|it| hits_data && has_missed(check, period, it.at)).map(|_| {
         format!(
             "the check of {} kept passing while the database took no writes. Give it a check that writes",
             check.service

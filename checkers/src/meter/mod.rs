@@ -13,7 +13,7 @@
 //! | `consequences` | Which fault was still unfolding when an outage began? |
 //! | `phases` | How long did each phase of a recovery take? |
 //! | `redundancy` | When was every replica in sync again? |
-//! | `whole` | Did the deployment get its redundancy back? |
+//! | `full_recovery` | Did the deployment get its redundancy back? |
 //! | `rpo` | Which acknowledged writes are missing at the end, and why? |
 //! | `split_brain` | Were there two primaries, and did that do harm? |
 //! | `addresses` | When did two machines hold the same address? |
@@ -38,6 +38,7 @@ mod availability;
 mod consequences;
 mod data;
 mod failover;
+mod full_recovery;
 pub(crate) mod index;
 pub(crate) mod load;
 mod restore;
@@ -45,7 +46,6 @@ mod rule;
 mod sentinels;
 pub mod twin;
 pub(crate) mod unfinished;
-mod whole;
 
 #[cfg(test)]
 mod tests;
@@ -162,7 +162,7 @@ pub(crate) fn measure_with_survivors(
     let (under_way, given_up) = unfinished::find(&run, &rto);
     let rpo = rpo::measure(&run, &headline);
     let clients = clients::measure(&run, &probes, &rpo);
-    let missing = whole::missing_data_node(records).map(|name| format!("{name} is not running"));
+    let missing = full_recovery::missing_data_node(records).map(|name| format!("{name} is not running"));
     let disagreement = run.finals.disagreement(&run).or(missing.clone());
     let measured = Measurement {
         missing_evidence: Vec::new(),
@@ -190,7 +190,7 @@ pub(crate) fn measure_with_survivors(
             .finals
             .converged(&run)
             .map(|same| same && missing.is_none() && probes.serving_at_end()),
-        whole: whole::measure(&run, disagreement.as_ref()),
+        whole: full_recovery::measure(&run, disagreement.as_ref()),
         disagreement,
         stuck: probes.stuck(run.last_heal()),
         never_served: never_served(&run),

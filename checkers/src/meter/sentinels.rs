@@ -54,12 +54,15 @@ mod tests {
     use super::*;
 
     fn count(views: &[(NodeIndex, [f64; 2])], last: Option<Life>) -> Option<f64> {
-        let mut story = RunBuilder::new(30_000);
+        let mut builder = RunBuilder::new(30_000);
         for (at, (node, view)) in (1..).zip(views) {
-            FOLLOWED_PRIMARY.iter().zip(view).for_each(|(name, value)| story.gauge(at, *node, name, *value));
+            FOLLOWED_PRIMARY
+                .iter()
+                .zip(view)
+                .for_each(|(name, value)| builder.gauge(at, *node, name, *value));
         }
-        last.into_iter().for_each(|life| story.life(100, C, life));
-        story.measure().extra.get("sentinels.primaries").copied()
+        last.into_iter().for_each(|life| builder.life(100, C, life));
+        builder.measure().extra.get("sentinels.primaries").copied()
     }
 
     #[test]

@@ -67,15 +67,15 @@ pub fn assert_no_improvement(records: &Records, terms: &Terms, period: Range<Sim
             let is_no_better = |before: Option<(u64, bool)>, after: Option<(u64, bool)>| {
                 before.map(|it| it.0) <= after.map(|it| it.0) && before.map(|it| it.1) <= after.map(|it| it.1)
             };
-            let story = format!("harm in {period:?} turned {before:?} into {after:?}");
-            assert!(is_no_better(before.outage, after.outage), "{story}");
-            assert!(is_no_better(before.loss, after.loss), "{story}");
-            assert!(before.elapsed <= after.elapsed && before.lost_writes <= after.lost_writes, "{story}");
+            let change = format!("harm in {period:?} turned {before:?} into {after:?}");
+            assert!(is_no_better(before.outage, after.outage), "{change}");
+            assert!(is_no_better(before.loss, after.loss), "{change}");
+            assert!(before.elapsed <= after.elapsed && before.lost_writes <= after.lost_writes, "{change}");
             assert!(
                 meets_split_brain || before.split_brain_lost_writes <= after.split_brain_lost_writes,
-                "{story}"
+                "{change}"
             );
-            assert!(after.lost_writes <= Some(0) || after.is_linearizable != Some(true), "{story}");
+            assert!(after.lost_writes <= Some(0) || after.is_linearizable != Some(true), "{change}");
             after
         });
     [of_outage.outage > before.outage, of_loss.loss > before.loss]

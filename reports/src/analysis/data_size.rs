@@ -60,7 +60,7 @@ pub(crate) fn mark_of_recovery(s: &ScenarioSummary) -> &'static str {
     if s.data.as_ref().is_some_and(|it| it.recovery_grows) { GROWS } else { "" }
 }
 
-pub(crate) fn mark_of_wholeness(s: &ScenarioSummary) -> String {
+pub(crate) fn mark_of_full_recovery(s: &ScenarioSummary) -> String {
     match s.data.as_deref() {
         Some(TestedData { calculated_copy_ms: Some(time), .. }) => {
             format!(", plus {} for a full copy (calculated)", ms(*time))

@@ -49,8 +49,8 @@ pub fn mood(verdict: Verdict) -> Mood {
 impl ScenarioSummary {
     /// Whether clients were served at the end of every run, although the deployment was not always whole.
     pub(crate) fn only_lacks_redundancy(&self) -> bool {
-        let is_flawed = self.whole.as_ref().is_some_and(|whole| whole.runs_not_whole > 0);
-        self.verdict == Verdict::Stuck && self.stuck == 0 && is_flawed && !self.only_lacks_application()
+        let is_unhealthy = self.whole.as_ref().is_some_and(|whole| whole.runs_not_whole > 0);
+        self.verdict == Verdict::Stuck && self.stuck == 0 && is_unhealthy && !self.only_lacks_application()
     }
 
     /// Whether the database was back at the end of every run, and the user's application was not.

@@ -54,7 +54,7 @@ impl Human {
                 .longest_call_ms
                 .as_ref()
                 .map(|call| format!("longest call {}", clients::largest(call)));
-            let whole = crate::analysis::whole::again(s).map(|when| format!("whole again: {when}"));
+            let whole = crate::analysis::full_recovery::when(s).map(|when| format!("whole again: {when}"));
             let application = s.application.as_ref().map(crate::analysis::application::returns);
             let figures = s
                 .expected_damage()
@@ -219,7 +219,7 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
             out.push(format!("at the end of seed {seed}, {what}"));
         }
         if e.verdict == Judgement::Broken && e.expect.trim() == "whole" {
-            out.extend(crate::analysis::whole::flaws(s));
+            out.extend(crate::analysis::full_recovery::problems(s));
         }
     }
     if let Some(first) = s.backup.as_ref().and_then(|backup| backup.first_broken.as_ref()) {

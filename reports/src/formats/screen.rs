@@ -236,11 +236,11 @@ impl Screen {
         let cover = &campaign.cover;
         let is_about_application = account.summaries().any(|s| s.application.is_some());
         let is_open = |s: &ScenarioSummary| s.verdict != Verdict::Ok && !s.is_accepted();
-        let cures_drill = |step: &AdvisedChange| {
+        let fixes_drill = |step: &AdvisedChange| {
             cover.are_drills && account.summaries().any(|s| is_open(s) && step.fits.contains(&s.name))
         };
         let is_useful =
-            |step: &AdvisedChange| !step.lines.is_empty() || is_about_application || cures_drill(step);
+            |step: &AdvisedChange| !step.lines.is_empty() || is_about_application || fixes_drill(step);
         if cover.advice.is_none() && cover.candidates.iter().any(is_useful) {
             write!(
                 out,
@@ -401,7 +401,7 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
         table.row(["split-brain", &printable(&shared)]);
     }
     table.row(["consistency", &s.consistency()]);
-    if let Some(when) = crate::analysis::whole::again(s) {
+    if let Some(when) = crate::analysis::full_recovery::when(s) {
         table.row(["whole again", &when]);
     }
     if let Some(backup) = &s.backup {

@@ -126,9 +126,9 @@ mod tests {
     }
 
     /// Records a write that succeeded.
-    fn write(story: &mut RunBuilder, client: NodeIndex, asked: u64, answered: u64) {
-        let completed = Some(story.instant(answered));
-        let operation = story.append(Purpose::Workload, "load", asked);
+    fn write(builder: &mut RunBuilder, client: NodeIndex, asked: u64, answered: u64) {
+        let completed = Some(builder.instant(answered));
+        let operation = builder.append(Purpose::Workload, "load", asked);
         operation.client = client;
         operation.completed = completed;
         operation.outcome = Outcome::Ok(Returned::Done);
@@ -137,21 +137,21 @@ mod tests {
     /// Measures a run in which the primary dies at 10 s and probes succeed again at 12 s. One client hangs
     /// until 40 s and the other until `second`. The client `cut` is cut off for a while in between.
     fn hang(second: u64, cut: Option<NodeIndex>) -> Clients {
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.promote(11_900, B);
-        story.bad_probes(10_000, 12_000, 100);
-        story.good_probes(12_000, 50_000, 100, B);
-        let other = story.node("client-2", NodeClass::Client, None);
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.promote(11_900, B);
+        builder.bad_probes(10_000, 12_000, 100);
+        builder.good_probes(12_000, 50_000, 100, B);
+        let other = builder.node("client-2", NodeClass::Client, None);
         for (client, until) in [(CLIENT, 40_000), (other, second)] {
-            write(&mut story, client, 9_000, 9_005);
-            write(&mut story, client, 10_100, until);
-            write(&mut story, client, 45_000, 45_005);
+            write(&mut builder, client, 9_000, 9_005);
+            write(&mut builder, client, 10_100, until);
+            write(&mut builder, client, 45_000, 45_005);
         }
-        cut.into_iter().for_each(|client| story.cut_client(client, 13_000, 14_000));
-        story.survives_all_but(&[B, C], &[]);
-        let m = story.measure();
+        cut.into_iter().for_each(|client| builder.cut_client(client, 13_000, 14_000));
+        builder.survives_all_but(&[B, C], &[]);
+        let m = builder.measure();
         assert_eq!(m.rto.first, exactly(2_001.0), "the service itself is back");
         m.clients
     }

@@ -171,7 +171,7 @@ fn silences(run: &Run, shard: usize, asked: &[Probe]) -> Vec<NoAnswerPeriod> {
         until: found.until,
         open: found.ended_by.is_none(),
         provoked: windows::attribute(run, shard, &answers, found.first).is_some()
-            || struck_in_flight(run, &answers[found.first]),
+            || hit_in_flight(run, &answers[found.first]),
     };
     let found = interruptions::find(&answers, 0, run.options).into_iter();
     // The wait for the very first answer includes the login.
@@ -179,7 +179,7 @@ fn silences(run: &Run, shard: usize, asked: &[Probe]) -> Vec<NoAnswerPeriod> {
 }
 
 /// Whether a fault began while the probe waited for its answer.
-fn struck_in_flight(run: &Run, probe: &Probe) -> bool {
+fn hit_in_flight(run: &Run, probe: &Probe) -> bool {
     run.fault_times().any(|began| (probe.invoked..=probe.completed).contains(&began))
 }
 
@@ -270,13 +270,13 @@ mod tests {
     #[test]
     fn what_a_client_said_in_a_long_silence_is_its_reason() {
         let reported = |said_at: u64, until: u64| {
-            let mut story = RunBuilder::new(60_000);
-            story.good_probes(0, 10_000, 100, A);
-            story.bad_probes(10_000, until, 100);
-            story.good_probes(until, 50_000, 100, A);
-            let probe = story.node("asks", NodeClass::Probe, None);
-            story.observe(said_at, probe, Fact::Note("no name".to_owned()));
-            story.measure().clients_reported
+            let mut builder = RunBuilder::new(60_000);
+            builder.good_probes(0, 10_000, 100, A);
+            builder.bad_probes(10_000, until, 100);
+            builder.good_probes(until, 50_000, 100, A);
+            let probe = builder.node("asks", NodeClass::Probe, None);
+            builder.observe(said_at, probe, Fact::Note("no name".to_owned()));
+            builder.measure().clients_reported
         };
         assert_eq!(reported(10_050, 20_000).as_deref(), Some("no name"));
         assert_eq!((reported(30_000, 20_000), reported(10_050, 11_000)), (None, None));
@@ -285,22 +285,22 @@ mod tests {
     #[test]
     fn the_reason_is_what_a_client_said_of_the_failure_that_lasted() {
         let reported = |changes_at: u64| {
-            let mut story = RunBuilder::new(90_000);
-            story.good_probes(0, 10_000, 100, A);
-            story.bad_probes(10_000, changes_at, 100);
+            let mut builder = RunBuilder::new(90_000);
+            builder.good_probes(0, 10_000, 100, A);
+            builder.bad_probes(10_000, changes_at, 100);
             for ms in (changes_at..70_000).step_by(100) {
-                story.probe(ms, None, A).outcome = Outcome::Fail(crate::record::Failure::NotPrimary);
+                builder.probe(ms, None, A).outcome = Outcome::Fail(crate::record::Failure::NotPrimary);
             }
-            story.good_probes(70_000, 80_000, 100, A);
-            let client = story.node("works", NodeClass::Client, None);
-            story.observe(10_500, client, Fact::Note("over at once".to_owned()));
-            let probe = story.node("asks", NodeClass::Probe, None);
+            builder.good_probes(70_000, 80_000, 100, A);
+            let client = builder.node("works", NodeClass::Client, None);
+            builder.observe(10_500, client, Fact::Note("over at once".to_owned()));
+            let probe = builder.node("asks", NodeClass::Probe, None);
             for (at, text) in
                 [(11_000, "no replica"), (12_000, "by the way"), (changes_at + 500, "old table")]
             {
-                story.observe(at, probe, Fact::Note(text.to_owned()));
+                builder.observe(at, probe, Fact::Note(text.to_owned()));
             }
-            story.measure().clients_reported
+            builder.measure().clients_reported
         };
         assert_eq!(reported(20_000).as_deref(), Some("old table"));
         assert_eq!(reported(60_000).as_deref(), Some("no replica"));
@@ -308,9 +308,9 @@ mod tests {
 
     /// Records a workload operation that is sent at `asked`. At `ended` it succeeds if `answered` is set, and
     /// times out otherwise.
-    fn operation(story: &mut RunBuilder, asked: u64, ended: u64, answered: bool) {
-        let completed = Some(story.instant(ended));
-        let operation = story.append(Purpose::Workload, "load", asked);
+    fn operation(builder: &mut RunBuilder, asked: u64, ended: u64, answered: bool) {
+        let completed = Some(builder.instant(ended));
+        let operation = builder.append(Purpose::Workload, "load", asked);
         operation.completed = completed;
         operation.outcome =
             if answered { Outcome::Ok(Returned::Done) } else { Outcome::Info(Failure::Timeout) };
@@ -318,16 +318,16 @@ mod tests {
 
     #[test]
     fn time_without_an_answer_and_time_of_answers_that_were_lost_are_told_apart() {
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 10_000, 100, A);
-        story.kill(10_000, C);
-        story.bad_probes(10_000, 15_000, 100);
-        let from = story.values_of(0, &[]).len() as u64;
-        story.good_probes(15_000, 26_000, 100, A);
-        let lost: Vec<u64> = story.values_of(0, &[]).split_off(from as usize);
-        story.good_probes(26_000, 50_000, 100, B);
-        story.survives_all_but(&[B], &lost);
-        let m = story.measure();
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 10_000, 100, A);
+        builder.kill(10_000, C);
+        builder.bad_probes(10_000, 15_000, 100);
+        let from = builder.values_of(0, &[]).len() as u64;
+        builder.good_probes(15_000, 26_000, 100, A);
+        let lost: Vec<u64> = builder.values_of(0, &[]).split_off(from as usize);
+        builder.good_probes(26_000, 50_000, 100, B);
+        builder.survives_all_but(&[B], &lost);
+        let m = builder.measure();
         assert_eq!(m.rto.first, exactly(16_001.0), "until a write that survives");
         assert_eq!(m.clients.no_answer, exactly(5_001.0));
         assert_eq!(m.clients.lost_later_ms, Some(10_900.0));
@@ -336,11 +336,11 @@ mod tests {
 
     #[test]
     fn clients_that_nobody_serves_are_seen_without_a_fault() {
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 18_000, 100, A);
-        story.bad_probes(18_000, 50_000, 100);
-        story.survives_all_but(&[A, B, C], &[]);
-        let m = story.measure();
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 18_000, 100, A);
+        builder.bad_probes(18_000, 50_000, 100);
+        builder.survives_all_but(&[A, B, C], &[]);
+        let m = builder.measure();
         let unserved = Some(Span { ms: 32_400.0, censored: true });
         assert_eq!((m.clients.no_answer, m.clients.unprovoked), (unserved, unserved));
         assert_eq!(m.clients.unprovoked_from_ms, Some(18_000.0));
@@ -349,77 +349,77 @@ mod tests {
 
     #[test]
     fn an_outage_that_began_before_the_fault_is_not_the_faults() {
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 18_000, 100, A);
-        story.bad_probes(18_000, 50_000, 100);
-        story.kill(40_000, C);
-        story.survives_all_but(&[A, B], &[]);
-        assert_eq!(story.measure().clients.unprovoked_from_ms, Some(18_000.0));
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 18_000, 100, A);
+        builder.bad_probes(18_000, 50_000, 100);
+        builder.kill(40_000, C);
+        builder.survives_all_but(&[A, B], &[]);
+        assert_eq!(builder.measure().clients.unprovoked_from_ms, Some(18_000.0));
 
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 18_000, 100, A);
-        story.bad_probes(18_000, 25_000, 100);
-        story.good_probes(25_000, 50_000, 100, B);
-        story.kill(18_050, A);
-        story.survives_all_but(&[B, C], &[]);
-        let m = story.measure();
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 18_000, 100, A);
+        builder.bad_probes(18_000, 25_000, 100);
+        builder.good_probes(25_000, 50_000, 100, B);
+        builder.kill(18_050, A);
+        builder.survives_all_but(&[B, C], &[]);
+        let m = builder.measure();
         assert_eq!(m.clients.unprovoked, exactly(0.0), "the first probe was under way when the fault struck");
         assert_eq!(m.clients.no_answer, exactly(7_001.0));
     }
 
     #[test]
     fn service_that_ends_long_after_the_last_fault_healed_is_no_progress() {
-        let mut story = RunBuilder::new(200_000);
-        story.good_probes(0, 120_000, 100, A);
-        story.kill(10_000, C);
-        let healed = Some(story.instant(20_000));
-        story.records.journal.faults[0].healed = healed;
-        story.bad_probes(120_000, 190_000, 100);
-        story.survives_all_but(&[A, B], &[]);
-        let m = story.measure();
+        let mut builder = RunBuilder::new(200_000);
+        builder.good_probes(0, 120_000, 100, A);
+        builder.kill(10_000, C);
+        let healed = Some(builder.instant(20_000));
+        builder.records.journal.faults[0].healed = healed;
+        builder.bad_probes(120_000, 190_000, 100);
+        builder.survives_all_but(&[A, B], &[]);
+        let m = builder.measure();
         assert_eq!((m.rto.first, m.clients.unprovoked_from_ms), (exactly(0.0), Some(120_000.0)));
         assert!(m.stuck);
     }
 
     #[test]
     fn a_client_waits_from_its_first_attempt_to_its_answer() {
-        let mut story = RunBuilder::new(60_000);
-        operation(&mut story, 0, 5, true);
+        let mut builder = RunBuilder::new(60_000);
+        operation(&mut builder, 0, 5, true);
         // Two attempts fail. The client then pauses for 3 s, and its third attempt succeeds.
-        operation(&mut story, 1_000, 2_000, false);
-        operation(&mut story, 2_500, 3_500, false);
-        operation(&mut story, 6_500, 6_600, true);
-        assert_eq!(story.measure().clients.longest_wait, exactly(2_600.0));
+        operation(&mut builder, 1_000, 2_000, false);
+        operation(&mut builder, 2_500, 3_500, false);
+        operation(&mut builder, 6_500, 6_600, true);
+        assert_eq!(builder.measure().clients.longest_wait, exactly(2_600.0));
     }
 
     #[test]
     fn a_client_that_hangs_until_the_end_waited_at_least_that_long() {
-        let mut story = RunBuilder::new(60_000);
-        operation(&mut story, 0, 5, true);
-        story.append(Purpose::Workload, "load", 10_000);
-        let wait = story.measure().clients.longest_wait;
+        let mut builder = RunBuilder::new(60_000);
+        operation(&mut builder, 0, 5, true);
+        builder.append(Purpose::Workload, "load", 10_000);
+        let wait = builder.measure().clients.longest_wait;
         assert_eq!(wait, Some(Span { ms: 50_000.0, censored: true }));
     }
 
     #[test]
     fn time_in_which_a_client_was_cut_off_is_no_waiting() {
-        let mut story = RunBuilder::new(60_000);
-        operation(&mut story, 0, 5, true);
-        operation(&mut story, 10_000, 41_000, true);
-        story.cut_client(CLIENT, 9_000, 40_000);
-        assert_eq!(story.measure().clients.longest_wait, exactly(1_000.0));
+        let mut builder = RunBuilder::new(60_000);
+        operation(&mut builder, 0, 5, true);
+        operation(&mut builder, 10_000, 41_000, true);
+        builder.cut_client(CLIENT, 9_000, 40_000);
+        assert_eq!(builder.measure().clients.longest_wait, exactly(1_000.0));
     }
 
     #[test]
     fn a_single_call_is_measured_apart_from_the_wait_over_several_calls() {
-        let mut story = RunBuilder::new(60_000);
-        operation(&mut story, 0, 5, true);
-        operation(&mut story, 1_000, 5_000, false);
-        operation(&mut story, 5_000, 9_000, false);
-        operation(&mut story, 9_000, 9_100, true);
-        operation(&mut story, 20_000, 41_000, true);
-        story.cut_client(CLIENT, 21_000, 40_000);
-        let clients = story.measure().clients;
+        let mut builder = RunBuilder::new(60_000);
+        operation(&mut builder, 0, 5, true);
+        operation(&mut builder, 1_000, 5_000, false);
+        operation(&mut builder, 5_000, 9_000, false);
+        operation(&mut builder, 9_000, 9_100, true);
+        operation(&mut builder, 20_000, 41_000, true);
+        builder.cut_client(CLIENT, 21_000, 40_000);
+        let clients = builder.measure().clients;
         assert_eq!((clients.longest_call, clients.longest_wait), (exactly(4_000.0), exactly(8_100.0)));
     }
 }

@@ -139,34 +139,34 @@ mod tests {
     /// Builds a run in which the primary of shard 1 rejects writes while shard 0 fails over, and accepts them
     /// again shortly afterwards.
     fn all_shards_stop() -> RunBuilder {
-        let mut story = oracle(DELAYS);
+        let mut builder = oracle(DELAYS);
         let served = 10_000 + 1_250;
-        story.records.topology.shards = 2;
-        let lives = story.node("lives", NodeClass::Data, Some(Shard(1)));
+        builder.records.topology.shards = 2;
+        let lives = builder.node("lives", NodeClass::Data, Some(Shard(1)));
         for (ms, fact) in [
             (0, Fact::Role(Role::Primary)),
             (0, Fact::Writable(true)),
             (10_500, Fact::Writable(false)),
             (served + 50, Fact::Writable(true)),
         ] {
-            let instant = story.instant(ms);
-            story.records.observations.push(Observation { instant, node: lives, shard: Shard(1), fact });
+            let instant = builder.instant(ms);
+            builder.records.observations.push(Observation { instant, node: lives, shard: Shard(1), fact });
         }
-        story.key("other", 1);
+        builder.key("other", 1);
         let mut values = Vec::new();
         for ms in (0..50_000).step_by(50).filter(|ms| !(10_500..served + 50).contains(ms)) {
-            let completed = Some(story.instant(ms + 1));
-            let probe = story.append(Purpose::Probe, "other", ms);
+            let completed = Some(builder.instant(ms + 1));
+            let probe = builder.append(Purpose::Probe, "other", ms);
             probe.completed = completed;
             probe.answered_by = Some(lives);
             probe.outcome = Outcome::Ok(Returned::Done);
             values.extend(probe.action.value());
         }
         for ms in (10_500..served + 50).step_by(50) {
-            story.append(Purpose::Probe, "other", ms);
+            builder.append(Purpose::Probe, "other", ms);
         }
-        story.final_read("other", lives, &values);
-        story
+        builder.final_read("other", lives, &values);
+        builder
     }
 
     #[test]
@@ -180,16 +180,16 @@ mod tests {
 
     #[test]
     fn of_an_outage_that_ended_without_a_failover_only_the_redirect_is_known() {
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 10_000, 50, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 12_050, 50);
-        story.life(12_000, A, Life::Up);
-        story.role(12_000, A, Role::Primary);
-        story.writable(12_000, A, true);
-        story.good_probes(12_050, 50_000, 50, A);
-        story.survives_all_but(&[A, B, C], &[]);
-        let rto = story.measure().rto;
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 10_000, 50, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 12_050, 50);
+        builder.life(12_000, A, Life::Up);
+        builder.role(12_000, A, Role::Primary);
+        builder.writable(12_000, A, true);
+        builder.good_probes(12_050, 50_000, 50, A);
+        builder.survives_all_but(&[A, B, C], &[]);
+        let rto = builder.measure().rto;
         let phases = Phases { redirect: Some(51.0), ..Phases::default() };
         assert_eq!((rto.first.map(|first| first.ms), rto.phases), (Some(2_051.0), phases));
     }

@@ -171,16 +171,16 @@ fn lost_by(run: &Run, bad: &[Probe], suspect: Option<usize>) -> Option<usize> {
     let gone = run.timeline.out_of_office(node, probe.completed)?;
     let unserved = bad.iter().find(|probe| !probe.acked).map_or(gone, |probe| probe.completed);
     let faults = &run.records.journal.faults;
-    let strikes = |fault: usize| faults[fault].targets.contains(&node);
+    let hits = |fault: usize| faults[fault].targets.contains(&node);
     let between = |fault: &usize| {
         let began = faults[*fault].began.at;
         probe.completed < began && began <= gone.min(unserved)
     };
-    let struck = (0..faults.len()).filter(between).find(|fault| strikes(*fault));
+    let hit = (0..faults.len()).filter(between).find(|fault| hits(*fault));
     match suspect {
-        Some(suspect) if strikes(suspect) => None,
-        Some(_) => struck,
-        None => struck.or_else(|| (0..faults.len()).find(between)),
+        Some(suspect) if hits(suspect) => None,
+        Some(_) => hit,
+        None => hit.or_else(|| (0..faults.len()).find(between)),
     }
 }
 

@@ -127,23 +127,23 @@ mod tests {
     use crate::record::{AddressEvent, Life, NodeClass, NodeIndex};
 
     /// Records that the machine of a node gains or loses the address that ends with `last`.
-    fn address(story: &mut RunBuilder, ms: u64, node: NodeIndex, last: u8, is_held: bool) {
-        let event = AddressEvent::new(story.instant(ms), node, [10, 1, 0, last].into(), is_held);
-        story.records.journal.addresses.push(event);
+    fn address(builder: &mut RunBuilder, ms: u64, node: NodeIndex, last: u8, is_held: bool) {
+        let event = AddressEvent::new(builder.instant(ms), node, [10, 1, 0, last].into(), is_held);
+        builder.records.journal.addresses.push(event);
     }
 
     /// Measures a minute in which `a` has the address from the start, and `b` adds it at 20 s.
     fn taken_over(happens: impl Fn(&mut RunBuilder)) -> SplitBrain {
-        let mut story = RunBuilder::new(60_000);
-        address(&mut story, 0, A, 100, true);
-        happens(&mut story);
-        address(&mut story, 20_000, B, 100, true);
-        story.measure().split_brain
+        let mut builder = RunBuilder::new(60_000);
+        address(&mut builder, 0, A, 100, true);
+        happens(&mut builder);
+        address(&mut builder, 20_000, B, 100, true);
+        builder.measure().split_brain
     }
 
     #[test]
     fn two_holders_are_split_brain_until_one_lets_go() {
-        let split = taken_over(|story| address(story, 27_000, A, 100, false));
+        let split = taken_over(|builder| address(builder, 27_000, A, 100, false));
         assert_eq!((split.grade, split.ms, split.is_harmless()), (2, 7_000.0, false));
         assert_eq!((split.intervals[0].from_ms, split.intervals[0].until_ms), (20_000.0, 27_000.0));
         let shared = split.shared_address.unwrap();
@@ -153,48 +153,48 @@ mod tests {
 
     #[test]
     fn an_address_outlives_its_process_but_not_the_power_of_its_machine() {
-        assert_eq!(taken_over(|story| story.kill(10_000, A)).ms, 40_000.0);
-        assert_eq!(taken_over(|story| story.life(10_000, A, Life::HostLost)), SplitBrain::default());
-        assert_eq!(taken_over(|story| _ = story.fault(10_000, "host_crash", A)), SplitBrain::default());
+        assert_eq!(taken_over(|builder| builder.kill(10_000, A)).ms, 40_000.0);
+        assert_eq!(taken_over(|builder| builder.life(10_000, A, Life::HostLost)), SplitBrain::default());
+        assert_eq!(taken_over(|builder| _ = builder.fault(10_000, "host_crash", A)), SplitBrain::default());
     }
 
     #[test]
     fn a_suspended_machine_counts_again_when_it_resumes() {
-        let split = taken_over(|story| {
-            let healed = Some(story.instant(50_000));
-            story.fault(10_000, "suspend", A).healed = healed;
+        let split = taken_over(|builder| {
+            let healed = Some(builder.instant(50_000));
+            builder.fault(10_000, "suspend", A).healed = healed;
         });
         assert_eq!(split.ms, 10_000.0);
     }
 
     #[test]
     fn processes_of_one_machine_are_one_holder() {
-        let split = taken_over(|story| {
-            let neighbour = story.node("neighbour", NodeClass::Service, None);
-            story.records.topology.nodes[usize::from(neighbour.0)].host = "host-a".to_owned();
-            address(story, 1_000, neighbour, 100, true);
-            address(story, 19_000, neighbour, 100, false);
+        let split = taken_over(|builder| {
+            let neighbour = builder.node("neighbour", NodeClass::Service, None);
+            builder.records.topology.nodes[usize::from(neighbour.0)].host = "host-a".to_owned();
+            address(builder, 1_000, neighbour, 100, true);
+            address(builder, 19_000, neighbour, 100, false);
         });
         assert_eq!(split, SplitBrain::default());
     }
 
     #[test]
     fn other_addresses_and_conflicts_before_the_run_do_not_count() {
-        let split = taken_over(|story| {
-            address(story, 0, C, 100, true);
-            address(story, 0, A, 100, false);
-            address(story, 5_000, A, 101, true);
-            address(story, 20_000, C, 100, false);
+        let split = taken_over(|builder| {
+            address(builder, 0, C, 100, true);
+            address(builder, 0, A, 100, false);
+            address(builder, 5_000, A, 101, true);
+            address(builder, 20_000, C, 100, false);
         });
         assert_eq!(split, SplitBrain::default());
     }
 
     #[test]
     fn time_with_two_primaries_and_two_holders_counts_once() {
-        let split = taken_over(|story| {
-            story.promote(15_000, B);
-            story.demote(25_000, A);
-            address(story, 27_000, A, 100, false);
+        let split = taken_over(|builder| {
+            builder.promote(15_000, B);
+            builder.demote(25_000, A);
+            address(builder, 27_000, A, 100, false);
         });
         let shared = split.shared_address.unwrap();
         assert_eq!((split.ms, shared.ms, shared.grade_of_primaries), (12_000.0, 7_000.0, 2));

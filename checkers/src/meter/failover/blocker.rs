@@ -263,18 +263,18 @@ mod tests {
     /// Measures a run in which `a` is killed at 10 s and returns at 40 s as the only primary. The voters are
     /// `s1`, `s2` and `s3`. The test adds further events in `happens`.
     fn hindrance(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<FailoverBlocker> {
-        let mut story = RunBuilder::new(60_000);
-        let sentinels = ["s1", "s2", "s3"].map(|name| story.node(name, NodeClass::Arbiter, None));
-        story.good_probes(0, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 40_000, 100);
-        happens(&mut story, sentinels);
-        story.life(40_000, A, Life::Up);
-        story.promote(40_000, A);
-        story.good_probes(40_000, 50_000, 100, A);
-        story.survives_all_but(&[A, B, C], &[]);
+        let mut builder = RunBuilder::new(60_000);
+        let sentinels = ["s1", "s2", "s3"].map(|name| builder.node(name, NodeClass::Arbiter, None));
+        builder.good_probes(0, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 40_000, 100);
+        happens(&mut builder, sentinels);
+        builder.life(40_000, A, Life::Up);
+        builder.promote(40_000, A);
+        builder.good_probes(40_000, 50_000, 100, A);
+        builder.survives_all_but(&[A, B, C], &[]);
         let voters = Some(Voters::Sentinels);
-        story.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
+        builder.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
     }
 
     fn at_step(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<(FailoverRequirement, u32)> {
@@ -284,28 +284,28 @@ mod tests {
     #[test]
     fn the_first_step_that_was_not_taken_is_named() {
         assert_eq!(at_step(|_, _| ()), Some((FailoverRequirement::Suspicion, 0)));
-        let verdict = at_step(|story, _| story.mark(15_000, Mark::Suspected, A));
+        let verdict = at_step(|builder, _| builder.mark(15_000, Mark::Suspected, A));
         assert_eq!(verdict, Some((FailoverRequirement::Verdict, 0)));
-        let election = at_step(|story, _| story.mark(15_000, Mark::Declared, A));
+        let election = at_step(|builder, _| builder.mark(15_000, Mark::Declared, A));
         assert_eq!(election, Some((FailoverRequirement::Election, 0)));
-        let choice = |story: &mut RunBuilder| {
-            story.mark(15_000, Mark::Elected, A);
-            story.mark(15_100, Mark::Aborted, A);
+        let choice = |builder: &mut RunBuilder| {
+            builder.mark(15_000, Mark::Elected, A);
+            builder.mark(15_100, Mark::Aborted, A);
         };
-        assert_eq!(at_step(|story, _| choice(story)), Some((FailoverRequirement::Choice, 0)));
+        assert_eq!(at_step(|builder, _| choice(builder)), Some((FailoverRequirement::Choice, 0)));
         let said = |reason: f64| {
-            at_step(move |story, sentinels| {
-                choice(story);
-                story.gauge(15_100, sentinels[0], "unfit", reason);
+            at_step(move |builder, sentinels| {
+                choice(builder);
+                builder.gauge(15_100, sentinels[0], "unfit", reason);
             })
         };
         assert_eq!(
             [said(3.0), said(5.0)],
             [Some((FailoverRequirement::Priority, 0)), Some((FailoverRequirement::Link, 0))]
         );
-        let tried = at_step(|story, _| {
-            choice(story);
-            story.mark(15_050, Mark::Promoting, B);
+        let tried = at_step(|builder, _| {
+            choice(builder);
+            builder.mark(15_050, Mark::Promoting, B);
         });
         assert_eq!(tried, Some((FailoverRequirement::Promotion, 0)), "a replica had been chosen");
     }
@@ -313,12 +313,12 @@ mod tests {
     #[test]
     fn tilt_is_the_reason_if_nothing_else_keeps_the_sentinels_from_a_verdict() {
         let tilted = |nodes: usize, until: u64, reached: Option<Mark>| {
-            let step = at_step(move |story, sentinels| {
+            let step = at_step(move |builder, sentinels| {
                 for sentinel in &sentinels[..nodes] {
-                    story.gauge(9_000, *sentinel, TILT, 1.0);
-                    story.gauge(until, *sentinel, TILT, 0.0);
+                    builder.gauge(9_000, *sentinel, TILT, 1.0);
+                    builder.gauge(until, *sentinel, TILT, 0.0);
                 }
-                reached.into_iter().for_each(|mark| story.mark(15_000, mark, A));
+                reached.into_iter().for_each(|mark| builder.mark(15_000, mark, A));
             });
             step.map(|(step, _)| step)
         };
@@ -346,20 +346,20 @@ mod tests {
     #[test]
     fn a_leading_coordinator_lacks_time_or_a_replica_and_no_votes() {
         let at = |declared: bool| {
-            let mut story = RunBuilder::new(60_000);
-            story.node("c1", NodeClass::Arbiter, None);
-            story.good_probes(0, 10_000, 100, A);
-            story.kill(10_000, A);
-            story.bad_probes(10_000, 40_000, 100);
+            let mut builder = RunBuilder::new(60_000);
+            builder.node("c1", NodeClass::Arbiter, None);
+            builder.good_probes(0, 10_000, 100, A);
+            builder.kill(10_000, A);
+            builder.bad_probes(10_000, 40_000, 100);
             if declared {
-                story.mark(15_000, Mark::Declared, A);
+                builder.mark(15_000, Mark::Declared, A);
             }
-            story.life(12_000, A, Life::Up);
-            story.promote(39_000, A);
-            story.good_probes(40_000, 50_000, 100, A);
-            story.survives_all_but(&[A, B, C], &[]);
+            builder.life(12_000, A, Life::Up);
+            builder.promote(39_000, A);
+            builder.good_probes(40_000, 50_000, 100, A);
+            builder.survives_all_but(&[A, B, C], &[]);
             let voters = Some(Voters::Coordinators);
-            story.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
+            builder.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
         };
         assert_eq!(
             [at(true), at(false)].map(|found| found.map(|found| found.at)),
@@ -370,10 +370,10 @@ mod tests {
     #[test]
     fn voters_and_replicas_are_missing_if_they_were_down_at_the_end_of_the_outage() {
         let down = |nodes: usize, until: u64| {
-            at_step(move |story, sentinels| {
+            at_step(move |builder, sentinels| {
                 for sentinel in &sentinels[..nodes] {
-                    story.life(10_000, *sentinel, Life::Isolated);
-                    story.life(until, *sentinel, Life::Rejoined);
+                    builder.life(10_000, *sentinel, Life::Isolated);
+                    builder.life(until, *sentinel, Life::Rejoined);
                 }
             })
         };
@@ -385,7 +385,7 @@ mod tests {
             "they were back, and still nothing happened"
         );
         let replicas =
-            at_step(|story, _| [B, C].iter().for_each(|node| story.life(9_000, *node, Life::Killed)));
+            at_step(|builder, _| [B, C].iter().for_each(|node| builder.life(9_000, *node, Life::Killed)));
         assert_eq!(replicas, Some((FailoverRequirement::Replicas, 0)));
     }
 
@@ -393,19 +393,19 @@ mod tests {
     #[test]
     fn a_replica_that_did_not_keep_the_role_was_promoted_in_vain() {
         let incomplete = |takes_over: bool| {
-            let mut story = RunBuilder::new(60_000);
-            story.mark(1_000, Mark::Promoted, A);
-            story.good_probes(2_000, 10_000, 100, A);
-            story.kill(10_000, A);
-            story.bad_probes(10_000, 40_000, 100);
+            let mut builder = RunBuilder::new(60_000);
+            builder.mark(1_000, Mark::Promoted, A);
+            builder.good_probes(2_000, 10_000, 100, A);
+            builder.kill(10_000, A);
+            builder.bad_probes(10_000, 40_000, 100);
             if takes_over {
-                story.role(20_000, B, Role::Primary);
+                builder.role(20_000, B, Role::Primary);
             }
-            story.life(40_000, A, Life::Up);
-            story.mark(40_000, Mark::Promoted, A);
-            story.good_probes(40_000, 50_000, 100, A);
-            story.survives_all_but(&[A, B, C], &[]);
-            let failover = story.measure().failover;
+            builder.life(40_000, A, Life::Up);
+            builder.mark(40_000, Mark::Promoted, A);
+            builder.good_probes(40_000, 50_000, 100, A);
+            builder.survives_all_but(&[A, B, C], &[]);
+            let failover = builder.measure().failover;
             (failover.count, failover.incomplete)
         };
         assert_eq!((incomplete(true), incomplete(false)), ((0, true), (0, false)));
@@ -414,9 +414,9 @@ mod tests {
     #[test]
     fn replicas_that_may_not_stand_are_the_reason_before_any_vote() {
         let barred = |nodes: &'static [NodeIndex]| {
-            at_step(move |story, _| {
-                story.mark(15_000, Mark::Declared, A);
-                nodes.iter().for_each(|node| story.gauge(15_100, *node, "may_stand", 0.0));
+            at_step(move |builder, _| {
+                builder.mark(15_000, Mark::Declared, A);
+                nodes.iter().for_each(|node| builder.gauge(15_100, *node, "may_stand", 0.0));
             })
         };
         assert_eq!(barred(&[B, C]), Some((FailoverRequirement::Candidacy, 0)));
@@ -425,27 +425,27 @@ mod tests {
 
     /// Measures a run in which the primary `a` is up the whole time, but writes fail from 10 s to 40 s.
     fn while_up(voters: Voters, happens: impl Fn(&mut RunBuilder)) -> Option<FailoverRequirement> {
-        let mut story = RunBuilder::new(60_000);
-        story.node("v1", NodeClass::Arbiter, None);
-        story.good_probes(0, 10_000, 100, A);
-        story.fault(10_000, "crash", B);
-        story.bad_probes(10_000, 40_000, 100);
-        happens(&mut story);
-        story.good_probes(40_000, 50_000, 100, A);
-        story.survives_all_but(&[A, B, C], &[]);
+        let mut builder = RunBuilder::new(60_000);
+        builder.node("v1", NodeClass::Arbiter, None);
+        builder.good_probes(0, 10_000, 100, A);
+        builder.fault(10_000, "crash", B);
+        builder.bad_probes(10_000, 40_000, 100);
+        happens(&mut builder);
+        builder.good_probes(40_000, 50_000, 100, A);
+        builder.survives_all_but(&[A, B, C], &[]);
         let options = MeterOptions { voters: Some(voters), ..MeterOptions::default() };
-        story.measure_with(&options).failover.hindrance.map(|hindrance| hindrance.at)
+        builder.measure_with(&options).failover.hindrance.map(|hindrance| hindrance.at)
     }
 
     #[test]
     fn a_primary_that_is_up_waits_for_replicas_and_for_no_successor() {
-        let lose_a_replica = |story: &mut RunBuilder| {
-            story.life(10_000, B, Life::Killed);
-            story.life(39_000, B, Life::Up);
+        let lose_a_replica = |builder: &mut RunBuilder| {
+            builder.life(10_000, B, Life::Killed);
+            builder.life(39_000, B, Life::Up);
         };
-        let refuse = |story: &mut RunBuilder| {
+        let refuse = |builder: &mut RunBuilder| {
             let asked = crate::meter::tests::builder::at(20_000);
-            let refused = story.records.history.operations.iter_mut().find(|o| o.invoked.at >= asked);
+            let refused = builder.records.history.operations.iter_mut().find(|o| o.invoked.at >= asked);
             refused.expect("a probe was sent").outcome = Outcome::Fail(Failure::Unsafe);
         };
         assert_eq!(while_up(Voters::Coordinators, refuse), Some(FailoverRequirement::Confirmation));
@@ -461,6 +461,6 @@ mod tests {
 
     #[test]
     fn a_run_with_a_failover_has_no_hindrance() {
-        assert_eq!(hindrance(|story, _| story.promote(20_000, B)), None);
+        assert_eq!(hindrance(|builder, _| builder.promote(20_000, B)), None);
     }
 }

@@ -40,10 +40,10 @@ mod tests {
 
     /// The reasons of a run in which `a` is killed at 10 s, and writes succeed again on `next` from 40 s on.
     fn reasons(next: crate::record::NodeIndex) -> Vec<String> {
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 40_000, 100);
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 40_000, 100);
         let logged = [
             (5, B, "early"),
             (15, B, "9 behind"),
@@ -53,14 +53,14 @@ mod tests {
             (45, B, "late"),
         ];
         for (seconds, node, text) in logged {
-            story.observe(seconds * 1_000, node, Fact::Note(format!("{FAILOVER_BLOCKED}{text}")));
+            builder.observe(seconds * 1_000, node, Fact::Note(format!("{FAILOVER_BLOCKED}{text}")));
         }
-        story.observe(19_000, B, Fact::Note("another line".to_owned()));
-        story.life(40_000, A, crate::record::Life::Up);
-        story.promote(40_000, next);
-        story.good_probes(40_000, 50_000, 100, next);
-        story.survives_all_but(&[A, B, C], &[]);
-        let reasons = story.measure().failover.logged_reasons;
+        builder.observe(19_000, B, Fact::Note("another line".to_owned()));
+        builder.life(40_000, A, crate::record::Life::Up);
+        builder.promote(40_000, next);
+        builder.good_probes(40_000, 50_000, 100, next);
+        builder.survives_all_but(&[A, B, C], &[]);
+        let reasons = builder.measure().failover.logged_reasons;
         reasons.iter().map(|reason| format!("{}: {}", reason.nodes.join(" "), reason.text)).collect()
     }
 

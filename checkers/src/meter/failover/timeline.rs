@@ -453,15 +453,15 @@ mod tests {
 
     #[test]
     fn the_promotion_of_a_replica_that_started_as_a_primary_is_counted() {
-        let mut story = RunBuilder::new(60_000);
-        story.promote(0, B);
-        story.demote(0, B);
-        story.good_probes(2_000, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 20_000, 100);
-        story.promote(20_000, B);
-        story.good_probes(20_000, 50_000, 100, B);
-        story.survives_all_but(&[B, C], &[]);
-        assert_eq!(story.measure().failover.count, 1);
+        let mut builder = RunBuilder::new(60_000);
+        builder.promote(0, B);
+        builder.demote(0, B);
+        builder.good_probes(2_000, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 20_000, 100);
+        builder.promote(20_000, B);
+        builder.good_probes(20_000, 50_000, 100, B);
+        builder.survives_all_but(&[B, C], &[]);
+        assert_eq!(builder.measure().failover.count, 1);
     }
 }

@@ -28,7 +28,7 @@ pub(crate) fn at(ms: u64) -> SimTime {
 impl RunBuilder {
     /// Starts a run with one shard that lasts `end` milliseconds.
     pub fn new(end: u64) -> Self {
-        let mut story = RunBuilder { records: Records::default(), seq: 0, value: 0 };
+        let mut builder = RunBuilder { records: Records::default(), seq: 0, value: 0 };
         for (name, class) in [
             ("a", NodeClass::Data),
             ("b", NodeClass::Data),
@@ -36,14 +36,14 @@ impl RunBuilder {
             ("client", NodeClass::Client),
             ("probe", NodeClass::Probe),
         ] {
-            story.node(name, class, (class == NodeClass::Data).then_some(Shard(0)));
+            builder.node(name, class, (class == NodeClass::Data).then_some(Shard(0)));
         }
-        story.records.topology.shards = 1;
-        story.records.end = at(end);
-        story.records.healed = at(end);
-        story.role(0, A, Role::Primary);
-        story.writable(0, A, true);
-        story
+        builder.records.topology.shards = 1;
+        builder.records.end = at(end);
+        builder.records.healed = at(end);
+        builder.role(0, A, Role::Primary);
+        builder.writable(0, A, true);
+        builder
     }
 
     pub fn node(&mut self, name: &str, class: NodeClass, shard: Option<Shard>) -> NodeIndex {
@@ -297,24 +297,24 @@ pub(crate) struct Delays {
 /// Builds a run in which `a` is killed at 10 s and `b` takes over with exactly these delays. A probe is sent
 /// every 10 ms, and the first answer from `b` arrives exactly when the last phase ends.
 pub(crate) fn oracle(delays: Delays) -> RunBuilder {
-    let mut story = RunBuilder::new(60_000);
+    let mut builder = RunBuilder::new(60_000);
     let fault = 10_000;
-    story.good_probes(0, fault, 10, A);
-    story.kill(fault, A);
-    story.mark(fault + delays.detect / 2, Mark::Suspected, A);
+    builder.good_probes(0, fault, 10, A);
+    builder.kill(fault, A);
+    builder.mark(fault + delays.detect / 2, Mark::Suspected, A);
     let declared = fault + delays.detect;
     let elected = declared + delays.elect;
     let fenced = elected + delays.fence;
     let writable = fenced + delays.promote;
     let served = writable + delays.redirect;
-    story.mark(declared, Mark::Declared, A);
-    story.mark(elected, Mark::Elected, B);
-    story.mark(fenced, Mark::Fenced, A);
-    story.promote(writable, B);
+    builder.mark(declared, Mark::Declared, A);
+    builder.mark(elected, Mark::Elected, B);
+    builder.mark(fenced, Mark::Fenced, A);
+    builder.promote(writable, B);
     let last_bad = served - 1 - (served - 1) % 10;
-    story.bad_probes(fault, last_bad, 10);
-    story.probe(last_bad, Some(served), B);
-    story.good_probes(last_bad + 10, 50_000, 10, B);
-    story.survives_all_but(&[B, C], &[]);
-    story
+    builder.bad_probes(fault, last_bad, 10);
+    builder.probe(last_bad, Some(served), B);
+    builder.good_probes(last_bad + 10, 50_000, 10, B);
+    builder.survives_all_but(&[B, C], &[]);
+    builder
 }

@@ -5,25 +5,25 @@ use crate::measure::Measurement;
 use crate::record::{Action, Mark, Outcome, Purpose, Value};
 
 /// The values of the probes that were sent since there were `known` of them.
-fn probes_since(story: &mut RunBuilder, known: usize) -> Vec<Value> {
-    let key = story.key("probe", 0).0 as usize;
-    story.values_of(key, &[]).split_off(known)
+fn probes_since(builder: &mut RunBuilder, known: usize) -> Vec<Value> {
+    let key = builder.key("probe", 0).0 as usize;
+    builder.values_of(key, &[]).split_off(known)
 }
 
 /// From 10 s to 40 s, `A` acknowledges three writes of the workload and a probe every so many milliseconds, and loses them all.
 fn two_primaries(every: u64) -> Measurement {
-    let mut story = RunBuilder::new(60_000);
-    story.good_probes(0, 10_000, every, A);
-    story.fault(10_000, "cut", A);
-    story.promote(15_000, B);
-    let known = probes_since(&mut story, 0).len();
-    story.good_probes(10_000, 40_001, every, A);
-    let mut lost = probes_since(&mut story, known);
-    lost.extend([12_000, 20_000, 30_000].map(|ms| story.acked(ms, ms + 1, A)));
-    story.demote(40_100, A);
-    story.acked(41_000, 41_001, B);
-    story.survives_all_but(&[B], &lost);
-    story.measure()
+    let mut builder = RunBuilder::new(60_000);
+    builder.good_probes(0, 10_000, every, A);
+    builder.fault(10_000, "cut", A);
+    builder.promote(15_000, B);
+    let known = probes_since(&mut builder, 0).len();
+    builder.good_probes(10_000, 40_001, every, A);
+    let mut lost = probes_since(&mut builder, known);
+    lost.extend([12_000, 20_000, 30_000].map(|ms| builder.acked(ms, ms + 1, A)));
+    builder.demote(40_100, A);
+    builder.acked(41_000, 41_001, B);
+    builder.survives_all_but(&[B], &lost);
+    builder.measure()
 }
 
 #[test]
@@ -40,41 +40,41 @@ fn lost_and_divergent_writes_do_not_depend_on_the_probes() {
 
 #[test]
 fn the_time_between_two_losses_is_not_part_of_the_window() {
-    let mut story = RunBuilder::new(90_000);
+    let mut builder = RunBuilder::new(90_000);
     let mut lost = Vec::new();
     for (from, node) in [(0, A), (40_000, B)] {
-        story.good_probes(from, from + 20_000, 100, node);
-        let known = probes_since(&mut story, 0).len();
-        story.good_probes(from + 20_000, from + 22_001, 100, node);
-        lost.extend(probes_since(&mut story, known));
+        builder.good_probes(from, from + 20_000, 100, node);
+        let known = probes_since(&mut builder, 0).len();
+        builder.good_probes(from + 20_000, from + 22_001, 100, node);
+        lost.extend(probes_since(&mut builder, known));
     }
-    story.survives_all_but(&[C], &lost);
-    let rpo = story.measure().rpo;
+    builder.survives_all_but(&[C], &lost);
+    let rpo = builder.measure().rpo;
     assert_eq!((rpo.span_ms, rpo.periods), (Some(4_000.0), 2));
 }
 
 #[test]
 fn the_pauses_of_a_slow_client_are_part_of_the_window() {
-    let mut story = RunBuilder::new(60_000);
-    story.good_probes(0, 50_000, 100, B);
-    let lost = [10_000, 20_000, 30_000].map(|ms| story.acked(ms, ms + 1, A));
-    story.survives_all_but(&[B], &lost);
-    let rpo = story.measure().rpo;
+    let mut builder = RunBuilder::new(60_000);
+    builder.good_probes(0, 50_000, 100, B);
+    let lost = [10_000, 20_000, 30_000].map(|ms| builder.acked(ms, ms + 1, A));
+    builder.survives_all_but(&[B], &lost);
+    let rpo = builder.measure().rpo;
     assert_eq!((rpo.span_ms, rpo.periods), (Some(20_000.0), 1));
 }
 
 #[test]
 fn stale_reads_and_duplicates_of_the_probes_are_counted_apart() {
-    let mut story = RunBuilder::new(60_000);
-    story.good_probes(0, 200, 100, A);
-    let key = story.key("probe", 0);
-    let completed = Some(story.instant(1_001));
-    let nothing = story.list(key, &[]);
-    let read = story.operation(Purpose::Probe, key, Action::Read, 1_000);
+    let mut builder = RunBuilder::new(60_000);
+    builder.good_probes(0, 200, 100, A);
+    let key = builder.key("probe", 0);
+    let completed = Some(builder.instant(1_001));
+    let nothing = builder.list(key, &[]);
+    let read = builder.operation(Purpose::Probe, key, Action::Read, 1_000);
     read.completed = completed;
     read.outcome = Outcome::Ok(nothing);
-    story.final_read("probe", A, &[1, 2, 2]);
-    let m = story.measure();
+    builder.final_read("probe", A, &[1, 2, 2]);
+    let m = builder.measure();
     assert_eq!((m.reads.stale, m.reads.answered, m.reads.probe_stale), (0, 0, 1));
     assert_eq!((m.rpo.duplicates, m.rpo.probe_duplicates), (0, 1));
 }
@@ -82,16 +82,16 @@ fn stale_reads_and_duplicates_of_the_probes_are_counted_apart() {
 #[test]
 fn a_failover_that_is_announced_after_the_first_good_probe_is_not_missed() {
     let missed = |promoted: bool| {
-        let mut story = RunBuilder::new(90_000);
-        story.good_probes(0, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 45_000, 100);
-        story.good_probes(45_000, 80_000, 100, B);
+        let mut builder = RunBuilder::new(90_000);
+        builder.good_probes(0, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 45_000, 100);
+        builder.good_probes(45_000, 80_000, 100, B);
         if promoted {
-            story.mark(45_700, Mark::Promoted, B);
+            builder.mark(45_700, Mark::Promoted, B);
         }
-        story.survives_all_but(&[B], &[]);
-        let failover = story.measure().failover;
+        builder.survives_all_but(&[B], &[]);
+        let failover = builder.measure().failover;
         (failover.count, failover.missed)
     };
     assert_eq!((missed(true), missed(false)), ((1, 0), (0, 1)));

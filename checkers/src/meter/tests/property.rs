@@ -19,7 +19,7 @@ struct State {
 }
 
 /// Random roles, pauses and crashes of three nodes; returns how long two of them were primary, and writable, at once.
-fn random_roles(story: &mut RunBuilder, rng: &mut Rng, end: u64) -> (u64, u64) {
+fn random_roles(builder: &mut RunBuilder, rng: &mut Rng, end: u64) -> (u64, u64) {
     let mut states =
         [State { primary: true, writable: true, ..State::default() }, State::default(), State::default()];
     let mut two_primary = 0;
@@ -27,7 +27,7 @@ fn random_roles(story: &mut RunBuilder, rng: &mut Rng, end: u64) -> (u64, u64) {
     for ms in 1..end {
         for (node, state) in [A, B, C].into_iter().zip(&mut states) {
             if rng.below(200) == 0 {
-                random_step(story, rng, ms, node, state);
+                random_step(builder, rng, ms, node, state);
             }
         }
         let count = |holds: fn(&State) -> bool| states.iter().filter(|state| holds(state)).count();
@@ -37,39 +37,39 @@ fn random_roles(story: &mut RunBuilder, rng: &mut Rng, end: u64) -> (u64, u64) {
     (two_primary, two_writable)
 }
 
-fn random_step(story: &mut RunBuilder, rng: &mut Rng, ms: u64, node: NodeIndex, state: &mut State) {
+fn random_step(builder: &mut RunBuilder, rng: &mut Rng, ms: u64, node: NodeIndex, state: &mut State) {
     match rng.below(8) {
         0 if !state.dead => {
-            story.life(ms, node, Life::Killed);
+            builder.life(ms, node, Life::Killed);
             *state = State { dead: true, ..State::default() };
         }
         _ if state.dead => {
-            story.life(ms, node, Life::Up);
+            builder.life(ms, node, Life::Up);
             *state = State::default();
         }
         1 if !state.paused => {
-            story.life(ms, node, Life::Paused);
+            builder.life(ms, node, Life::Paused);
             state.paused = true;
         }
         _ if state.paused => {
-            story.life(ms, node, Life::Resumed);
+            builder.life(ms, node, Life::Resumed);
             state.paused = false;
         }
         2 | 3 => {
-            story.role(ms, node, Role::Primary);
+            builder.role(ms, node, Role::Primary);
             state.primary = true;
         }
         4 => {
-            story.role(ms, node, Role::Replica);
+            builder.role(ms, node, Role::Replica);
             state.primary = false;
             state.writable = false;
         }
         5 | 6 => {
-            story.writable(ms, node, true);
+            builder.writable(ms, node, true);
             state.writable = true;
         }
         _ => {
-            story.writable(ms, node, false);
+            builder.writable(ms, node, false);
             state.writable = false;
         }
     }
@@ -79,9 +79,9 @@ fn random_step(story: &mut RunBuilder, rng: &mut Rng, ms: u64, node: NodeIndex, 
 fn overlaps_are_what_counting_milliseconds_gives() {
     let mut seen = [0; 3];
     for seed in 0..SEEDS {
-        let mut story = RunBuilder::new(1_000);
-        let (two_primary, two_writable) = random_roles(&mut story, &mut Rng::new(seed), 1_000);
-        let m = story.measure();
+        let mut builder = RunBuilder::new(1_000);
+        let (two_primary, two_writable) = random_roles(&mut builder, &mut Rng::new(seed), 1_000);
+        let m = builder.measure();
         assert_eq!(m.split_brain.ms, two_writable as f64, "seed {seed}");
         let grade = if two_writable > 0 { 2 } else { u8::from(two_primary > 0) };
         assert_eq!(m.split_brain.grade, grade, "seed {seed}");
@@ -95,13 +95,14 @@ fn losses_are_what_looking_for_each_write_gives() {
     let mut with_loss = 0;
     for seed in 0..SEEDS {
         let rng = &mut Rng::new(seed);
-        let mut story = RunBuilder::new(10_000);
+        let mut builder = RunBuilder::new(10_000);
         let mut kept = Vec::new();
         let mut expected = Rpo { writes: Some(0), bytes: Some(0), ..Rpo::default() };
         for n in 0..rng.below(60) {
             let survives = rng.percent(80);
-            let completed = story.instant(n * 10 + 5);
-            let operation = story.append(Purpose::Workload, if rng.percent(50) { "x" } else { "y" }, n * 10);
+            let completed = builder.instant(n * 10 + 5);
+            let operation =
+                builder.append(Purpose::Workload, if rng.percent(50) { "x" } else { "y" }, n * 10);
             operation.bytes = rng.below(100) as u32;
             let bytes = u64::from(operation.bytes);
             let Action::Append(value) = operation.action else { unreachable!() };
@@ -125,15 +126,15 @@ fn losses_are_what_looking_for_each_write_gives() {
                 kept.push((operation.key, value));
             }
         }
-        for key in 0..story.records.history.keys.len() {
-            let name = story.records.history.keys[key].name.clone();
+        for key in 0..builder.records.history.keys.len() {
+            let name = builder.records.history.keys[key].name.clone();
             let values: Vec<Value> =
                 kept.iter().filter(|(k, _)| k.0 as usize == key).map(|(_, v)| *v).collect();
             // A lagging replica must not change the answer.
-            story.final_read(&name, B, &values[..values.len() / 2]);
-            story.final_read(&name, A, &values);
+            builder.final_read(&name, B, &values[..values.len() / 2]);
+            builder.final_read(&name, A, &values);
         }
-        let rpo = story.measure().rpo;
+        let rpo = builder.measure().rpo;
         let figures = |rpo: &Rpo| {
             (rpo.writes, rpo.bytes, rpo.unknown_survived, rpo.unknown_vanished, rpo.phantom_writes)
         };
@@ -144,7 +145,7 @@ fn losses_are_what_looking_for_each_write_gives() {
 }
 
 /// Random probes after a calm time, and random faults; returns the worst recovery by the definition.
-fn random_recovery(story: &mut RunBuilder, rng: &mut Rng) -> Option<Span> {
+fn random_recovery(builder: &mut RunBuilder, rng: &mut Rng) -> Option<Span> {
     let faults: Vec<u64> = {
         let mut faults: Vec<u64> = (0..1 + rng.below(3)).map(|_| 1_000 + rng.below(3_000)).collect();
         faults.sort_unstable();
@@ -157,11 +158,11 @@ fn random_recovery(story: &mut RunBuilder, rng: &mut Rng) -> Option<Span> {
     for ms in (0..5_000).step_by(25) {
         good = ms < faults[0] || if rng.below(steadiness) == 0 { !good } else { good };
         let answered = good.then(|| ms + 1 + rng.below(20));
-        story.probe(ms, answered, A);
+        builder.probe(ms, answered, A);
         probes.push((ms, answered));
     }
     for fault in &faults {
-        story.fault(*fault, "pause", A);
+        builder.fault(*fault, "pause", A);
     }
     let last_fault_until = |ms: u64| faults.iter().rposition(|fault| *fault <= ms);
     let begins = |probe: &usize| probes[*probe].1.is_none() && probes[*probe - 1].1.is_some();
@@ -192,9 +193,9 @@ fn random_recovery(story: &mut RunBuilder, rng: &mut Rng) -> Option<Span> {
 fn recovery_is_what_the_definition_gives() {
     let mut seen = (0, 0, 0);
     for seed in 0..SEEDS {
-        let mut story = RunBuilder::new(10_000);
-        let expected = random_recovery(&mut story, &mut Rng::new(seed));
-        let m = story.measure();
+        let mut builder = RunBuilder::new(10_000);
+        let expected = random_recovery(&mut builder, &mut Rng::new(seed));
+        let m = builder.measure();
         assert_eq!(m.rto.first, expected, "seed {seed}");
         let first = m.rto.first.unwrap();
         match (m.rto.outage, first.censored) {
@@ -214,29 +215,29 @@ fn an_outage_that_a_fault_causes_is_counted_from_that_fault() {
     let mut in_flight = 0;
     for seed in 0..SEEDS {
         let rng = &mut Rng::new(seed);
-        let mut story = RunBuilder::new(20_000);
+        let mut builder = RunBuilder::new(20_000);
         let harmless = 1_000 + rng.below(2_000);
         // Far enough apart for a probe to be served between them.
         let killed = harmless + 50 + rng.below(1_000);
         let back = 6_000;
-        story.fault(harmless, "slow", C);
-        story.kill(killed, A);
+        builder.fault(harmless, "slow", C);
+        builder.kill(killed, A);
         for ms in (0..10_000).step_by(25) {
             let answered = ms + [1, 5, 20][rng.below(3) as usize];
             match ms {
-                _ if answered < killed => drop(story.probe(ms, Some(answered), A)),
+                _ if answered < killed => drop(builder.probe(ms, Some(answered), A)),
                 _ if ms < killed => {
-                    let told = rng.percent(50).then(|| story.instant(killed + 1));
-                    let caught = story.probe(ms, None, A);
+                    let told = rng.percent(50).then(|| builder.instant(killed + 1));
+                    let caught = builder.probe(ms, None, A);
                     caught.completed = told;
                     caught.answered_by = Some(A);
                     in_flight += 1;
                 }
-                _ if ms < back => drop(story.probe(ms, None, A)),
-                _ => drop(story.probe(ms, Some(ms + 1), B)),
+                _ if ms < back => drop(builder.probe(ms, None, A)),
+                _ => drop(builder.probe(ms, Some(ms + 1), B)),
             }
         }
-        let m = story.measure();
+        let m = builder.measure();
         let expected = Span { ms: (back + 1 - killed) as f64, censored: false };
         assert_eq!((m.rto.first, m.rto.fault), (Some(expected), Some(1)), "seed {seed}");
         // Bins are counted from the first fault: the last bad one may end up to a bin later.
@@ -251,33 +252,33 @@ fn the_phases_of_any_run_sum_exactly_to_its_recovery_time() {
     let mut split = 0;
     for seed in 0..SEEDS {
         let rng = &mut Rng::new(seed);
-        let mut story = RunBuilder::new(60_000);
-        story.good_probes(0, 10_000, 50, A);
-        story.kill(10_000, A);
+        let mut builder = RunBuilder::new(60_000);
+        builder.good_probes(0, 10_000, 50, A);
+        builder.kill(10_000, A);
         for mark in
             [Mark::Suspected, Mark::Declared, Mark::Elected, Mark::Fenced, Mark::Promoting, Mark::Aborted]
         {
             for _ in 0..rng.below(3) {
                 let ms = 9_000 + rng.below(9_000);
-                story.mark(ms, mark, [A, B, C][rng.below(3) as usize]);
+                builder.mark(ms, mark, [A, B, C][rng.below(3) as usize]);
             }
         }
         let writable = 12_000 + rng.below(4_000);
         if rng.percent(80) {
-            story.promote(writable, B);
+            builder.promote(writable, B);
         }
-        story.bad_probes(10_000, writable, 50);
+        builder.bad_probes(10_000, writable, 50);
         // Microseconds that are no whole milliseconds.
-        story.good_probes(writable + 50, 50_000, 50, B);
-        for operation in &mut story.records.history.operations {
+        builder.good_probes(writable + 50, 50_000, 50, B);
+        for operation in &mut builder.records.history.operations {
             if let Some(completed) = &mut operation.completed {
                 completed.at.0 += rng.below(997);
             }
         }
-        for said in &mut story.records.observations {
+        for said in &mut builder.records.observations {
             said.instant.at.0 += rng.below(997);
         }
-        let m = story.measure();
+        let m = builder.measure();
         let first = m.rto.first.expect("there is an outage");
         if let Some(total) = m.rto.phases.total_us() {
             split += 1;
@@ -292,16 +293,16 @@ fn stale_reads_are_what_comparing_each_read_with_each_write_gives() {
     let mut found = 0;
     for seed in 0..SEEDS {
         let rng = &mut Rng::new(seed);
-        let mut story = RunBuilder::new(10_000);
+        let mut builder = RunBuilder::new(10_000);
         let mut writes: Vec<(Instant, u64)> = Vec::new();
         let mut values = Vec::new();
         let mut reads: Vec<(u64, u32)> = Vec::new();
         for n in 0..rng.below(80) {
             let ms = n * 10;
             if rng.percent(40) {
-                let value = story.acked(ms, ms + 1 + rng.below(30), A);
+                let value = builder.acked(ms, ms + 1 + rng.below(30), A);
                 writes.push((
-                    story.records.history.operations.last().unwrap().completed.unwrap(),
+                    builder.records.history.operations.last().unwrap().completed.unwrap(),
                     values.len() as u64,
                 ));
                 values.push(value);
@@ -309,12 +310,12 @@ fn stale_reads_are_what_comparing_each_read_with_each_write_gives() {
                 reads.push((ms, rng.below(values.len() as u64 + 1) as u32));
             }
         }
-        story.final_read("load", A, &values);
-        let key = story.key("load", 0);
+        builder.final_read("load", A, &values);
+        let key = builder.key("load", 0);
         let mut expected = ReadQuality::default();
         for (ms, shared) in reads {
-            let completed = Some(story.instant(ms + 1));
-            let read = story.operation(Purpose::Workload, key, Action::Read, ms);
+            let completed = Some(builder.instant(ms + 1));
+            let read = builder.operation(Purpose::Workload, key, Action::Read, ms);
             read.completed = completed;
             read.outcome = Outcome::Ok(Returned::List { shared, tail: vec![] });
             let invoked = read.invoked;
@@ -332,7 +333,7 @@ fn stale_reads_are_what_comparing_each_read_with_each_write_gives() {
         }
         // So few reads have no 99th percentile but the largest.
         expected.staleness_p99_ms = expected.staleness_max_ms;
-        assert_eq!(story.measure().reads, expected, "seed {seed}");
+        assert_eq!(builder.measure().reads, expected, "seed {seed}");
         found += expected.stale;
     }
     assert!(found > SEEDS);
@@ -342,21 +343,21 @@ fn stale_reads_are_what_comparing_each_read_with_each_write_gives() {
 fn no_run_however_odd_makes_the_meter_panic() {
     for seed in 0..SEEDS {
         let rng = &mut Rng::new(seed);
-        let mut story = RunBuilder::new(rng.below(4_000));
-        random_roles(&mut story, rng, 3_000);
-        random_recovery(&mut story, rng);
+        let mut builder = RunBuilder::new(rng.below(4_000));
+        random_roles(&mut builder, rng, 3_000);
+        random_recovery(&mut builder, rng);
         for _ in 0..rng.below(20) {
             let from = rng.below(5_000);
             let node = [A, B, C][rng.below(3) as usize];
-            story.acked(from, from + rng.below(3_000), node);
-            story.mark(rng.below(5_000), Mark::Promoted, node);
-            story.cut_client([CLIENT, PROBE][rng.below(2) as usize], from, from + rng.below(2_000));
-            story.epoch(from, node, rng.below(4));
+            builder.acked(from, from + rng.below(3_000), node);
+            builder.mark(rng.below(5_000), Mark::Promoted, node);
+            builder.cut_client([CLIENT, PROBE][rng.below(2) as usize], from, from + rng.below(2_000));
+            builder.epoch(from, node, rng.below(4));
         }
         if rng.percent(50) {
-            story.survives_all_but(&[A, B], &[1, 2, 3]);
+            builder.survives_all_but(&[A, B], &[1, 2, 3]);
         }
-        for operation in &mut story.records.history.operations {
+        for operation in &mut builder.records.history.operations {
             match rng.below(40) {
                 0 => operation.completed = None,
                 1 => operation.outcome = Outcome::Ok(Returned::Done),
@@ -367,8 +368,8 @@ fn no_run_however_odd_makes_the_meter_panic() {
                 _ => {}
             }
         }
-        story.sort();
+        builder.sort();
         let options = crate::meter::MeterOptions::default();
-        assert_eq!(measure(&story.records, &options), measure(&story.records, &options), "seed {seed}");
+        assert_eq!(measure(&builder.records, &options), measure(&builder.records, &options), "seed {seed}");
     }
 }

@@ -6,17 +6,17 @@ use crate::record::{Action, Purpose, Value};
 
 /// The messages 1 to 3 are acknowledged and 4 gets no answer. The final read returns `drained`, or gets no answer.
 fn queue(drained: Option<&[Value]>) -> Measurement {
-    let mut story = RunBuilder::new(10_000);
-    story.records.is_queue = true;
+    let mut builder = RunBuilder::new(10_000);
+    builder.records.is_queue = true;
     for ms in [100, 200, 300] {
-        story.acked(ms, ms + 1, A);
+        builder.acked(ms, ms + 1, A);
     }
-    let key = story.append(Purpose::Workload, "load", 400).key;
+    let key = builder.append(Purpose::Workload, "load", 400).key;
     match drained {
-        Some(values) => story.final_read("load", CLIENT, values),
-        None => _ = story.operation(Purpose::FinalRead { node: CLIENT }, key, Action::Read, 9_000),
+        Some(values) => builder.final_read("load", CLIENT, values),
+        None => _ = builder.operation(Purpose::FinalRead { node: CLIENT }, key, Action::Read, 9_000),
     }
-    story.measure()
+    builder.measure()
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Joins each cause of a failure with its harm and with the changes that cure it.
+//! Joins each cause of a failure with its harm and with the changes that fix it.
 
 use super::advice::helps;
 use super::objectives::{Measured, Row};

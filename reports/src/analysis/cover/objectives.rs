@@ -17,8 +17,8 @@ use firedrill_checkers::measure::Span;
 const NOT_GIVEN: &str = "none given";
 const NO_LIMIT: &str = "–";
 
-/// Longer stories are cut at a sentence or a word. The details have them whole.
-pub(crate) const STORY_MAX: usize = 130;
+/// Longer descriptions are cut at a sentence or a word. The details have them in full.
+pub(crate) const DESCRIPTION_MAX: usize = 130;
 
 pub(crate) const HEADINGS: [&str; 7] =
     ["Failure", "Recovery time", "Objective (RTO)", "Data loss", "Objective (RPO)", "Verdict", CONSISTENCY];
@@ -200,7 +200,7 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
         (_, Verdict::Stuck) => ("No recovery".to_owned(), Mood::Bad),
         (_, other) => (capitalised(other.phrase()), mood(other)),
     };
-    let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, STORY_MAX) };
+    let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, DESCRIPTION_MAX) };
     Row {
         index,
         summary: s,

@@ -17,8 +17,8 @@ const ITEMS_MAX: usize = 7;
 const ITEM_LENGTH_MAX: usize = 320;
 
 /// Reservations matter more than the number of pages. These limits only keep a report within the size of a comment.
-const RESERVATIONS_MAX: usize = 40;
-const RESERVATION_LENGTH_MAX: usize = 600;
+const CAVEATS_MAX: usize = 40;
+const CAVEAT_LENGTH_MAX: usize = 600;
 
 /// Begins the name of a container image among the fingerprints of files.
 const IMAGE: &str = "image ";
@@ -80,7 +80,7 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
         ("Images", images(campaign).join(", ")),
         ("Topology", some(&cover.topology, 2)),
         ("Settings", some(&cover.settings, 1)),
-        ("Variables", shortened(&cover.configuration.join(", "), RESERVATION_LENGTH_MAX)),
+        ("Variables", shortened(&cover.configuration.join(", "), CAVEAT_LENGTH_MAX)),
         ("Load", some(&cover.load, 2)),
         ("Method", method(campaign)),
         ("Fingerprints", programs(campaign)),
@@ -203,18 +203,18 @@ pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 2
         ("Accepted risks", Account::of(campaign).risks()),
         ("Drills that were left out or changed", campaign.cover.waived.clone()),
     ]
-    .map(|(heading, items)| (heading, limited(items, RESERVATIONS_MAX, RESERVATION_LENGTH_MAX)))
+    .map(|(heading, items)| (heading, limited(items, CAVEATS_MAX, CAVEAT_LENGTH_MAX)))
 }
 
 /// The lists with which the summary ends, each under its heading.
-pub(crate) fn reservations(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
+pub(crate) fn caveats(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
     let warnings = campaign.cover.warnings.clone();
     [
         ("Warnings about the configuration", warnings),
         ("Assumptions", assumptions(campaign)),
         ("Not tested", untested(campaign)),
     ]
-    .map(|(heading, items)| (heading, limited(items, RESERVATIONS_MAX, RESERVATION_LENGTH_MAX)))
+    .map(|(heading, items)| (heading, limited(items, CAVEATS_MAX, CAVEAT_LENGTH_MAX)))
 }
 
 /// The assumptions, including the changes that real servers' configuration files needed.
@@ -258,7 +258,7 @@ fn untested(campaign: &Campaign) -> Vec<String> {
             summaries(campaign).filter(|s| s.unproven.contains(reason)).map(|s| &s.name).collect();
         format!("Not proven by {}: {}.", some_scenarios(&names), reason.trim_end_matches('.'))
     });
-    let unproven = limited(unproven.collect(), ITEMS_MAX, RESERVATION_LENGTH_MAX);
+    let unproven = limited(unproven.collect(), ITEMS_MAX, CAVEAT_LENGTH_MAX);
     let is_new = |part: &&String| !unproven.iter().any(|reason| reason.contains(&format!(" {part}")));
     let left_out = campaign.cover.left_out.iter().filter(is_new);
     let left_out: Vec<String> =
@@ -401,9 +401,9 @@ mod tests {
     }
 
     #[test]
-    fn reservations_are_not_cut_to_fit_two_pages() {
+    fn caveats_are_not_cut_to_fit_two_pages() {
         let mut campaign = campaign(&[]);
         campaign.cover.left_out = (0..20).map(|number| format!("part {number}")).collect();
-        assert_eq!(reservations(&campaign)[2].1.last().expect("there are some"), "Not simulated: part 19.");
+        assert_eq!(caveats(&campaign)[2].1.last().expect("there are some"), "Not simulated: part 19.");
     }
 }

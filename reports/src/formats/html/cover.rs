@@ -7,7 +7,7 @@ use super::parts::{cell, note, table};
 use super::{Details, chart, deployment, timeline_of};
 use crate::analysis::account::Account;
 use crate::analysis::cover::objectives::{EXPLANATION, rows};
-use crate::analysis::cover::sentences::{changed_files, changes, exceptions, facts, files, reservations};
+use crate::analysis::cover::sentences::{caveats, changed_files, changes, exceptions, facts, files};
 use crate::analysis::cover::subject::{introduction, title};
 use crate::analysis::headline::answers;
 use crate::result::{Campaign, ScenarioSummary};
@@ -50,7 +50,7 @@ pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) 
                 @if let Some(comparison) = &campaign.comparison {
                     (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
                 }
-                @for (heading, items) in reservations(campaign) { (list(heading, &items)) }
+                @for (heading, items) in caveats(campaign) { (list(heading, &items)) }
             }
             // On paper, the person who accepts the results signs here.
             div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "\n"

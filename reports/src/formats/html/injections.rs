@@ -31,7 +31,7 @@ impl InjectionOutcomes {
 }
 
 /// The table over these scenarios; empty where no run tells when its faults struck, or all are of one kind and moment.
-pub fn strikes<'a>(scenarios: impl Iterator<Item = &'a ScenarioResult>) -> Markup {
+pub fn faults_by_stage<'a>(scenarios: impl Iterator<Item = &'a ScenarioResult>) -> Markup {
     let mut hits: BTreeMap<(String, InjectionStage), InjectionOutcomes> = BTreeMap::new();
     for gathered in scenarios.map(ScenarioResult::gathered) {
         for (met, hit) in &gathered.strikes {
@@ -72,23 +72,23 @@ mod tests {
     use firedrill_checkers::injections::InjectedFault;
 
     #[test]
-    fn runs_are_counted_where_their_faults_struck() {
+    fn runs_are_counted_by_the_stage_of_their_faults() {
         let mut campaign = sample::campaign(sample::Size::Small);
         let result = &mut campaign.scenarios[0];
         for line in &mut result.lines {
             line.measurement.strikes.clear();
         }
-        assert_eq!(strikes(std::iter::once(&*result)).into_string(), "");
-        let strike =
+        assert_eq!(faults_by_stage(std::iter::once(&*result)).into_string(), "");
+        let injected =
             |kind: &str, moment| InjectedFault { kind: kind.into(), moment, ..InjectedFault::default() };
         let line = result.lines.iter_mut().find(|line| !line.inert).expect("some run counts");
         line.failures = vec!["x".into()];
         line.measurement.strikes = vec![
-            strike("cut", InjectionStage::Calm),
-            strike("cut", InjectionStage::Calm),
-            strike("crash", InjectionStage::Elect),
+            injected("cut", InjectionStage::Calm),
+            injected("cut", InjectionStage::Calm),
+            injected("crash", InjectionStage::Elect),
         ];
-        let page = strikes(std::iter::once(&*result)).into_string();
+        let page = faults_by_stage(std::iter::once(&*result)).into_string();
         assert_eq!(page.matches("heat-3\">1 run").count(), 2, "{page}");
         assert_eq!(page.matches("<th ").count(), 3, "{page}");
         assert_eq!(page.matches(">–<").count(), 2, "{page}");

@@ -30,7 +30,7 @@ pub fn overview(campaign: &Campaign, details: Details) -> Markup {
             h2 { "Scenarios" } "\n"
             (scenarios(campaign, details))
         }
-        @if alike { (super::injections::strikes(campaign.scenarios.iter())) }
+        @if alike { (super::injections::faults_by_stage(campaign.scenarios.iter())) }
         @if campaign.scenarios.len() > SECTIONS_MAX { (super::worst::worst(campaign)) }
     }
 }

@@ -51,7 +51,7 @@ pub fn scenario(index: usize, result: &ScenarioResult, drawn_max: usize, alone: 
                 (split_brain(s))
                 (consistency(result))
                 (backups::of_scenario(s))
-                @if !alone { (super::injections::strikes(std::iter::once(result))) }
+                @if !alone { (super::injections::faults_by_stage(std::iter::once(result))) }
                 (failures(s))
                 (drawn(index, result, drawn_max))
                 (figures::quality(s))

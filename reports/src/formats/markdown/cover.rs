@@ -6,7 +6,7 @@ use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::findings::{Finding, Findings};
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
 use crate::analysis::cover::sentences::{
-    also_seen, changed_files, changes, exceptions, facts, files, no_advice, reservations,
+    also_seen, caveats, changed_files, changes, exceptions, facts, files, no_advice,
 };
 use crate::analysis::cover::subject::{introduction, title};
 use crate::analysis::headline::{Mood, answers};
@@ -38,7 +38,7 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     if let Some(comparison) = &campaign.comparison {
         out += &list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison));
     }
-    out.extend(reservations(campaign).map(|(heading, items)| list(heading, &items)));
+    out.extend(caveats(campaign).map(|(heading, items)| list(heading, &items)));
     out
 }
 

@@ -154,7 +154,7 @@ impl<'a> Log<'a> {
             explains.retain(|symptom| *symptom != Symptom::Outage || lines.iter().any(in_outage));
             // A line that another member logged for a while during a failover does not explain the state at the end.
             let lasts = |line: &&Line| {
-                scene.is_flawed(&scene.name(line.node)) || 4 * line.at.0 > 3 * scene.records.end.0
+                scene.is_unhealthy(&scene.name(line.node)) || 4 * line.at.0 > 3 * scene.records.end.0
             };
             let has_lost = explains.contains(&Symptom::Loss) && scene.measured.rpo.lost_any();
             explains.retain(|symptom| *symptom != Symptom::Redundancy || has_lost || lines.iter().any(lasts));
@@ -224,9 +224,10 @@ impl<'a> Log<'a> {
             !usual.contains(shape) && lines.iter().filter(|it| it.at.0 > late).count() >= TIMES_MIN
         });
         // Errors about a member that is known to be broken only repeat that.
-        let has_flaws = scene.measured.whole.as_ref().is_some_and(|whole| !whole.flaws.is_empty());
+        let has_problems = scene.measured.whole.as_ref().is_some_and(|whole| !whole.flaws.is_empty());
         groups.retain(|(node, _), lines| {
-            !(explained.contains(&scene.name(*node)) || has_flaws && has_any(lines[0].text, &OF_THE_NETWORK))
+            !(explained.contains(&scene.name(*node))
+                || has_problems && has_any(lines[0].text, &OF_THE_NETWORK))
         });
         let rank = |lines: &Vec<Line>| {
             (has_any(lines[0].text, &OF_THE_NETWORK), !has_any(lines[0].text, &FATAL), lines[0].at)

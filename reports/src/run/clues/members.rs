@@ -23,7 +23,7 @@ const HOOKS: [(Note, ClueKind, &str); 4] = [
 fn symptoms(scene: &Scene, member: &str, at: SimTime, outage: Option<&Outage>) -> Vec<Symptom> {
     let all = [
         (outage.is_some_and(|it| it.includes(at)), Symptom::Outage),
-        (scene.is_flawed(member), Symptom::Redundancy),
+        (scene.is_unhealthy(member), Symptom::Redundancy),
     ];
     all.into_iter().filter_map(|(applies, symptom)| applies.then_some(symptom)).collect()
 }
@@ -101,16 +101,16 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
     clues
 }
 
-/// Returns the first flaw at the end, and a new address if the deployment had a flaw. The `explained` members are not quoted again.
-pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue> {
+/// Returns the first problem at the end, and a new address if the deployment had a problem. The `explained` members are not quoted again.
+pub(super) fn problems_at_end(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue> {
     const ABOUT: &[Symptom] = &[Symptom::Redundancy];
     let measured = scene.measured;
     let end = scene.records.end;
-    let Some(flaw) = measured.whole.as_ref().and_then(|whole| whole.flaws.first()) else {
+    let Some(problem) = measured.whole.as_ref().and_then(|whole| whole.flaws.first()) else {
         let differ = |what| clue(ClueKind::NotWhole, "", end, format!("At the end, {what}"), ABOUT);
         return measured.disagreement.iter().map(differ).collect();
     };
-    let lane = scene.lanes.lanes.iter().find(|lane| lane.name == flaw.member);
+    let lane = scene.lanes.lanes.iter().find(|lane| lane.name == problem.member);
     let start =
         lane.and_then(|lane| starts(scene, lane.node).next_back()).filter(|at| *at > scene.first_fault);
     let went_down =
@@ -124,8 +124,8 @@ pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue>
         (None, Some(start)) => (ClueKind::NotWhole, format!(". It had restarted at {}", time(start))),
         (None, None) => (ClueKind::NotWhole, String::new()),
     };
-    let mut found = clue(kind, &flaw.member, end, format!("At the end, {}{since}", flaw.what), ABOUT);
-    if !explained.contains(&flaw.member)
+    let mut found = clue(kind, &problem.member, end, format!("At the end, {}{since}", problem.what), ABOUT);
+    if !explained.contains(&problem.member)
         && let Some(lane) = lane
         && let Some(line) = log.last_error(lane.node, start.unwrap_or(scene.first_fault))
     {

@@ -65,7 +65,7 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         of_outage(outage::Outage::under_fault),
         members::hooks(&scene, &log, outage.as_ref()),
         of_outage(outage::Outage::course),
-        members::flaws(&scene, &log, &explained),
+        members::problems_at_end(&scene, &log, &explained),
         log.lasting_errors(&scene, &explained),
         of_outage(outage::Outage::complaints),
         roles::clues(&scene),
@@ -115,8 +115,11 @@ impl Scene<'_> {
     }
 
     /// Whether a member was not in order at the end, or may not have been.
-    fn is_flawed(&self, member: &str) -> bool {
-        self.measured.whole.as_ref().is_none_or(|whole| whole.flaws.iter().any(|flaw| flaw.member == member))
+    fn is_unhealthy(&self, member: &str) -> bool {
+        self.measured
+            .whole
+            .as_ref()
+            .is_none_or(|whole| whole.flaws.iter().any(|problem| problem.member == member))
     }
 
     /// The data nodes that began in this shard.

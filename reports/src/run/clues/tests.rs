@@ -89,7 +89,7 @@ impl Run {
         seconds.into_iter().fold(self, |run, second| run.with(second, node, Fact::Note(text.to_owned())))
     }
 
-    fn flawed(mut self, member: &str) -> Run {
+    fn unhealthy(mut self, member: &str) -> Run {
         let mut whole = Whole::default();
         whole.flaws.push(Flaw::new(member, format!("{member} does not replicate")));
         self.measured.whole = Some(whole);
@@ -146,7 +146,7 @@ fn only_a_step_that_was_observed_is_blamed_for_a_slow_failover() {
 
 #[test]
 fn a_crash_loop_is_quoted_by_its_gravest_line_without_the_date() {
-    let mut run = Run::new(&[0], 12).flawed("db-1").logs([61], 0, "Cannot parse meminfo");
+    let mut run = Run::new(&[0], 12).unhealthy("db-1").logs([61], 0, "Cannot parse meminfo");
     run = run.logs([61], 0, "2026-01-01 00:01:01.5 UTC [7] FATAL: lock file is empty").logs(
         [61],
         0,
@@ -178,9 +178,9 @@ fn an_error_is_trouble_only_if_it_began_with_the_fault_and_outlasts_it() {
 }
 
 #[test]
-fn a_sign_explains_the_end_only_on_a_flawed_member_or_if_it_lasts() {
+fn a_sign_explains_the_end_only_on_an_unhealthy_member_or_if_it_lasts() {
     let cause = |node, seconds: std::ops::Range<u64>| {
-        let mut run = Run::new(&[0], 12).flawed("db-1").logs(seconds, node, "said NOAUTH");
+        let mut run = Run::new(&[0], 12).unhealthy("db-1").logs(seconds, node, "said NOAUTH");
         let texts = vec!["NOAUTH".to_owned()];
         let explains = vec![Symptom::Redundancy];
         let mut sign = Sign::default();

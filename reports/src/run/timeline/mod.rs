@@ -17,10 +17,10 @@ use firedrill_checkers::record::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Lines of a story that is not verbose: what fits on a screen.
+/// Lines of a timeline that is not verbose: what fits on a screen.
 pub const LINES_MAX: usize = 30;
 
-/// How much a line matters; the least of them go first when a story is too long.
+/// How much a line matters; the least of them go first when a timeline is too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Weight {
     /// What led to the state before the first fault; told only on request.
@@ -37,7 +37,7 @@ pub enum Weight {
     Key,
 }
 
-/// One line of a story.
+/// One line of a timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
     /// When.
@@ -129,7 +129,7 @@ fn after_all(at: SimTime) -> Instant {
     Instant { at, seq: u64::MAX }
 }
 
-/// Leaves out the lightest lines, the latest of them first, until the story fits a screen.
+/// Leaves out the lightest lines, the latest of them first, until the timeline fits a screen.
 fn shortened(mut lines: Vec<Line>, lines_max: usize) -> Timeline {
     let total = lines.len();
     lines.retain(|line| line.weight > Weight::Background);
@@ -150,7 +150,7 @@ fn shortened(mut lines: Vec<Line>, lines_max: usize) -> Timeline {
 }
 
 impl Timeline {
-    /// The story as numbered text, one event per line.
+    /// The timeline as numbered text, one event per line.
     pub fn to_text(&self) -> String {
         self.to_text_since(None)
     }
@@ -296,7 +296,7 @@ impl TimelineBuilder<'_> {
             match &o.fact {
                 Fact::Role(role) => {
                     let before = roles.insert((o.node, o.shard.0), *role);
-                    // A change of primaries that no fault explains is part of the story.
+                    // A change of primaries that no fault explains is part of the timeline.
                     let new_primary = *role == Role::Primary
                         && primaries.insert(o.shard.0, o.node).is_some_and(|old| old != o.node);
                     if before.is_some() && before != Some(*role) {
@@ -660,7 +660,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_story_is_cut_to_a_screen_and_says_so() {
+    fn a_long_timeline_is_cut_to_a_screen_and_says_so() {
         let mut campaign = sample::campaign(sample::Size::Small);
         let records = &mut campaign.scenarios[0].stored[0].records;
         let note = records.observations[0].clone();
@@ -716,7 +716,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_anything_is_an_empty_story() {
+    fn a_run_without_anything_is_an_empty_timeline() {
         assert_eq!(timeline(&Records::default(), None, &[], false).to_text(), "");
     }
 }

@@ -1,4 +1,4 @@
-//! Measures whether the deployment was whole again at the end, and how long that took.
+//! Measures whether the deployment had fully recovered at the end, and how long that took.
 
 use super::index::Run;
 use super::ms;
@@ -10,24 +10,24 @@ use crate::record::{FaultKind, Life, NodeClass, NodeIndex, Records, SimTime};
 const ENDING_WORDS: [&str; 9] =
     ["shutdown", "stop", "kill", "crash", "segfault", "scale", "remove", "forget", "decommission"];
 
-/// Returns `None` for a run without roll calls. `disagreement` describes how the final reads differ.
+/// Returns `None` for a run without recovery checks. `disagreement` describes how the final reads differ.
 pub(super) fn measure(run: &Run, disagreement: Option<&String>) -> Option<Whole> {
-    let calls = run.records.roll_calls.as_ref()?;
-    let mut flaws = calls.at_end.clone().unwrap_or_default();
-    if flaws.is_empty() && calls.compares_copies {
-        flaws.extend(disagreement.map(|what| Flaw::new("", what.clone())));
+    let checks = run.records.roll_calls.as_ref()?;
+    let mut problems = checks.at_end.clone().unwrap_or_default();
+    if problems.is_empty() && checks.compares_copies {
+        problems.extend(disagreement.map(|what| Flaw::new("", what.clone())));
     }
-    let holds = (calls.at_end.is_some() || !flaws.is_empty()).then_some(flaws.is_empty());
+    let holds = (checks.at_end.is_some() || !problems.is_empty()).then_some(problems.is_empty());
     let length = |(at, (from, until)): (usize, &(SimTime, Option<SimTime>))| {
         // A recovery from the last fault counts only if the deployment was still healthy at the end.
-        let is_confirmed = at + 1 < calls.spells.len() || holds == Some(true);
+        let is_confirmed = at + 1 < checks.spells.len() || holds == Some(true);
         let until = if is_confirmed { *until } else { None };
         (until.is_none(), until.unwrap_or(run.records.end).0.saturating_sub(from.0))
     };
-    let lengths = || calls.spells.iter().enumerate().map(length);
+    let lengths = || checks.spells.iter().enumerate().map(length);
     let censored = lengths().any(|(is_open, _)| is_open);
     let after = lengths().map(|(_, micros)| micros).max().map(|micros| Span { ms: ms(micros), censored });
-    Some(Whole { holds, after, flaws, flaws_at_start: calls.at_start.clone() })
+    Some(Whole { holds, after, flaws: problems, flaws_at_start: checks.at_start.clone() })
 }
 
 /// Returns a data node that has stopped by the end, although neither a fault nor an operator keeps it down.

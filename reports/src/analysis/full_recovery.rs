@@ -6,9 +6,9 @@ use crate::text::{LOG_LINE, count, plural};
 use firedrill_checkers::record::roll_calls::describe;
 
 /// Returns words that follow "whole again", or `None` if the runs did not measure that.
-pub(crate) fn again(s: &ScenarioSummary) -> Option<String> {
+pub(crate) fn when(s: &ScenarioSummary) -> Option<String> {
     let whole = s.whole.as_ref()?;
-    let mark = super::data_size::mark_of_wholeness(s);
+    let mark = super::data_size::mark_of_full_recovery(s);
     Some(match (whole.runs_not_whole, s.runs) {
         (0, 1) => format!("{} after the fault began{mark}", largest(whole.after_ms.as_ref()?)),
         (0, _) => format!("at most {} after the fault began{mark}", largest(whole.after_ms.as_ref()?)),
@@ -17,12 +17,12 @@ pub(crate) fn again(s: &ScenarioSummary) -> Option<String> {
     })
 }
 
-/// Returns a sentence about the first run that did not end whole, followed by the lines of a member's log.
-pub(crate) fn flaws(s: &ScenarioSummary) -> Vec<String> {
-    let Some((seed, flaws)) = s.whole.as_ref().and_then(|whole| whole.first_flaws.as_ref()) else {
+/// Returns a sentence about the first run that did not fully recover, followed by the lines of a member's log.
+pub(crate) fn problems(s: &ScenarioSummary) -> Vec<String> {
+    let Some((seed, problems)) = s.whole.as_ref().and_then(|whole| whole.first_flaws.as_ref()) else {
         return Vec::new();
     };
-    let text = format!("at the end of seed {seed}, {}", describe(flaws));
+    let text = format!("at the end of seed {seed}, {}", describe(problems));
     let mut lines = text.split("\n  ");
     lines.next().map(str::to_owned).into_iter().chain(lines.map(|line| format!("{LOG_LINE}{line}"))).collect()
 }
