@@ -13,6 +13,7 @@ pub use linearizability::{columns_of_run, linearizability};
 use crate::expect::parse;
 use crate::measure::{Linearizability, Measurement};
 use crate::meter::{self, MeterOptions};
+use crate::record::programs::Programs;
 use crate::record::{NodeIndex, Records, SimTime};
 use crate::sessions;
 
@@ -52,18 +53,11 @@ pub fn measure(
     terms: &Terms,
     check: impl FnOnce(Vec<Option<NodeIndex>>) -> Linearizability,
 ) -> Measurement {
-    let mut programs = records.programs.clone().filter(|programs| !programs.problems.is_empty());
-    if let Some(failed) = &mut programs {
-        // Only records and capsules keep the fingerprints of the hundreds of files that a program may read.
-        failed.fingerprints.shorten();
-        failed.application = None;
-        failed.witnessed = None;
-        failed.data = None;
-        // The simulation itself may have caused what happened. The run therefore counts as one whose fault had no
-        // effect, and reports no figures.
-        return Measurement { programs, faults: 1, probes_apart: true, ..Measurement::default() };
+    if let Some(programs) = records.programs.as_ref().filter(|programs| !programs.problems.is_empty()) {
+        return without_figures(programs.clone());
     }
     let (mut measured, survivors) = meter::measure_with_survivors(records, &terms.meter);
+    assert!(!survivors.is_empty(), "every run has a shard");
     // The history of a queue has no reads, so it would pass these checks whatever the system did.
     if !records.is_queue {
         measured.linearizable = check(survivors);
@@ -76,6 +70,20 @@ pub fn measure(
     if terms.uses_the_rule() && terms.mentions("rpo.") {
         evidence::check_overwritten_losses(records, &mut measured);
     }
+    measured
+}
+
+/// The simulation itself may have caused what happened in a run with such problems. The run therefore counts as one whose fault had no
+/// effect, and reports no figures.
+fn without_figures(mut programs: Programs) -> Measurement {
+    // Only records and capsules keep the fingerprints of the hundreds of files that a program may read.
+    programs.fingerprints.shorten();
+    programs.application = None;
+    programs.witnessed = None;
+    programs.data = None;
+    let measured =
+        Measurement { programs: Some(programs), faults: 1, probes_apart: true, ..Measurement::default() };
+    assert!(measured.inert(), "such a run must never count towards a pass");
     measured
 }
 

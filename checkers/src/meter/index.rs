@@ -25,6 +25,10 @@ impl<'a> Run<'a> {
         let shards = shard_count(records);
         let timeline = Timeline::new(records, shards);
         let (finals, survival) = Finals::new(records, shards, &timeline);
+        // The measurements index these three by shard or by operation, without a further check.
+        assert_eq!(timeline.shards.len(), shards);
+        assert_eq!(finals.authority.len(), shards);
+        assert_eq!(survival.len(), records.history.operations.len());
         Run { records, options, shards, timeline, finals, survival, consequences: OnceCell::new() }
     }
 

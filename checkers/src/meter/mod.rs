@@ -50,7 +50,7 @@ pub(crate) mod unfinished;
 #[cfg(test)]
 mod tests;
 
-use crate::measure::{Linearizability, Measurement, Voters};
+use crate::measure::{Linearizability, Measurement, Rpo, Voters};
 use crate::record::{Fact, NodeIndex, Operation, Purpose, Records, SENT_AGAIN, SimTime};
 pub use availability::windows;
 use availability::{clients, redundancy, rto};
@@ -203,7 +203,16 @@ pub(crate) fn measure_with_survivors(
         given_up,
         rto,
     };
+    assert_unknown_loss_is_no_figure(&measured.rpo);
     (measured, run.finals.survivors())
+}
+
+/// An unknown loss must never read as a loss of 0, because that would pass an expectation.
+fn assert_unknown_loss_is_no_figure(rpo: &Rpo) {
+    let is_known = rpo.unknown_because.is_none();
+    assert_eq!(rpo.writes.is_some(), is_known);
+    assert_eq!(rpo.probe_writes.is_some(), is_known);
+    assert_eq!(rpo.longest.is_some(), is_known);
 }
 
 /// How long requests must keep failing before the system counts as not working.

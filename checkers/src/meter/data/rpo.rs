@@ -55,6 +55,8 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
         let causes = if is_probe(lost.operation) { &mut rpo.probe_causes } else { &mut rpo.causes };
         *cause(run, lost, causes) += 1;
     }
+    assert_eq!(Some(total(rpo.causes)), rpo.writes, "each lost write of the workload has one cause");
+    assert_eq!(Some(total(rpo.probe_causes)), rpo.probe_writes, "each lost probe has one cause");
     lost.compact_sort_by_key(|lost| lost.acknowledged);
     let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return rpo };
     let first = first.acknowledged;
@@ -72,6 +74,10 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
     rpo.survived_between = survived_after(run, first);
     rpo.everything = nothing_survived(run, &lost);
     rpo
+}
+
+fn total(causes: LossCauses) -> u64 {
+    causes.unreplicated + causes.stale_primary + causes.storage + causes.other
 }
 
 /// Whether two consecutive lost writes belong to separate periods of loss, such as two failovers a minute apart. A long gap alone

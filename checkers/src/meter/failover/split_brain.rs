@@ -84,6 +84,9 @@ fn of_primaries(run: &Run) -> SplitBrain {
         worst.probe_divergent_writes += found.probe_divergent_writes;
         worst.ack_window_ms = larger(worst.ack_window_ms, found.ack_window_ms);
     }
+    let has_diverged = worst.divergent_writes + worst.probe_divergent_writes > 0;
+    assert_eq!(worst.grade == 4, has_diverged, "grade 4 means divergent writes");
+    assert!(worst.grade >= 2 || worst.ms == 0.0, "a time with two writable primaries is at least grade 2");
     worst
 }
 

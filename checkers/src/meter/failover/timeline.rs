@@ -386,6 +386,12 @@ impl<'a> Sweep<'a> {
                 self.end_reign(shard, node, self.end, true);
                 self.end_hold(shard, node, self.end);
             }
+            let is_closed =
+                |state: &AnnouncedState| state.primary_from.is_none() && state.writable_from.is_none();
+            debug_assert!(
+                self.beliefs[shard].iter().all(is_closed),
+                "an open period would hide a second primary"
+            );
             let line = &mut self.shards[shard];
             line.reigns.compact_sort_by_key(|reign| (reign.from, reign.node));
             line.writable.compact_sort_by_key(|hold| (hold.from, hold.node));

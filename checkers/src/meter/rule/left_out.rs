@@ -34,6 +34,7 @@ pub(crate) fn subtract<'a>(from: SimTime, length: Span, periods: impl Iterator<I
             longest_part = (part, Some(period.reason));
         }
     }
+    assert!(covered <= until.0 - from.0, "time that several periods cover is left out only once");
     Outage {
         counted: Span { ms: ms(until.0 - from.0 - covered), ..length },
         from_ms: from.as_ms(),
@@ -89,6 +90,7 @@ pub(super) fn by_failures(
     last_write: Option<SimTime>,
     outage: Range<SimTime>,
 ) -> Vec<Period> {
+    debug_assert!(outage.start < outage.end, "only a gap with a length is visited");
     let since = last_write.unwrap_or(outage.start).min(outage.start);
     let is_relevant = |it: &&Impact| !it.is_planned && it.from < outage.end && it.until > since;
     let failures = Vec::from_iter(run.records.journal.impacts.iter().filter(is_relevant));

@@ -7,7 +7,7 @@
 
 use super::is_good;
 use crate::measure::{Loss, Span};
-use crate::meter::index::Run;
+use crate::meter::index::{Run, acknowledged_write};
 use crate::meter::ms;
 use crate::record::{Operation, Records, SimTime};
 use firedrill_terms::CompactSort;
@@ -25,6 +25,10 @@ pub(crate) fn measure(run: &Run, lost: &[&Operation]) -> Loss {
     if lost.is_empty() {
         return longest;
     }
+    debug_assert!(
+        lost.iter().all(|write| acknowledged_write(write) && write.completed.is_some()),
+        "only an acknowledged write can be lost"
+    );
     let episodes = episodes(run.records);
     let mut lost_by_shard = vec![Vec::new(); run.shards];
     for write in lost {
@@ -50,6 +54,8 @@ pub(crate) fn measure(run: &Run, lost: &[&Operation]) -> Loss {
             }
         }
     }
+    // Otherwise an RPO of 0 would be met although a write was lost.
+    assert!(longest.length.ms > 0.0, "a lost write gives a loss with a length");
     longest.length.censored = is_lower_bound;
     longest
 }

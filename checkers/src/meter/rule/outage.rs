@@ -89,6 +89,7 @@ pub(crate) fn measure(run: &Run) -> Outages {
             let outage = left_out::subtract(period.start, length, left_out.iter());
             longest = longest.worse(Outage { shard: shard as u16, ..outage });
         }
+        assert!(longest.counted.ms <= longest.elapsed.ms, "leaving out time never lengthens an outage");
         found.longest = Some(found.longest.map_or(longest, |other| other.worse(longest)));
     }
     found
@@ -148,6 +149,7 @@ fn for_each_gap(shard: &ShardWrites, start: SimTime, faults: &[SimTime], mut vis
     let mut since = SimTime(0);
     let mut last_write = None;
     for (until, sent) in ends {
+        debug_assert!(since <= until, "the gaps follow each other");
         while pending.next_if(|probe| probe.ended <= since).is_some() {}
         while bad.next_if(|probe| probe.ended <= since).is_some() {}
         if let Some(first_sent) = pending.peek().map(|probe| probe.sent) {

@@ -17,8 +17,11 @@ struct Write {
 pub(crate) fn lost_writes(run: &Run) -> u64 {
     let mut lost = BTreeSet::new();
     for (shard, line) in run.timeline.shards.iter().enumerate() {
+        debug_assert!(
+            line.reigns.is_sorted_by_key(|term| term.from),
+            "the search below ends at the first later term"
+        );
         for (at, older) in line.reigns.iter().enumerate() {
-            // The terms are sorted by their beginning.
             let overlapping = line.reigns[at + 1..].iter().take_while(|newer| newer.from < older.until);
             for newer in overlapping.filter(|newer| newer.node != older.node) {
                 let primaries = [older.node, newer.node];
