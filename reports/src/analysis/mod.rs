@@ -13,6 +13,8 @@ pub mod headline;
 pub(crate) mod outage;
 pub(crate) mod restore;
 mod risks;
+pub(crate) mod scenario;
 pub mod side_by_side;
 pub mod summarise;
 pub mod targets;
+pub(crate) mod verdict;

@@ -1,10 +1,10 @@
 //! Compares targets with measurements for all scenarios that state how much data may be lost. It shows which
 //! variants of a plan meet both the recovery target and the loss target, and why the others do not.
 
-use super::headline::{Mood, keeps_loss_target, over_target};
+use super::scenario::goals::{keeps_loss_target, over_target};
 use crate::result::{Campaign, ScenarioResult};
 use crate::table::{Cell, Table, wrap};
-use crate::text::{Style, bytes, count, ms, percentile, printable};
+use crate::text::{Mood, Style, bytes, count, ms, percentile, printable};
 
 /// One scenario against its two targets.
 #[derive(Debug, PartialEq, Eq)]

@@ -33,7 +33,7 @@ struct Finding<'a> {
 fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
     let compared = || campaign.comparison.iter().flat_map(|comparison| &comparison.scenarios);
     let mut found: Vec<Finding<'_>> = Vec::new();
-    for scenario in crate::analysis::headline::those_that_ran(campaign) {
+    for scenario in crate::analysis::verdict::those_that_ran(campaign) {
         let changes = compared().find(|compared| compared.name == scenario.name);
         let is_worse = changes.is_some_and(|compared| {
             compared.verdict == Change::Regressed || !compared.further_failing.is_empty()

@@ -1,5 +1,5 @@
-//! Writes campaigns and runs in each output format. `human` and `screen` are for terminals, and `svg` draws the
-//! charts that the pages embed.
+//! Writes campaigns and runs in each output format. `human` and `screen` are the two layouts of `terminal`, and `svg`
+//! draws the charts that the pages embed.
 
 pub mod annotations;
 pub mod hgrm;
@@ -10,5 +10,6 @@ pub mod junit;
 pub mod markdown;
 pub mod screen;
 pub mod svg;
+mod terminal;
 pub mod trace;
 pub mod watch;

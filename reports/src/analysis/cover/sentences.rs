@@ -3,11 +3,11 @@
 use super::advice::some_scenarios;
 use super::listed;
 use super::objectives::shortened;
+use crate::analysis::account::confidence::confidence;
 use crate::analysis::account::{Account, Explanation};
-use crate::analysis::headline::{conclusive_runs, rule_of_three};
 use crate::result::comparison::{Change, Comparison, MetricComparison, ScenarioComparison};
 use crate::result::{Campaign, ScenarioSummary};
-use crate::text::{count, percent, plural};
+use crate::text::{count, plural};
 use std::collections::BTreeSet;
 
 /// A list with more items ends with their number, so that the summary fits on two pages.
@@ -16,7 +16,7 @@ const ITEMS_MAX: usize = 7;
 /// The length at which an item of a list is cut.
 const ITEM_LENGTH_MAX: usize = 320;
 
-/// Reservations matter more than the number of pages. These limits only keep a report within the size of a comment.
+/// Caveats matter more than the number of pages. These limits only keep a report within the size of a comment.
 const CAVEATS_MAX: usize = 40;
 const CAVEAT_LENGTH_MAX: usize = 600;
 
@@ -125,47 +125,6 @@ fn method(campaign: &Campaign) -> String {
     );
     sentences.extend(confidence(campaign));
     sentences.join(" ")
-}
-
-/// The number of runs, and what the conclusive ones say about runs that were not made.
-fn confidence(campaign: &Campaign) -> Vec<String> {
-    let runs = summaries(campaign).map(|s| s.runs).sum();
-    let scenarios = campaign.scenarios.len() as u64;
-    if runs == 0 {
-        return Vec::new();
-    }
-    let mut sentences =
-        vec![format!("The results rest on {} of {}.", plural(runs, "run"), plural(scenarios, "scenario"))];
-    let conclusive = || summaries(campaign).map(conclusive_runs);
-    let Some(fewest) = conclusive().filter(|runs| *runs > 0).min() else {
-        sentences.push(
-            "They are not conclusive, so nothing is known about the chance of a worse outcome.".to_owned(),
-        );
-        return sentences;
-    };
-    sentences.push(match rule_of_three(fewest) {
-        1.0 => format!("With only {} of a scenario, a worse outcome may well exist.", plural(fewest, "conclusive run")),
-        chance => format!(
-            "After {} conclusive runs of a scenario, the chance of a worse outcome is below {} (95 % confidence).",
-            count(fewest),
-            percent(chance)
-        ),
-    });
-    let shared = summaries(campaign)
-        .filter_map(|s| Some(u64::from(s.programs.as_ref()?.starts)).filter(|it| (1..s.runs).contains(it)));
-    if let Some(starts) = shared.min() {
-        sentences.push(format!(
-            "The runs share {} of the servers, so this does not cover an unlucky start.",
-            plural(starts, "start")
-        ));
-    }
-    if let lacking @ 1.. = conclusive().filter(|runs| *runs == 0).count() as u64 {
-        sentences.push(format!(
-            "That chance is unknown for {} without conclusive evidence.",
-            plural(lacking, "scenario")
-        ));
-    }
-    sentences
 }
 
 /// Each file that real programs loaded, with its fingerprint.

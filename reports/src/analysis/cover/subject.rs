@@ -5,7 +5,7 @@ use super::objectives::shortened;
 use super::sentences::{distinct, software, summaries};
 use crate::analysis::account::Account;
 use crate::analysis::data_size;
-use crate::analysis::headline::those_that_ran;
+use crate::analysis::verdict::those_that_ran;
 use crate::result::Campaign;
 use crate::text::plural;
 

@@ -9,14 +9,14 @@ use crate::analysis::account::Account;
 use crate::analysis::cover::objectives::{EXPLANATION, rows};
 use crate::analysis::cover::sentences::{caveats, changed_files, changes, exceptions, facts, files};
 use crate::analysis::cover::subject::{introduction, title};
-use crate::analysis::headline::answers;
+use crate::analysis::headline::verdict;
 use crate::result::{Campaign, ScenarioSummary};
 use maud::{Markup, html};
 
 /// The scenarios at the positions in `timelines` have an interactive timeline in the folder of the report.
 pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) -> Markup {
-    let [verdict, ..] = answers(campaign);
     let account = Account::of(campaign);
+    let verdict = verdict(campaign, &account);
     let link = |index: usize, s: &ScenarioSummary| {
         if timelines.contains(&index) { timeline_of(s) } else { details.link(index, s) }
     };

@@ -9,15 +9,15 @@ use crate::analysis::cover::sentences::{
     also_seen, caveats, changed_files, changes, exceptions, facts, files, no_advice,
 };
 use crate::analysis::cover::subject::{introduction, title};
-use crate::analysis::headline::{Mood, answers};
+use crate::analysis::headline::{Mood, verdict};
 use crate::result::Campaign;
 use crate::result::cover::AdvisedChange;
 
 pub(super) fn cover(campaign: &Campaign) -> String {
-    let [verdict, ..] = answers(campaign);
     let facts: String =
         facts(campaign).iter().map(|(label, fact)| format!("- **{label}:** {}\n", text(fact))).collect();
     let account = Account::of(campaign);
+    let verdict = verdict(campaign, &account);
     let mut out = format!(
         "## Firedrill: {}\n\n**{} {}.** {}\n\n{}\n\n",
         text(&title(campaign)),

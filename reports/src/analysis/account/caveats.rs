@@ -1,0 +1,143 @@
+//! Words what limits the results: missing objectives, missing evidence, and the failures that no run has met.
+
+use super::Account;
+use crate::analysis::cover::advice::some_scenarios;
+use crate::analysis::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK, listed};
+use crate::analysis::verdict::as_expected;
+use crate::result::{ScenarioSummary, Verdict};
+use crate::text::{capitalised, plural};
+use firedrill_checkers::record::{FaultKind, SummaryNote};
+
+/// The failures that a reviewer may ask about, each with the kinds of faults that test it.
+const FAILURES: [(&str, &[&str]); 12] = [
+    ("a killed process", &[FaultKind::Crash.name()]),
+    ("power loss", &[FaultKind::HostCrash.name(), FaultKind::Failover.name()]),
+    ("a frozen process", &[FaultKind::Pause.name(), FaultKind::Suspend.name()]),
+    ("a network cut", &[FaultKind::Cut.name()]),
+    ("a cut of single links", &[PARTIAL_CUT]),
+    ("a one-way cut", &[ONE_WAY_CUT]),
+    ("a slow or lossy network", &[FaultKind::Slow.name()]),
+    ("a slow or failing disk", &[FaultKind::Disk.name()]),
+    ("a disk that hangs", &[STUCK_DISK]),
+    ("clock errors", &[FaultKind::Clock.name()]),
+    ("DNS failures", &[FaultKind::Dns.name(), FaultKind::Rename.name()]),
+    ("expired certificates", &[FaultKind::Certificates.name()]),
+];
+
+impl Account<'_> {
+    pub fn stopped_early(&self) -> Option<String> {
+        self.campaign
+            .partial
+            .then(|| "The test was stopped early, so these results are incomplete.".to_owned())
+    }
+
+    /// Says which figures have no objective of the user's.
+    pub fn without_objectives(&self) -> Option<String> {
+        let mut recovery = false;
+        let mut loss = false;
+        for row in self.rows() {
+            // Without a size, no RTO applies to a restore, whether or not one was given.
+            let is_restore = self.campaign.scenarios[row.index].summary.restore.is_some();
+            recovery = recovery || row.recovery.is_default && !is_restore;
+            loss = loss || row.loss.is_default;
+        }
+        let (objectives, figures) = match (recovery, loss) {
+            (true, true) => ("No RTO or RPO", "recovery time and data loss are"),
+            (true, false) => ("No RTO", "recovery time is"),
+            (false, true) => ("No RPO", "data loss is"),
+            (false, false) => return None,
+        };
+        Some(format!(
+            "{objectives} was given, so {figures} only measured, and a pass rests on Firedrill's default limits."
+        ))
+    }
+
+    /// Says where no failover took place, since a reader takes every recovery for one.
+    pub(super) fn without_failover(&self) -> Option<String> {
+        let observed = |s: &&ScenarioSummary| {
+            s.runs > s.inert && s.restore.is_none() && !self.campaign.cover.without_roles.contains(&s.name)
+        };
+        let without: Vec<&ScenarioSummary> =
+            self.summaries().filter(observed).filter(|s| s.failovers.max == Some(0)).collect();
+        let any = self.campaign.scenarios.iter().any(|result| result.summary.failovers.max > Some(0));
+        if !without.is_empty() && without.len() == self.counted.len() && !any {
+            return Some(
+                "No failover took place in any run, so these results do not show that one works.".to_owned(),
+            );
+        }
+        let passed = without.iter().filter(|s| s.programs.is_some() && s.verdict == Verdict::Ok);
+        let passed = Vec::from_iter(passed.map(|s| &s.name));
+        (!passed.is_empty()).then(|| format!("No failover was needed to pass {}.", some_scenarios(&passed)))
+    }
+
+    pub(super) fn controls(&self) -> Option<String> {
+        let all: Vec<&ScenarioSummary> =
+            self.campaign.scenarios.iter().map(|result| &result.summary).collect();
+        let controls: Vec<&String> = all.iter().filter(|s| s.is_control()).map(|s| &s.name).collect();
+        if self.counted.len() < all.len() {
+            return Some(format!(
+                "These figures leave out {}, in which damage is intended.",
+                some_scenarios(&controls)
+            ));
+        }
+        // The verdict of a single scenario says this already.
+        if all.len() > 1 { as_expected(&all) } else { None }
+    }
+
+    /// Points a reader who stops at the verdict to the lists that limit it.
+    pub(super) fn caveat(&self) -> Option<String> {
+        let cover = &self.campaign.cover;
+        let is_unproven = self.campaign.scenarios.iter().any(|result| !result.summary.unproven.is_empty());
+        let limits = [
+            (!cover.left_out.is_empty()).then_some("parts of the deployment were not simulated"),
+            is_unproven.then_some("some evidence is missing"),
+        ];
+        let limits: Vec<&str> = limits.into_iter().flatten().collect();
+        let untested = (!limits.is_empty()).then(|| format!("{} (see “Not tested”)", listed(&limits)));
+        let warnings = (!cover.warnings.is_empty())
+            .then(|| format!("the configuration has {}", plural(cover.warnings.len() as u64, "warning")));
+        let all: Vec<String> = untested.into_iter().chain(warnings).collect();
+        (!all.is_empty()).then(|| format!("{}.", capitalised(&all.join(", and "))))
+    }
+
+    pub fn limits_of_evidence(&self) -> Option<String> {
+        let all = std::collections::BTreeSet::from_iter(self.summaries().flat_map(|s| &s.limits_of_evidence));
+        all.into_iter()
+            .map(|limit| format!("{}.", capitalised(limit)))
+            .reduce(|text, next| text + " " + &next)
+    }
+
+    /// Names the results of a model that real servers may not share.
+    pub fn limits_of_models(&self) -> Option<String> {
+        let names = &self.campaign.cover.unlike_linux;
+        (!names.is_empty()).then(|| {
+            format!(
+                "Confirm {} with --real: under a one-way cut or heavy packet loss, Linux stalls connections, but the model does not.",
+                some_scenarios(names)
+            )
+        })
+    }
+
+    pub fn other_databases(&self) -> Option<String> {
+        let named = self.campaign.cover.warnings.iter().filter_map(|it| {
+            it.strip_prefix(crate::analysis::cover::UNTESTED_DATABASE)?
+                .trim_end_matches('.')
+                .split(" (")
+                .next()
+        });
+        let named = Vec::from_iter(named);
+        (!named.is_empty()).then(|| format!("No drill tested {}.", named.join(", nor ")))
+    }
+
+    /// Names the failures that no run of the deployment has met with an effect.
+    pub fn untested_failures(&self) -> Option<String> {
+        let faults = self.campaign.cover.faults.as_ref()?;
+        let is_untrue = |note: &String| SummaryNote::parse(note) == SummaryNote::MissingEvidence;
+        let effective = self.summaries().filter(|s| s.runs > s.inert && !s.unproven.iter().any(is_untrue));
+        let tested: Vec<&String> = effective.filter_map(|s| faults.get(&s.name)).flatten().collect();
+        let is_tested = |kinds: &[&str]| tested.iter().any(|kind| kinds.contains(&kind.as_str()));
+        let missing: Vec<&str> =
+            FAILURES.iter().filter(|(_, kinds)| !is_tested(kinds)).map(|(words, _)| *words).collect();
+        (!missing.is_empty()).then(|| format!("No run has tested these failures: {}.", listed(&missing)))
+    }
+}

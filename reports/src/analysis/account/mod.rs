@@ -1,0 +1,99 @@
+//! Gives one account of what a campaign ran and what happened. The terminal, the summary of a report and its four answers all take their
+//! claims from here, so that they cannot contradict each other or the runs.
+
+mod causes;
+mod caveats;
+pub(crate) mod confidence;
+mod recovery;
+mod safety;
+
+pub(crate) use causes::Explanation;
+
+use super::cover::objectives::{Row, row};
+use super::damage;
+use crate::result::{Campaign, ScenarioResult, ScenarioSummary};
+
+/// A summary has a line for each of this many scenarios, which fit on one screen and on two pages.
+pub(crate) const SCENARIOS_MAX: usize = 20;
+/// The drills of one deployment all get a line, although they need more room.
+const DRILLS_MAX: usize = 64;
+
+pub(crate) struct Account<'a> {
+    campaign: &'a Campaign,
+    /// The scenarios that say something about the deployment.
+    counted: Vec<&'a ScenarioResult>,
+}
+
+impl ScenarioSummary {
+    /// Whether the scenario is meant to show damage, as a drill with unsafe settings is.
+    pub(crate) fn is_control(&self) -> bool {
+        damage::required(self.expectations.iter().map(|e| &e.expect)).is_some()
+    }
+}
+
+impl<'a> Account<'a> {
+    /// Controls do not count, unless the campaign has nothing else.
+    pub fn of(campaign: &'a Campaign) -> Account<'a> {
+        let has_others = campaign.scenarios.iter().any(|result| !result.summary.is_control());
+        let counted = campaign.scenarios.iter().filter(|result| !(has_others && result.summary.is_control()));
+        Account { campaign, counted: counted.collect() }
+    }
+
+    pub fn summaries(&self) -> impl Iterator<Item = &'a ScenarioSummary> + Clone {
+        self.counted.iter().map(|result| &result.summary)
+    }
+
+    /// Returns a row for each scenario, in the order of the campaign.
+    pub fn rows(&self) -> impl Iterator<Item = Row<'a>> {
+        (0..self.campaign.scenarios.len()).map(|index| self.row(index))
+    }
+
+    pub fn row(&self, index: usize) -> Row<'a> {
+        let cover = &self.campaign.cover;
+        let result = &self.campaign.scenarios[index];
+        let plain = row(index, result, cover.proposed.get(&result.summary.name).map_or(&[], Vec::as_slice));
+        let (title, topic) = cover.titles.get(&result.summary.name).map(|it| (it.0.as_str(), it.1)).unzip();
+        Row { title, topic, ..plain }
+    }
+
+    /// The sentences about recovery, data loss, split-brain and consistency.
+    pub fn results_in_words(&self) -> Vec<String> {
+        let is_managed = self.summaries().any(|s| s.application.as_ref().is_some_and(|it| it.is_managed));
+        let mut claims = vec![self.slowest_application()];
+        if !is_managed {
+            claims.extend([self.slowest_recovery(), self.loss(), self.split_brain(), self.consistency()]);
+        } else if self.rows().any(|row| row.loss.has_objective() || row.loss.is_default) {
+            // The standby of a managed database is ours, so only the fate of the application's writes says anything.
+            claims.extend([self.loss(), self.consistency()]);
+        }
+        claims.extend([
+            self.worst_restore(),
+            self.passes_beyond_rto(),
+            self.time_left_out(),
+            self.slowest_client(),
+        ]);
+        claims.into_iter().flatten().collect()
+    }
+
+    /// The sentences below the verdict.
+    pub fn findings(&self) -> Vec<String> {
+        let limits = [
+            self.without_objectives(),
+            self.without_failover(),
+            self.controls(),
+            self.stopped_early(),
+            self.other_databases(),
+            self.limits_of_evidence(),
+            self.limits_of_models(),
+            self.caveat(),
+        ];
+        self.results_in_words().into_iter().chain(limits.into_iter().flatten()).collect()
+    }
+
+    /// Whether the scenarios are few enough, and close enough to the user, that each gets its own line.
+    pub fn lists_each(&self) -> bool {
+        let all = &self.campaign.scenarios;
+        let are_real = all.iter().all(|it| it.summary.programs.is_some() || it.summary.runs == 0);
+        all.len() <= if are_real || self.campaign.cover.are_drills { DRILLS_MAX } else { SCENARIOS_MAX }
+    }
+}

@@ -1,0 +1,144 @@
+//! Words the claims about lost writes, split-brain and consistency.
+
+use super::Account;
+use super::confidence::runs_without_success;
+use crate::analysis::cover::advice::some_scenarios;
+use crate::analysis::cover::objectives::loss_in_words;
+use crate::analysis::cover::seconds;
+use crate::analysis::damage;
+use crate::result::ScenarioSummary;
+use firedrill_checkers::CompactSort;
+
+impl<'a> Account<'a> {
+    /// The loss of a restore is intended, and has a sentence of its own.
+    fn without_restores(&self) -> impl Iterator<Item = &'a ScenarioSummary> + Clone {
+        self.summaries().filter(|s| s.runs > 0 && s.restore.is_none())
+    }
+
+    /// Returns the scenario that has lost the writes of the longest time. A loss of all data counts as longer than any other.
+    pub fn largest_loss(&self) -> Option<&'a ScenarioSummary> {
+        let time = |s: &ScenarioSummary| match s.rpo.runs_with_nothing_left {
+            0 => s.rpo.judged_ms_max().unwrap_or(0.0),
+            _ => f64::INFINITY,
+        };
+        let losses = self.without_restores().filter(|s| s.rpo.runs_with_loss > 0);
+        losses.max_by(|a, b| time(a).total_cmp(&time(b)).then(a.rpo.writes_max.cmp(&b.rpo.writes_max)))
+    }
+
+    pub fn loss(&self) -> Option<String> {
+        let mut all = self.without_restores();
+        all.clone().next()?;
+        if all.clone().all(|s| runs_without_success(s) == s.runs) {
+            return Some("No operation of the workload ever succeeded.".to_owned());
+        }
+        let is_unknown = |s: &&ScenarioSummary| s.rpo.writes_max.is_none() || s.rpo.runs_unknown > 0;
+        let unknown = Vec::from_iter(all.clone().filter(is_unknown).map(|s| &s.name));
+        let mut sentences = Vec::new();
+        if let Some(s) = self.largest_loss() {
+            sentences.push(format!(
+                "The largest data loss was {}, in the scenario {}.",
+                loss_in_words(s),
+                s.name
+            ));
+            sentences.extend(self.other_total_losses(s));
+        } else if unknown.is_empty() {
+            sentences.push("No acknowledged write was lost.".to_owned());
+        } else if all.any(|s| s.rpo.writes_max.is_some()) {
+            sentences.push("No lost write was found.".to_owned());
+        }
+        if !unknown.is_empty() {
+            sentences.push(format!(
+                "Data loss could not be measured in every run of {}.",
+                some_scenarios(&unknown)
+            ));
+        }
+        Some(sentences.join(" "))
+    }
+
+    fn other_total_losses(&self, largest: &ScenarioSummary) -> Option<String> {
+        let others =
+            self.without_restores().filter(|s| s.rpo.runs_with_nothing_left > 0 && s.name != largest.name);
+        let names = Vec::from_iter(others.map(|s| &s.name));
+        if names.is_empty() {
+            return None;
+        }
+        let also = if largest.rpo.runs_with_nothing_left > 0 { " also" } else { "" };
+        Some(format!("All of a primary's data was{also} lost in {}.", some_scenarios(&names)))
+    }
+
+    pub fn split_brain(&self) -> Option<String> {
+        let ran = || self.summaries().filter(|s| s.runs > s.inert || s.split_brain.runs > 0);
+        ran().next()?;
+        let order = |s: &ScenarioSummary| {
+            let harm = (s.split_brain.lost_writes_max > 0, !damage::is_unused(&s.split_brain));
+            (harm, s.split_brain.ms_max)
+        };
+        let split = ran().filter(|s| s.split_brain.runs > 0 || s.lost_to_alternating_primaries().is_some());
+        let Some(s) =
+            split.max_by(|a, b| order(a).0.cmp(&order(b).0).then(order(a).1.total_cmp(&order(b).1)))
+        else {
+            return Some(match ran().all(|s| self.campaign.cover.without_roles.contains(&s.name)) {
+                true => {
+                    "Split-brain could not be observed, because no node says that it alone is the primary."
+                        .to_owned()
+                }
+                false => "There were never two primaries that accepted writes (split-brain).".to_owned(),
+            });
+        };
+        let time = seconds(s.split_brain.ms_max);
+        let name = &s.name;
+        if s.lost_to_alternating_primaries().is_some() {
+            let loss = s.lost_to_split_brain();
+            return Some(format!(
+                "Two primaries acknowledged writes (split-brain) in the scenario {name}{loss}."
+            ));
+        }
+        Some(match damage::runs_with_two_primaries(&s.split_brain) {
+            _ if damage::is_unused(&s.split_brain) => {
+                format!(
+                    "A second primary was writable for {time} in the scenario {name}, but no client wrote to it."
+                )
+            }
+            0 => format!("Two machines held one address (split-brain) for {time} in the scenario {name}."),
+            _ => format!(
+                "Two primaries accepted writes (split-brain) for {time} in the scenario {name}{}.",
+                s.lost_to_split_brain()
+            ),
+        })
+    }
+
+    /// Describes enough scenarios to name each kind of anomaly that occurred, and counts the others.
+    pub fn consistency(&self) -> Option<String> {
+        let ran = || self.summaries().filter(|s| s.runs > 0);
+        let mut affected = Vec::from_iter(ran().filter(|s| s.is_inconsistent()));
+        if affected.is_empty() {
+            ran().next()?;
+            let unchecked = Vec::from_iter(ran().filter(|s| !s.is_linearizable()).map(|s| &s.name));
+            return Some(match unchecked.is_empty() {
+                true => "Every history was linearizable.".to_owned(),
+                false => {
+                    format!("Linearizability was not checked in every run of {}.", some_scenarios(&unchecked))
+                }
+            });
+        }
+        affected.compact_sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
+        let mut named = std::collections::BTreeSet::new();
+        let mut sentences = Vec::new();
+        let mut others = Vec::new();
+        for s in affected {
+            let known = named.len();
+            named.extend(s.anomalies.keys().map(Some).chain((s.linearizable.violated > 0).then_some(None)));
+            match named.len() > known {
+                true => {
+                    sentences.push(format!("Consistency in the scenario {}: {}.", s.name, s.consistency()))
+                }
+                false => others.push(&s.name),
+            }
+        }
+        sentences.extend(
+            (!others.is_empty())
+                .then(|| format!("Such anomalies also occurred in {}.", some_scenarios(&others))),
+        );
+        Some(sentences.join(" "))
+    }
+}

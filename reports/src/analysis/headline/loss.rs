@@ -1,0 +1,117 @@
+//! Answers what was lost, and whether there were two primaries.
+
+use super::Answer;
+use crate::analysis::account::Account;
+use crate::analysis::cover::objectives::loss_in_words;
+use crate::analysis::damage;
+use crate::result::{Judgement, ScenarioSummary, Verdict};
+use crate::text::{Mood, NOT_MEASURED, applied_twice, capitalised, count, ms, plural};
+
+pub(super) fn answer(account: &Account<'_>) -> Answer {
+    let scenarios = Vec::from_iter(account.summaries());
+    let runs: u64 = scenarios.iter().map(|s| s.runs).sum();
+    let with_loss: u64 = scenarios.iter().map(|s| s.rpo.runs_with_loss).sum();
+    let is_known = scenarios.iter().any(|s| s.rpo.writes_max.is_some());
+    let worst = worst_losses(account, &scenarios);
+    let short = match worst.first() {
+        Some(s) => capitalised(&loss_in_words(s)),
+        None if is_known => "No acknowledged write".to_owned(),
+        None => capitalised(NOT_MEASURED),
+    };
+
+    let mut lines = Vec::new();
+    // The account leaves restores out, so its claim that nothing was lost would contradict the loss of a restore.
+    if with_loss == 0 || account.largest_loss().is_some() {
+        lines.extend(account.loss());
+    }
+    if with_loss > 0 {
+        lines.push(format!(
+            "Acknowledged writes were lost in {} of {}.",
+            count(with_loss),
+            plural(runs, "run")
+        ));
+    }
+    for s in worst {
+        lines.extend(damage::largest_loss(&s.rpo).map(|loss| format!("In {}, {loss} at worst.", s.name)));
+    }
+    lines.extend(
+        scenarios
+            .iter()
+            .find_map(|s| Some(format!("Applied twice in {}: {}.", s.name, applied_twice(&s.rpo)?))),
+    );
+    lines.extend(account.split_brain());
+    lines.extend(extent_of_split_brain(&scenarios, runs));
+
+    let mood = if !is_known {
+        Mood::Unsure
+    } else if scenarios.iter().any(|s| s.verdict == Verdict::Safety || loses_too_much(s)) {
+        Mood::Bad
+    } else if with_loss == 0 {
+        Mood::Good
+    } else {
+        lines.push("All of it within what the scenarios allow.".to_owned());
+        Mood::Plain
+    };
+    Answer { question: "What was lost?", short, lines, mood }
+}
+
+/// Returns the scenario with the largest loss, followed by those that lost more writes or those of a longer time.
+fn worst_losses<'a>(account: &Account<'a>, scenarios: &[&'a ScenarioSummary]) -> Vec<&'a ScenarioSummary> {
+    let losses = || scenarios.iter().copied().filter(|s| s.rpo.runs_with_loss > 0);
+    let writes = |s: &ScenarioSummary| (s.rpo.writes_max, s.rpo.probe_writes_max);
+    let time = |s: &ScenarioSummary| s.rpo.judged_ms_max().unwrap_or(0.0);
+    let mut worst = Vec::from_iter(account.largest_loss());
+    if let Some(most) = losses().max_by_key(|s| writes(s))
+        && worst.iter().all(|s| writes(most) > writes(s))
+    {
+        worst.push(most);
+    }
+    if let Some(longest) = losses().max_by(|a, b| time(a).total_cmp(&time(b)))
+        && worst.iter().all(|s| time(longest) > time(s))
+    {
+        worst.push(longest);
+    }
+    worst
+}
+
+/// Whether more was lost than an expectation allows.
+fn loses_too_much(s: &ScenarioSummary) -> bool {
+    s.expectations.iter().any(|e| e.verdict != Judgement::Ok && e.expect.trim_start().starts_with("rpo"))
+}
+
+/// The account names only the worst split-brain. These sentences count all runs, and name the machines that shared an address.
+fn extent_of_split_brain(scenarios: &[&ScenarioSummary], runs: u64) -> Vec<String> {
+    let mut lines = Vec::from_iter(runs_with_two_primaries(scenarios, runs));
+    let shared = scenarios.iter().find_map(|s| Some((&s.name, damage::longest_shared_address(s)?)));
+    if let Some((name, address)) = shared {
+        let have_alternated = scenarios.iter().any(|s| s.lost_to_alternating_primaries().is_some());
+        if lines.is_empty() && !have_alternated {
+            lines.push(format!("Never two writable primaries in {}.", plural(runs, "run")));
+        }
+        lines.push(format!("Split-brain in {name}: {address}."));
+    }
+    lines
+}
+
+fn runs_with_two_primaries(scenarios: &[&ScenarioSummary], runs: u64) -> Option<String> {
+    let all =
+        || scenarios.iter().map(|s| &s.split_brain).filter(|it| damage::runs_with_two_primaries(it) > 0);
+    let longest = all().map(|it| it.ms_max).reduce(f64::max)?;
+    let with_two: u64 = all().map(damage::runs_with_two_primaries).sum();
+    let unused: u64 = all().map(damage::unused_runs).sum();
+    let harm = match scenarios.iter().map(|s| s.split_brain.divergent_writes_max).max().unwrap_or(0) {
+        _ if unused == with_two => format!("but {}", damage::UNUSED),
+        0 => "without a divergent write of the workload".to_owned(),
+        writes => format!("with up to {}", plural(writes, "divergent write")),
+    };
+    let mut text = format!(
+        "In all, {} of {} had two writable primaries, for up to {}, {harm}.",
+        count(with_two),
+        plural(runs, "run"),
+        ms(longest)
+    );
+    if (1..with_two).contains(&unused) {
+        text += &format!(" In {} of them, {}.", count(unused), damage::UNUSED);
+    }
+    Some(text)
+}

@@ -1,0 +1,267 @@
+//! Words the verdict of a whole campaign, as the answer of a report and as the last line of the terminal.
+
+use super::scenario::outcome::mood;
+use crate::result::comparison::Change;
+use crate::result::{Campaign, ScenarioSummary, Verdict};
+use crate::text::{Mood, Style, capitalised, count, plural};
+
+/// This many scenarios are named for each verdict.
+const NAMED_MAX: usize = 3;
+
+const REGRESSED: &str = "worse than the baseline";
+const UNPAIRED: &str = "too little was compared with the baseline";
+const ONLY_MEASURED: &str = "nothing had to hold";
+const FURTHER_FAILURE: &str = "No: a seed failed that ran for the comparison";
+
+/// Leaves out the scenarios that a stopped campaign did not reach.
+pub(crate) fn those_that_ran(campaign: &Campaign) -> Vec<&ScenarioSummary> {
+    campaign.scenarios.iter().map(|s| &s.summary).filter(|s| s.runs > 0 || !campaign.partial).collect()
+}
+
+/// Number of scenarios per verdict, worst first, leaving out what did not occur and the failures that are accepted.
+pub fn tally(scenarios: &[&ScenarioSummary]) -> Vec<(Verdict, u64)> {
+    let of = |verdict| {
+        (verdict, scenarios.iter().filter(|s| s.verdict == verdict && !s.is_accepted()).count() as u64)
+    };
+    Verdict::BY_WEIGHT.iter().rev().map(|verdict| of(*verdict)).filter(|(_, n)| *n > 0).collect()
+}
+
+/// `2 scenarios show a loss`, if some scenarios passed with damage that they require.
+fn expected_damage(scenarios: &[&ScenarioSummary]) -> Option<String> {
+    let all: Vec<&str> = scenarios.iter().filter_map(|s| s.expected_damage()).collect();
+    let first = all.first()?;
+    let damage = if all.iter().all(|damage| damage == first) { first } else { "a loss or other damage" };
+    let show = if all.len() == 1 { "shows" } else { "show" };
+    Some(format!("{} {show} {damage}", plural(all.len() as u64, "scenario")))
+}
+
+pub(crate) fn as_expected(scenarios: &[&ScenarioSummary]) -> Option<String> {
+    Some(format!("As expected, {}.", expected_damage(scenarios)?))
+}
+
+/// The facts on which the verdict of a campaign rests.
+pub(crate) struct Conclusion<'a> {
+    campaign: &'a Campaign,
+    /// The scenarios that ran.
+    scenarios: Vec<&'a ScenarioSummary>,
+    /// The worst verdict that is not accepted.
+    verdict: Verdict,
+    accepted: u64,
+    /// The result of the comparison with a baseline.
+    change: Option<Change>,
+    may_have_regressed: bool,
+    is_only_measured: bool,
+    /// The words about the scenarios that passed with the damage that they require.
+    damage: Option<String>,
+    all_show_damage: bool,
+}
+
+impl<'a> Conclusion<'a> {
+    pub fn of(campaign: &'a Campaign) -> Conclusion<'a> {
+        let scenarios = those_that_ran(campaign);
+        let open = scenarios.iter().filter(|s| !s.is_accepted());
+        Conclusion {
+            campaign,
+            verdict: open.fold(Verdict::Ok, |worst, s| worst.worst(s.verdict)),
+            accepted: scenarios.iter().filter(|s| s.is_accepted()).count() as u64,
+            change: campaign.comparison.as_ref().map(|comparison| comparison.verdict),
+            may_have_regressed: campaign.comparison.as_ref().is_some_and(|comparison| comparison.is_unsure()),
+            is_only_measured: scenarios.iter().all(|s| s.only_measured()),
+            damage: expected_damage(&scenarios),
+            all_show_damage: scenarios.iter().all(|s| s.expected_damage().is_some()),
+            scenarios,
+        }
+    }
+
+    /// The number of scenarios that a stopped campaign did not reach.
+    pub fn unreached(&self) -> u64 {
+        (self.campaign.scenarios.len() - self.scenarios.len()) as u64
+    }
+
+    fn total(&self) -> String {
+        plural(self.scenarios.len() as u64, "scenario")
+    }
+
+    fn passed(&self) -> u64 {
+        self.scenarios.iter().filter(|s| s.verdict == Verdict::Ok).count() as u64
+    }
+
+    fn passed_of_all(&self) -> String {
+        format!("{} of {} passed", count(self.passed()), self.total())
+    }
+
+    /// Returns the words that follow a verdict if all drills ran on a model, which the reader could take for the deployment itself.
+    fn about_model(&self) -> &'static str {
+        let is_on_model = |s: &&ScenarioSummary| ["kernel", "turmoil"].contains(&s.backend.as_str());
+        if self.campaign.cover.are_drills
+            && !self.scenarios.is_empty()
+            && self.scenarios.iter().all(is_on_model)
+        {
+            " (on a model; try --real)"
+        } else {
+            ""
+        }
+    }
+
+    /// Answers the question whether it passed, as in `No: only 1 of 3 scenarios passed`.
+    pub fn answer(&self) -> String {
+        let is_single = self.scenarios.len() == 1;
+        let answer = match mood(self.verdict) {
+            _ if self.scenarios.is_empty() => "Nothing was run".to_owned(),
+            Mood::Good => self.answer_without_failure(),
+            _ if self.campaign.has_further_failure() => FURTHER_FAILURE.to_owned(),
+            Mood::Unsure if is_single => "Inconclusive".to_owned(),
+            Mood::Unsure => format!("Inconclusive: {}", self.passed_of_all()),
+            _ if is_single => "No".to_owned(),
+            _ if self.passed() == 0 => format!("No: none of {} passed", self.total()),
+            _ => format!("No: only {}", self.passed_of_all()),
+        };
+        answer + self.about_model()
+    }
+
+    /// Every scenario has passed or is accepted. The first caveat that applies decides the answer.
+    fn answer_without_failure(&self) -> String {
+        let has_regressed = self.change == Some(Change::Regressed);
+        let is_single = self.scenarios.len() == 1;
+        if has_regressed && self.accepted > 0 {
+            format!("No: {REGRESSED}")
+        } else if self.campaign.partial && !has_regressed {
+            "Not known: it has not run to its end".to_owned()
+        } else if self.campaign.has_further_failure() {
+            FURTHER_FAILURE.to_owned()
+        } else if self.may_have_regressed {
+            format!("Unsure: it may be {REGRESSED}")
+        } else if self.accepted > 0 {
+            format!("Only with {}: {}", plural(self.accepted, "accepted risk"), self.passed_of_all())
+        } else if self.is_only_measured {
+            capitalised(ONLY_MEASURED)
+        } else if has_regressed {
+            format!("All passed, but {REGRESSED}")
+        } else if self.change == Some(Change::Unpaired) {
+            format!("All passed, but {UNPAIRED}")
+        } else if self.all_show_damage && is_single {
+            capitalised(&self.scenarios[0].outcome().0)
+        } else if self.all_show_damage {
+            format!("As expected: {}", self.damage.as_deref().unwrap_or_default())
+        } else if is_single {
+            "Yes".to_owned()
+        } else {
+            format!("Yes: {}", self.passed_of_all())
+        }
+    }
+
+    pub fn mood(&self) -> Mood {
+        let is_open =
+            self.campaign.partial || self.may_have_regressed || self.change == Some(Change::Unpaired);
+        if self.scenarios.is_empty() {
+            Mood::Unsure
+        } else if self.verdict != Verdict::Ok {
+            mood(self.verdict)
+        } else if self.change == Some(Change::Regressed) || self.campaign.has_further_failure() {
+            Mood::Bad
+        } else if self.is_only_measured || is_open {
+            Mood::Unsure
+        } else if self.damage.is_some() || self.accepted > 0 {
+            Mood::Plain
+        } else {
+            Mood::Good
+        }
+    }
+
+    /// Names the scenarios that did not pass, the damage that was intended, and the result of the comparison.
+    pub fn details(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for (verdict, scenarios) in tally(&self.scenarios) {
+            if verdict != Verdict::Ok {
+                lines.push(format!("{} {}: {}", count(scenarios), verdict.phrase(), self.names(verdict)));
+            }
+        }
+        if !self.all_show_damage {
+            lines.extend(as_expected(&self.scenarios));
+        }
+        if let Some(comparison) = &self.campaign.comparison {
+            lines.push(format!("Against the baseline: {}.", comparison.phrase()));
+        }
+        lines
+    }
+
+    fn names(&self, verdict: Verdict) -> String {
+        let own = self.scenarios.iter().filter(|s| s.verdict == verdict && !s.is_accepted());
+        let mut names = Vec::from_iter(own.map(|s| s.name.as_str()));
+        match names.split_off(names.len().min(NAMED_MAX)).len() {
+            0 => names.join(", "),
+            more => format!("{} and {more} more", names.join(", ")),
+        }
+    }
+
+    /// The line that everybody reads: `PASS  12 scenarios passed   exit 0`.
+    pub fn last_line(&self, style: Style) -> String {
+        let partial = if self.campaign.partial { "  (stopped before its end)" } else { "" };
+        format!(
+            "{}  {}{}{}   exit {}{partial}",
+            self.word(style),
+            self.counts(),
+            self.caveat(),
+            self.about_model(),
+            self.campaign.exit()
+        )
+    }
+
+    fn word(&self, style: Style) -> String {
+        match self.campaign.exit() {
+            0 if self.scenarios.is_empty() => style.unsure("NOTHING"),
+            0 if self.is_only_measured => style.unsure("MEASURED"),
+            0 if self.all_show_damage => "AS EXPECTED".to_owned(),
+            0 if self.damage.is_some() || self.accepted > 0 => "PASS".to_owned(),
+            0 => style.good("PASS"),
+            6 => style.unsure("INCONCLUSIVE"),
+            // SIGHUP, SIGINT and SIGTERM give these codes.
+            129 | 130 | 143 => style.unsure("STOPPED"),
+            _ => style.bad("FAIL"),
+        }
+    }
+
+    fn counts(&self) -> String {
+        let total = self.total();
+        if self.scenarios.is_empty() {
+            return format!("{total}: nothing was run");
+        }
+        if self.is_only_measured {
+            return format!("{total}, and {ONLY_MEASURED}");
+        }
+        if self.campaign.verdict() == Verdict::Ok && self.accepted == 0 {
+            return match &self.damage {
+                Some(damage) if self.all_show_damage => damage.clone(),
+                Some(damage) => format!("{total} passed; as expected, {damage}"),
+                None => format!("{total} passed"),
+            };
+        }
+        let mut parts = Vec::new();
+        for (verdict, scenarios) in tally(&self.scenarios) {
+            parts.push(format!("{} {}", count(scenarios), verdict.phrase()));
+        }
+        if self.accepted > 0 {
+            parts.push(format!("{} accepted", count(self.accepted)));
+        }
+        format!("{total}: {}", parts.join(", "))
+    }
+
+    /// Gives the reason for an exit code that the counts do not explain.
+    fn caveat(&self) -> String {
+        let exit = self.campaign.exit();
+        let is_inconclusive = exit == Verdict::Inconclusive.exit();
+        if self.unreached() > 0 {
+            format!("; {} did not run", self.unreached())
+        } else if exit == Verdict::Regressed.exit() {
+            format!(", but {REGRESSED}")
+        } else if self.campaign.has_further_failure() {
+            ", but a further seed failed".to_owned()
+        } else if is_inconclusive && self.change == Some(Change::Undecided) {
+            format!(", but maybe {REGRESSED}")
+        } else if is_inconclusive && self.change == Some(Change::Unpaired) {
+            format!(", but {UNPAIRED}")
+        } else {
+            String::new()
+        }
+    }
+}
