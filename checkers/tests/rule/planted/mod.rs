@@ -47,8 +47,11 @@ fn plans() -> impl Strategy<Value = Plan> {
     )
 }
 
+/// Long tests run only in the profile `gate`, which has debug assertions. Other builds try the first of the same cases.
+const CASES: u32 = if cfg!(debug_assertions) { 150 } else { 30 };
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 150, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: CASES, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn the_second_implementation_agrees_on_planted_harm(plan in plans()) {
