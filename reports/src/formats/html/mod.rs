@@ -293,6 +293,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn a_large_campaign_has_a_page_for_each_scenario_and_a_link_to_it() {
         let campaign = many();
         let mut pages = pages(&campaign);
@@ -307,6 +308,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn one_file_of_a_large_campaign_has_all_details_and_draws_failures_and_the_longest_recoveries() {
         let campaign = many();
         let page = page(&campaign);
