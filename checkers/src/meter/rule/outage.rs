@@ -51,48 +51,55 @@ struct Gap {
 
 pub(crate) fn measure(run: &Run) -> Outages {
     let records = run.records;
-    let mut found = Outages::default();
-    let Some(start) = start(records) else { return found };
+    let Some(start) = start(records) else { return Outages::default() };
     let faults = Vec::from_iter(run.fault_times());
     let shards = collect(run);
     let is_probed =
         |(_, own): &(usize, &ShardWrites)| own.probes.last().is_some_and(|probe| probe.sent >= start);
     let probed = shards.iter().enumerate().filter(is_probed);
-    // A cluster may stop all its shards when one is lost, so the time that is left out for one is left out for all.
+
+    // Only several failures can excuse any time. A cluster may stop all its shards when one is lost, so the time that is left out for
+    // one shard is left out for all.
+    let mut excused = Vec::new();
     if records.journal.impacts.len() > 1 {
         for (shard, own) in probed.clone() {
             for_each_gap(own, start, &faults, |gap| {
                 if gap.has_bad_probe {
-                    found.excused.extend(left_out::by_failures(
-                        run,
-                        shard,
-                        gap.last_write,
-                        gap.from..gap.until,
-                    ));
+                    excused.extend(left_out::by_failures(run, shard, gap.last_write, gap.from..gap.until));
                 }
             });
         }
     }
-    let left_out = [left_out::withheld_from_probes(records), found.excused.clone()].concat();
-    for (shard, own) in probed {
-        let mut longest = Outage { shard: shard as u16, ..Outage::default() };
-        for_each_gap(own, start, &faults, |gap| {
-            let length = Span { ms: ms(gap.until.0 - gap.from.0), censored: gap.is_open };
-            // Nearly all gaps are the short waits for a healthy server.
-            if gap.is_open || length.ms > longest.counted.ms {
-                let outage = left_out::subtract(gap.from, length, left_out.iter());
-                longest = longest.worse(Outage { shard: shard as u16, ..outage });
-            }
-        });
-        for period in own.workload.outages(start) {
-            let length = Span { ms: ms(period.end.0 - period.start.0), censored: false };
-            let outage = left_out::subtract(period.start, length, left_out.iter());
-            longest = longest.worse(Outage { shard: shard as u16, ..outage });
+
+    let left_out = [left_out::withheld_from_probes(records), excused.clone()].concat();
+    let of_shards = probed.map(|(shard, own)| longest_of_shard(shard as u16, own, start, &faults, &left_out));
+    Outages { longest: of_shards.reduce(Outage::worse), excused }
+}
+
+/// Returns the longest outage that the probes or the workload of one shard have seen.
+fn longest_of_shard(
+    shard: u16,
+    writes: &ShardWrites,
+    start: SimTime,
+    faults: &[SimTime],
+    left_out: &[Period],
+) -> Outage {
+    let outage =
+        |from: SimTime, length: Span| Outage { shard, ..left_out::subtract(from, length, left_out.iter()) };
+    let mut longest = Outage { shard, ..Outage::default() };
+    for_each_gap(writes, start, faults, |gap| {
+        let length = Span { ms: ms(gap.until.0 - gap.from.0), censored: gap.is_open };
+        // Nearly all gaps are the short waits for a healthy server.
+        if gap.is_open || length.ms > longest.counted.ms {
+            longest = longest.worse(outage(gap.from, length));
         }
-        assert!(longest.counted.ms <= longest.elapsed.ms, "leaving out time never lengthens an outage");
-        found.longest = Some(found.longest.map_or(longest, |other| other.worse(longest)));
+    });
+    for period in writes.workload.outages(start) {
+        let length = Span { ms: ms(period.end.0 - period.start.0), censored: false };
+        longest = longest.worse(outage(period.start, length));
     }
-    found
+    assert!(longest.counted.ms <= longest.elapsed.ms, "leaving out time never lengthens an outage");
+    longest
 }
 
 /// Returns the time from which outages count. A run without a fault counts from its first acknowledged probe, because a system needs a

@@ -30,30 +30,15 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min().unwrap_or_default();
     let scene = Scene { records, measured, known, lanes: lanes(records), first_fault };
     let log = logs::Log::of(&scene);
-    let mut outage = outage::Outage::longest(&scene);
-    // The loss of a restore is intended, and has its own clue.
-    let mut loss = if measured.restore.is_none() { loss::clue(&scene) } else { None };
-    if let Some(loss) = &mut loss {
-        loss.is_trouble = records.programs.is_some();
-    }
-    if let Some(loss) = &mut loss
-        && outage.take_if(|it| it.is_minor(measured)).is_some()
-    {
-        loss.explains.push(Symptom::Outage);
-    }
-    // A lost write breaks linearizability too, but does not explain a stale read.
-    if let Some(loss) = loss.as_mut()
-        && measured.reads.stale + measured.reads.probe_stale == 0
-    {
-        loss.explains.push(Symptom::Inconsistency);
-    }
+    let (loss, outage) = loss_and_outage(&scene);
     let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
         outage.iter().flat_map(|outage| find(outage, &scene, &log)).collect()
     };
     let signs = log.signs(&scene, outage.as_ref());
     let exits = members::exits(&scene, &log, outage.as_ref(), &signs);
     let explained: Vec<String> = signs.iter().chain(&exits).map(|clue| clue.member.clone()).collect();
-    let all: [Vec<Clue>; 15] = [
+    // A cause states the first clue for each symptom, so the more specific sources come first.
+    let all = [
         data_size::clues(&scene, outage.as_ref()),
         restore::clues(&scene, &log),
         application::clues(&scene, &log),
@@ -70,8 +55,33 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         of_outage(outage::Outage::complaints),
         roles::clues(&scene),
     ];
+    most_telling(&scene, all.into_iter().flatten())
+}
+
+/// Returns the clue for lost writes, and the longest outage unless that loss explains most of the recovery time.
+fn loss_and_outage(scene: &Scene) -> (Option<Clue>, Option<outage::Outage>) {
+    let measured = scene.measured;
+    let mut outage = outage::Outage::longest(scene);
+    // The loss of a restore is intended, and has its own clue.
+    if measured.restore.is_some() {
+        return (None, outage);
+    }
+    let Some(mut loss) = loss::clue(scene) else { return (None, outage) };
+    loss.is_trouble = scene.records.programs.is_some();
+    if outage.as_ref().is_some_and(|it| it.is_minor(measured)) {
+        outage = None;
+        loss.explains.push(Symptom::Outage);
+    }
+    // A lost write breaks linearizability too, but does not explain a stale read.
+    if measured.reads.stale + measured.reads.probe_stale == 0 {
+        loss.explains.push(Symptom::Inconsistency);
+    }
+    (Some(loss), outage)
+}
+
+fn most_telling(scene: &Scene, all: impl Iterator<Item = Clue>) -> Vec<Clue> {
     let mut kept: Vec<Clue> = Vec::new();
-    for clue in all.into_iter().flatten() {
+    for clue in all {
         let is_first = |symptom: &Symptom| kept.iter().all(|other| !other.explains.contains(symptom));
         if kept.len() < CLUES_MAX || clue.explains.iter().any(is_first) {
             kept.push(scene.with_known_bug(clue));
