@@ -22,10 +22,10 @@ enum Does {
 use Does::{Append, Read, Unknown};
 
 /// Client, key, what.
-type Step = (u32, u32, Does);
+type ListStep = (u32, u32, Does);
 
 /// A history of lists: the spines, and (client, key, what) in order; operation `n` lasts from `10 n` to `10 n + 5` ms.
-fn history(spines: &[&[u64]], steps: &[Step]) -> History {
+fn history(spines: &[&[u64]], steps: &[ListStep]) -> History {
     let keys = spines.iter().enumerate().map(|(k, spine)| KeyInfo {
         name: format!("k{k}"),
         spine: spine.to_vec(),
@@ -95,7 +95,7 @@ fn an_answer_seen_without_its_question_breaks_causality_only() {
 
 #[test]
 fn each_session_guarantee_is_missed_when_it_is_broken() {
-    let sessions = |spine: &[u64], steps: &[Step]| {
+    let sessions = |spine: &[u64], steps: &[ListStep]| {
         let levels = levels(&history(&[spine], steps));
         assert_eq!(levels.level, Level::Ordered, "{steps:?}");
         levels.sessions
@@ -140,7 +140,7 @@ fn final_reads_tell_whether_the_replicas_agree() {
 /// One order of everything that keeps each client's own, by trying them all.
 fn naive_sequential(
     history: &History,
-    steps: &[Step],
+    steps: &[ListStep],
     done: &mut Vec<usize>,
     lists: &mut [Vec<u64>],
 ) -> bool {
@@ -176,7 +176,8 @@ fn naive_sequential(
 #[test]
 fn sequential_agrees_with_the_definition_on_random_histories() {
     let mut rng = Rng::new(30);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..4_000 {
         let (steps, spines) = draw(&mut rng);
         let spines: Vec<&[u64]> = spines.iter().map(Vec::as_slice).collect();
@@ -184,13 +185,17 @@ fn sequential_agrees_with_the_definition_on_random_histories() {
         let expected = naive_sequential(&history, &steps, &mut Vec::new(), &mut [Vec::new(), Vec::new()]);
         let level = levels(&history).level;
         assert_eq!(level >= Level::Sequential, expected, "{level:?} {spines:?} {steps:?}");
-        seen[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(seen[0] > 300 && seen[1] > 300, "{seen:?}");
+    assert!(holding > 300 && violated > 300, "{holding} hold, {violated} do not");
 }
 
 /// Steps of three clients on two keys, and an order for each key's elements of which reads saw the first ones.
-fn draw(rng: &mut Rng) -> (Vec<Step>, [Vec<u64>; 2]) {
+fn draw(rng: &mut Rng) -> (Vec<ListStep>, [Vec<u64>; 2]) {
     let mut steps = Vec::new();
     let mut spines = [Vec::new(), Vec::new()];
     for v in 0..2 + rng.below(5) {
@@ -316,7 +321,8 @@ fn naive_registers(steps: &[RegisterStep], done: &mut Vec<usize>, held: &mut [u6
 #[test]
 fn one_order_of_registers_agrees_with_the_definition_on_random_histories() {
     let mut rng = Rng::new(31);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..4_000 {
         let mut steps: Vec<RegisterStep> = Vec::new();
         let mut written = [vec![0], vec![0]];
@@ -349,9 +355,13 @@ fn one_order_of_registers_agrees_with_the_definition_on_random_histories() {
         let expected = naive_registers(&steps, &mut Vec::new(), &mut [0, 0]);
         let found = registers(&text).expect("its values are unique").level >= Level::Sequential;
         assert_eq!(found, expected, "{text}");
-        seen[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(seen[0] > 300 && seen[1] > 300, "{seen:?}");
+    assert!(holding > 300 && violated > 300, "{holding} hold, {violated} do not");
 }
 
 /// A store whose replicas follow one log, each client reading from one of its own that lags behind.

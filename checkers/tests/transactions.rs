@@ -5,7 +5,7 @@ use firedrill_checkers::bench::rng::Rng;
 use firedrill_checkers::import::{self, Transactional};
 use firedrill_checkers::linear::{self, Ending, Overall};
 use firedrill_checkers::transactions::bank::{self, Action, Bank};
-use firedrill_checkers::transactions::{Class, History, Level, OPEN, Report, Step, check};
+use firedrill_checkers::transactions::{Class, History, Level, MicroOp, OPEN, Report, check};
 use std::collections::BTreeMap;
 
 /// What a small transaction does: lists are `a` and `b`, values are numbers.
@@ -39,11 +39,11 @@ fn history(small: &[Small]) -> History {
     events.sort_unstable();
     let mut number = BTreeMap::new();
     for (_, is_end, t) in events {
-        let steps = |history: &mut History, done: bool| -> Vec<Step> {
+        let steps = |history: &mut History, done: bool| -> Vec<MicroOp> {
             let step = |s: &Does| match s {
-                Does::Append(key, v) => Step::Append { key: *key as u32, value: v + 1 },
+                Does::Append(key, v) => MicroOp::Append { key: *key as u32, value: v + 1 },
                 Does::Read(key, seen) if done => history.list(*key as u32, seen.iter().map(|v| v + 1)),
-                Does::Read(key, _) => Step::Unread { key: *key as u32 },
+                Does::Read(key, _) => MicroOp::Unread { key: *key as u32 },
             };
             small[t].steps.iter().map(step).collect()
         };
@@ -411,16 +411,21 @@ fn naive_bank(bank: &Bank, placed: u32, start: &Option<Vec<i64>>, moved: &[i64])
 #[test]
 fn banks_agree_with_the_definition_on_random_histories() {
     let mut rng = Rng::new(71);
-    let mut seen = [0, 0];
+    let mut holding = 0;
+    let mut violated = 0;
     for _ in 0..5_000 {
         let bank = draw_bank(&mut rng);
         let report = bank::check(&bank, &linear::Options::default());
         let expected = naive_bank(&bank, 0, &None, &[0; 3]);
         assert_eq!(report.verdict == Overall::Holds, expected, "{bank:#?}\n{}", report.to_human());
         assert_ne!(report.verdict, Overall::Unknown);
-        seen[usize::from(expected)] += 1;
+        if expected {
+            holding += 1;
+        } else {
+            violated += 1;
+        }
     }
-    assert!(seen[0] > 300 && seen[1] > 300, "{seen:?}");
+    assert!(holding > 300 && violated > 300, "{holding} hold, {violated} do not");
 }
 
 #[test]

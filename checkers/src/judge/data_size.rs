@@ -3,11 +3,13 @@
 use crate::measure::{Measurement, TestedData};
 use crate::record::data::{DataUse, Limit, WorkKind};
 use crate::record::{
-    Fact, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records, Role, Sentence, SimTime,
+    ClueKind, Fact, FaultKind, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records,
+    Role, SimTime, StorageHarm,
 };
 
 /// The kinds of faults during which a data node gets no writes.
-const ABSENCES: [&str; 5] = ["crash", "host_crash", "terminate", "pause", "cut"];
+const ABSENCES: [FaultKind; 5] =
+    [FaultKind::Crash, FaultKind::HostCrash, FaultKind::Terminate, FaultKind::Pause, FaultKind::Cut];
 
 const UNSEEN_COPY: &str = "the data returned to an empty volume, but the sample for `--data-size` was not seen on its way, so that took no time. \
     Switch off the compression or the encryption of the data for this drill, and let a restore use a backup that the run has made";
@@ -25,13 +27,7 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
         ..TestedData::default()
     };
     used.work.iter().for_each(|work| data.add_work(*work));
-    let has_copied = used.work.iter().any(|it| it.is_replication);
-    let outrun = outrun_replica(records, used).filter(|_| !has_copied);
-    data.calculated_copy_ms = outrun.filter(|_| used.recopies).map(|_| used.full_copy.as_ms());
-    let needs_copy = has_copied || data.calculated_copy_ms.is_some();
-    data.exceeded = used.limits.iter().filter(|it| needs_copy || !it.in_full_copy).cloned().collect();
-    data.exceeded.extend(used.out_of_memory.iter().cloned());
-    data.exceeded.extend(outrun.filter(|_| !used.recopies).map(|node| lost_log(records, node)));
+    apply_limits(records, used, &mut data);
     // The restart after a kill can look like a recovery, so even a drill without `size.fits` must not pass.
     measured.missing_evidence.extend(
         used.out_of_memory.iter().map(|it| format!("a memory limit has disturbed the drill. {}", it.text)),
@@ -47,9 +43,27 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
     measured.data = Some(data.into());
 }
 
+/// Adds the limits that the declared data would have exceeded, and the time of a full copy that only the declared writes would need.
+fn apply_limits(records: &Records, used: &DataUse, data: &mut TestedData) {
+    let has_copied = used.work.iter().any(|it| it.is_replication);
+    let outrun = if has_copied { None } else { outrun_replica(records, used) };
+    let would_copy = outrun.is_some() && used.recopies;
+    if would_copy {
+        data.calculated_copy_ms = Some(used.full_copy.as_ms());
+    }
+    let needs_copy = has_copied || would_copy;
+    data.exceeded = used.limits.iter().filter(|it| needs_copy || !it.in_full_copy).cloned().collect();
+    data.exceeded.extend(used.out_of_memory.iter().cloned());
+    if let Some(node) = outrun
+        && !used.recopies
+    {
+        data.exceeded.push(lost_log(records, node));
+    }
+}
+
 fn lost_log(records: &Records, node: NodeIndex) -> Limit {
     let mut limit = Limit::default();
-    limit.kind = "log-outrun".to_owned();
+    limit.kind = ClueKind::LogOutrun.name().to_owned();
     limit.member = records.topology.nodes[usize::from(node.0)].name.clone();
     limit.text = format!(
         "{} would have missed more writes than its primary's log keeps without a slot or an archive, and would never catch up (calculated)",
@@ -61,8 +75,8 @@ fn lost_log(records: &Records, node: NodeIndex) -> Limit {
 /// Whether an empty volume was filled in no time. A backup that runs meanwhile must not count as that work.
 fn has_unseen_copy(records: &Records, used: &DataUse, is_restore: bool) -> bool {
     let wipes = |it: &&FaultRecord| match is_restore {
-        true => it.kind == "restore",
-        false => Sentence::VolumeLost.occurs_in(&it.label) || it.label.contains("its data wiped"),
+        true => it.fault_kind() == FaultKind::Restore,
+        false => matches!(it.storage_harm(), Some(StorageHarm::VolumeLost | StorageHarm::DataWiped)),
     };
     let Some((fault, size)) = records.journal.faults.iter().find(wipes).zip(used.data_size) else {
         return false;
@@ -143,7 +157,7 @@ fn outrun_replica(records: &Records, used: &DataUse) -> Option<NodeIndex> {
         let first = elsewhere.next()?.invoked.at;
         Some((elsewhere.next_back()?.invoked.at.as_ms() - first.as_ms()) / 1e3 * rate as f64)
     };
-    let mut faults = records.journal.faults.iter().filter(|it| ABSENCES.contains(&&*it.kind));
+    let mut faults = records.journal.faults.iter().filter(|it| ABSENCES.contains(&it.fault_kind()));
     faults.find_map(|fault| {
         fault
             .targets

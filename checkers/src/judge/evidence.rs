@@ -4,7 +4,8 @@
 use crate::measure::Measurement;
 use crate::record::witnessed::Witnessed;
 use crate::record::{
-    Action, Fact, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Records, Role,
+    Action, Fact, FaultKind, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome,
+    Records, Role,
 };
 use std::collections::BTreeMap;
 
@@ -71,7 +72,7 @@ fn node(records: &Records, index: NodeIndex) -> &NodeInfo {
 }
 
 fn cuts(records: &Records) -> impl Iterator<Item = (u32, &FaultRecord)> {
-    (0..).zip(&records.journal.faults).filter(|(_, fault)| fault.kind == "cut")
+    (0..).zip(&records.journal.faults).filter(|(_, fault)| fault.fault_kind() == FaultKind::Cut)
 }
 
 /// Returns the writes that began between these moments.
@@ -96,12 +97,18 @@ fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
     if cuts(records).next().is_none() {
         return Some("no cut took place".to_owned());
     }
-    cuts(records).find_map(|(at, cut)| {
+    for (at, cut) in cuts(records) {
         let nodes = isolated(records, cut);
-        let is_reached = nodes.iter().any(|it| seen.reached.contains(&(at, *it))) && writes(records, cut.began, cut.healed).next().is_some();
-        let name = &node(records, *nodes.first().filter(|_| !is_reached)?).name;
-        Some(format!("no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"))
-    })
+        let is_reached = nodes.iter().any(|it| seen.reached.contains(&(at, *it)))
+            && writes(records, cut.began, cut.healed).next().is_some();
+        if !is_reached && let Some(first) = nodes.first() {
+            let name = &node(records, *first).name;
+            return Some(format!(
+                "no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"
+            ));
+        }
+    }
+    None
 }
 
 /// An acknowledged write proves nothing here, because the client does not know which node behind a service has taken it.
@@ -127,12 +134,14 @@ fn lack_of_lag(records: &Records) -> Option<String> {
 
 fn kept_data(records: &Records, seen: &Witnessed) -> Option<String> {
     // Kubernetes loses a volume by a planned command.
-    let destroys = |fault: &&FaultRecord| ["crash", "restore"].contains(&&*fault.kind) || fault.planned;
-    let struck = Vec::from_iter(records.journal.faults.iter().filter(destroys).flat_map(|it| &it.targets));
-    if struck.is_empty() {
+    let destroys = |fault: &&FaultRecord| {
+        matches!(fault.fault_kind(), FaultKind::Crash | FaultKind::Restore) || fault.planned
+    };
+    let targets = Vec::from_iter(records.journal.faults.iter().filter(destroys).flat_map(|it| &it.targets));
+    if targets.is_empty() {
         return Some("no fault destroyed a volume".to_owned());
     }
-    let (at, path) = seen.kept_data.iter().find(|(at, _)| struck.contains(&at))?;
+    let (at, path) = seen.kept_data.iter().find(|(at, _)| targets.contains(&at))?;
     Some(format!(
         "the data of {} survived in {path}, which it shares with another container or with its host. Give the data a named volume or a claim of its own",
         node(records, *at).name

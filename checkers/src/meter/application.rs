@@ -4,7 +4,7 @@ use super::ms;
 use super::rule::left_out::{self, Period};
 use crate::measure::{Application, Outage, Span};
 use crate::record::application::{Application as Recorded, Attempt, Check, Finding};
-use crate::record::{NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
+use crate::record::{ClueKind, FaultKind, NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
 use std::ops::Range;
 
 /// The attempts of this last stretch of a run must show that the application uses the database.
@@ -125,7 +125,8 @@ fn has_missed(check: &Check, period: &Range<SimTime>, back: SimTime) -> bool {
 fn possible_from(records: &Records, database: Option<Return>, period: &Range<SimTime>) -> SimTime {
     // The probes do not notice a fault of the application's own name server or gateway.
     let faults = records.journal.faults.iter().filter(|it| period.contains(&it.began.at));
-    let unnoticed = faults.filter(|it| database.is_none() || ["dns", "idle"].contains(&&*it.kind));
+    let unnoticed =
+        faults.filter(|it| database.is_none() || matches!(it.fault_kind(), FaultKind::Dns | FaultKind::Idle));
     let healed = unnoticed.filter_map(|it| Some(it.healed?.at));
     healed.chain(database.map(|it| it.at)).max().unwrap_or(period.start)
 }
@@ -177,14 +178,19 @@ fn of_period(
     let failures = check.attempts.iter().filter(|it| period.contains(&it.began) && it.error.is_some());
     let late_failures = failures.clone().filter(|it| it.began >= possible);
     let is_data = |node: &NodeIndex| records.topology.nodes[usize::from(node.0)].class == NodeClass::Data;
-    let strikes_data =
+    let hits_data =
         records.journal.faults.iter().any(|it| it.began.at == period.start && it.targets.iter().any(is_data));
-    let missed = database.filter(|it| strikes_data && has_missed(check, period, it.at)).map(|_| {
+    let missed = database.filter(|it| hits_data && has_missed(check, period, it.at)).map(|_| {
         format!(
             "the check of {} kept passing while the database took no writes. Give it a check that writes",
             check.service
         )
     });
+    let suspicion = match (needs_database, back.is_open) {
+        (false, _) => None,
+        (true, true) => missed,
+        (true, false) => doubt(check).or(missed),
+    };
     // The first and the last failures often differ from the others.
     let typical = late_failures.clone().nth(late_failures.clone().count() / 2).or(failures.clone().next());
     Application {
@@ -196,7 +202,7 @@ fn of_period(
         possible_ms: possible.as_ms(),
         late_failures: late_failures.count() as u64,
         error: typical.and_then(|it| it.error.clone()).unwrap_or_default(),
-        doubt: hidden.or(doubt(check).filter(|_| !back.is_open).or(missed).filter(|_| needs_database)),
+        doubt: hidden.or(suspicion),
         ..Application::default()
     }
 }
@@ -219,7 +225,7 @@ fn of_stall(
     let from = faults.filter_map(|it| Some(it.healed?.at)).fold(stall.from, SimTime::max);
     let late = (stall.until.as_ms() - from.as_ms().max(period.possible_ms)).max(0.0);
     // A wait that has only begun when the run ends may still have a timeout.
-    let censored = is_open && (stall.kind == "stays-down" || late > ms(EVIDENCE_MICROS));
+    let censored = is_open && (stall.clue_kind() == ClueKind::StaysDown || late > ms(EVIDENCE_MICROS));
     (censored || late > shown.ms + STALL_MARGIN_MS).then(|| Application {
         service: stall.member.clone(),
         recovery: Some(Span { ms: period.possible_ms - period.began_ms + late, censored }),
@@ -264,15 +270,13 @@ pub(super) fn measure(records: &Records, excused: &[Period]) -> Option<Applicati
     let invariants = recorded.checks.iter().filter(|it| it.is_invariant);
     let violations = invariants.map(|check| check.attempts.iter().filter(|it| it.is_wrong).count() as u64);
     let worst = all.iter().reduce(|worst, other| if other.is_worse_than(worst) { other } else { worst })?;
+    let never_recovered = worst.recovery.is_some_and(|it| it.censored);
     Some(Application {
         is_managed: recorded.is_managed,
         outage: longest_outage(records, recorded, excused),
         violations: violations.reduce(|all, more| all + more),
         delay: worst.delay.and(all.iter().filter_map(|it| it.delay).reduce(Span::longer)),
-        doubt: all
-            .iter()
-            .find_map(|it| it.doubt.clone())
-            .filter(|_| worst.recovery.is_none_or(|it| !it.censored)),
+        doubt: if never_recovered { None } else { all.iter().find_map(|it| it.doubt.clone()) },
         ..worst.clone()
     })
 }

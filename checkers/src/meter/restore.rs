@@ -3,7 +3,7 @@
 use super::index::Run;
 use super::{ms, rpo};
 use crate::measure::{Restore, Span};
-use crate::record::{Operation, Records, SimTime};
+use crate::record::{FaultKind, Operation, Records, SimTime};
 use std::collections::BTreeSet;
 
 /// A failover before the restore may have lost the writes of this time, and later backups rightly lack them.
@@ -12,7 +12,7 @@ const BEFORE_FAILOVER_MICROS: u64 = 5_000_000;
 const CONTINUOUS_MICROS: u64 = 5_000_000;
 
 fn acknowledged(write: &Operation) -> Option<SimTime> {
-    write.completed.filter(|_| write.is_write() && write.outcome.is_ok()).map(|it| it.at)
+    if write.is_write() && write.outcome.is_ok() { write.completed.map(|it| it.at) } else { None }
 }
 
 /// Returns `None` for a run without runbooks, and else whether all their commands have succeeded.
@@ -24,8 +24,14 @@ pub(super) fn runbooks_succeed(records: &Records) -> Option<bool> {
 /// Returns the time of the newest write that a shard has got back, and the number of older ones that it lacks.
 fn of_shard(records: &Records, writes: &[(&Operation, bool)]) -> (Option<SimTime>, u64) {
     let kept = || writes.iter().filter(|(_, is_lost)| !is_lost).map(|(write, _)| write);
-    let failovers =
-        || records.journal.faults.iter().filter(|it| it.kind == "host_crash").map(|it| it.began.at.0);
+    let failovers = || {
+        records
+            .journal
+            .faults
+            .iter()
+            .filter(|it| it.fault_kind() == FaultKind::HostCrash)
+            .map(|it| it.began.at.0)
+    };
     let newest = kept().map(|it| it.invoked).max();
     let is_hole = |(write, is_lost): &&(&Operation, bool)| {
         let at = acknowledged(write).unwrap_or_default().0;
@@ -41,8 +47,9 @@ pub(super) fn measure(run: &Run) -> Option<Restore> {
     let (runbook, cycle) = records.runbooks.iter().find_map(|it| Some((it, it.cycle?)))?;
     let all = &records.history.operations;
     let began = runbook.began;
-    let back = all.iter().filter(|it| Some(it.invoked.at) >= runbook.ended).filter_map(acknowledged).min();
-    let back = back.filter(|_| runbook.ended.is_some());
+    let back = runbook
+        .ended
+        .and_then(|ended| all.iter().filter(|it| it.invoked.at >= ended).filter_map(acknowledged).min());
     let mut restore = Restore {
         has_failed: runbook.error.is_some() || runbook.ended.is_none(),
         took: Some(Span { ms: ms(back.unwrap_or(records.end).0 - began.0), censored: back.is_none() }),

@@ -8,10 +8,12 @@
 //! throughout, the cluster was waiting for another shard, and that shard is examined instead.
 
 use super::timeline::MarkAt;
-use crate::measure::{FailoverBlocker, Step, Voters};
+use crate::measure::{FailoverBlocker, FailoverRequirement, Voters};
 use crate::meter::availability::rto::Outage;
 use crate::meter::index::Run;
-use crate::record::{Fact, Failure, Life, Mark, NodeClass, NodeIndex, Operation, Outcome, SimTime};
+use crate::record::{
+    Fact, Failure, FaultKind, Life, Mark, NodeClass, NodeIndex, Operation, Outcome, SimTime,
+};
 
 /// Finds what prevented a failover during an outage. Returns `None` if the voters of this system are unknown,
 /// or if a failover had begun and was not aborted.
@@ -26,29 +28,29 @@ pub(crate) fn find(run: &Run, outage: &Outage) -> Option<FailoverBlocker> {
         let since = |mark| during.last(mark).is_some_and(|at| at >= elected);
         match (since(Mark::Aborted), since(Mark::Promoting)) {
             (false, _) => return None,
-            (true, true) => Step::Promotion,
+            (true, true) => FailoverRequirement::Promotion,
             (true, false) => during.for_choice(),
         }
     } else if during.lacks_confirmations() {
-        Step::Confirmation
+        FailoverRequirement::Confirmation
     } else if during.replicas().all(|node| during.is_down(node)) {
-        Step::Replicas
+        FailoverRequirement::Replicas
     } else if of > 0 && (of - down) * 2 <= of {
-        Step::Majority
+        FailoverRequirement::Majority
     } else if during.nobody_may_stand() {
-        Step::Candidacy
+        FailoverRequirement::Candidacy
     } else if voters == Voters::Coordinators {
         during.for_leader()
     } else if during.last(Mark::Declared).is_some() {
-        Step::Election
+        FailoverRequirement::Election
     } else if during.is_kept_by_tilt(&all) {
-        Step::Tilt
+        FailoverRequirement::Tilt
     } else if during.last(Mark::Suspected).is_some() {
-        Step::Verdict
+        FailoverRequirement::Verdict
     } else if of > 0 && during.has_nothing_to_suspect() {
-        Step::Reason
+        FailoverRequirement::Reason
     } else {
-        Step::Suspicion
+        FailoverRequirement::Suspicion
     };
     Some(FailoverBlocker { at, voters, down, of })
 }
@@ -82,8 +84,12 @@ impl<'a, 'r> OutageView<'a, 'r> {
         let own = in_shard(outage.shard);
         let lost =
             |shard: &OutageView| shard.primary(shard.shard).is_some_and(|primary| shard.is_down(primary));
-        let other = (0..run.shards).map(in_shard).find(lost).filter(|_| own.was_up_throughout());
-        other.unwrap_or(own)
+        if own.was_up_throughout()
+            && let Some(other) = (0..run.shards).map(in_shard).find(lost)
+        {
+            return other;
+        }
+        own
     }
 
     fn contains(&self, at: SimTime) -> bool {
@@ -115,7 +121,7 @@ impl<'a, 'r> OutageView<'a, 'r> {
         // A server that cannot write its snapshots also rejects writes, so rule out disk faults.
         let has_bad_disk = |primary: NodeIndex| {
             let mut faults = self.run.records.journal.faults.iter();
-            faults.any(|fault| fault.kind == "disk" && fault.targets.contains(&primary))
+            faults.any(|fault| fault.fault_kind() == FaultKind::Disk && fault.targets.contains(&primary))
         };
         let mut operations = self.run.records.history.operations.iter();
         self.was_up_throughout()
@@ -137,7 +143,7 @@ impl<'a, 'r> OutageView<'a, 'r> {
     }
 
     /// Returns why no replica was fit for promotion, as reported by the sentinel that looked for one.
-    fn for_choice(&self) -> Step {
+    fn for_choice(&self) -> FailoverRequirement {
         let unfit = self.run.records.observations.iter().rev().find_map(|o| match &o.fact {
             Fact::Gauge { name, value }
                 if name == UNFIT && usize::from(o.shard.0) == self.shard && self.contains(o.instant.at) =>
@@ -147,10 +153,12 @@ impl<'a, 'r> OutageView<'a, 'r> {
             _ => None,
         });
         let is = |number: f64| unfit.is_some_and(|unfit| (unfit - number).abs() < 0.5);
-        match () {
-            () if is(3.0) => Step::Priority,
-            () if is(5.0) => Step::Link,
-            () => Step::Choice,
+        if is(3.0) {
+            FailoverRequirement::Priority
+        } else if is(5.0) {
+            FailoverRequirement::Link
+        } else {
+            FailoverRequirement::Choice
         }
     }
 
@@ -170,14 +178,14 @@ impl<'a, 'r> OutageView<'a, 'r> {
     }
 
     /// Returns the missing step in a system whose leader decides alone, without votes.
-    fn for_leader(&self) -> Step {
+    fn for_leader(&self) -> FailoverRequirement {
         let is_back =
             |primary| self.run.timeline.out_for(primary, self.from, self.until) < self.until.0 - self.from.0;
         match self.primary(self.shard) {
-            _ if self.last(Mark::Declared).is_some() => Step::Choice,
-            _ if self.was_up_throughout() => Step::Reason,
-            Some(primary) if is_back(primary) => Step::Time,
-            _ => Step::Suspicion,
+            _ if self.last(Mark::Declared).is_some() => FailoverRequirement::Choice,
+            _ if self.was_up_throughout() => FailoverRequirement::Reason,
+            Some(primary) if is_back(primary) => FailoverRequirement::Time,
+            _ => FailoverRequirement::Suspicion,
         }
     }
 
@@ -255,130 +263,149 @@ mod tests {
     /// Measures a run in which `a` is killed at 10 s and returns at 40 s as the only primary. The voters are
     /// `s1`, `s2` and `s3`. The test adds further events in `happens`.
     fn hindrance(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<FailoverBlocker> {
-        let mut story = RunBuilder::new(60_000);
-        let sentinels = ["s1", "s2", "s3"].map(|name| story.node(name, NodeClass::Arbiter, None));
-        story.good_probes(0, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 40_000, 100);
-        happens(&mut story, sentinels);
-        story.life(40_000, A, Life::Up);
-        story.promote(40_000, A);
-        story.good_probes(40_000, 50_000, 100, A);
-        story.survives_all_but(&[A, B, C], &[]);
+        let mut builder = RunBuilder::new(60_000);
+        let sentinels = ["s1", "s2", "s3"].map(|name| builder.node(name, NodeClass::Arbiter, None));
+        builder.good_probes(0, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 40_000, 100);
+        happens(&mut builder, sentinels);
+        builder.life(40_000, A, Life::Up);
+        builder.promote(40_000, A);
+        builder.good_probes(40_000, 50_000, 100, A);
+        builder.survives_all_but(&[A, B, C], &[]);
         let voters = Some(Voters::Sentinels);
-        story.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
+        builder.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
     }
 
-    fn at_step(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<(Step, u32)> {
+    fn at_step(happens: impl Fn(&mut RunBuilder, [NodeIndex; 3])) -> Option<(FailoverRequirement, u32)> {
         hindrance(happens).map(|hindrance| (hindrance.at, hindrance.down))
     }
 
     #[test]
     fn the_first_step_that_was_not_taken_is_named() {
-        assert_eq!(at_step(|_, _| ()), Some((Step::Suspicion, 0)));
-        let verdict = at_step(|story, _| story.mark(15_000, Mark::Suspected, A));
-        assert_eq!(verdict, Some((Step::Verdict, 0)));
-        let election = at_step(|story, _| story.mark(15_000, Mark::Declared, A));
-        assert_eq!(election, Some((Step::Election, 0)));
-        let choice = |story: &mut RunBuilder| {
-            story.mark(15_000, Mark::Elected, A);
-            story.mark(15_100, Mark::Aborted, A);
+        assert_eq!(at_step(|_, _| ()), Some((FailoverRequirement::Suspicion, 0)));
+        let verdict = at_step(|builder, _| builder.mark(15_000, Mark::Suspected, A));
+        assert_eq!(verdict, Some((FailoverRequirement::Verdict, 0)));
+        let election = at_step(|builder, _| builder.mark(15_000, Mark::Declared, A));
+        assert_eq!(election, Some((FailoverRequirement::Election, 0)));
+        let choice = |builder: &mut RunBuilder| {
+            builder.mark(15_000, Mark::Elected, A);
+            builder.mark(15_100, Mark::Aborted, A);
         };
-        assert_eq!(at_step(|story, _| choice(story)), Some((Step::Choice, 0)));
+        assert_eq!(at_step(|builder, _| choice(builder)), Some((FailoverRequirement::Choice, 0)));
         let said = |reason: f64| {
-            at_step(move |story, sentinels| {
-                choice(story);
-                story.gauge(15_100, sentinels[0], "unfit", reason);
+            at_step(move |builder, sentinels| {
+                choice(builder);
+                builder.gauge(15_100, sentinels[0], "unfit", reason);
             })
         };
-        assert_eq!([said(3.0), said(5.0)], [Some((Step::Priority, 0)), Some((Step::Link, 0))]);
-        let tried = at_step(|story, _| {
-            choice(story);
-            story.mark(15_050, Mark::Promoting, B);
+        assert_eq!(
+            [said(3.0), said(5.0)],
+            [Some((FailoverRequirement::Priority, 0)), Some((FailoverRequirement::Link, 0))]
+        );
+        let tried = at_step(|builder, _| {
+            choice(builder);
+            builder.mark(15_050, Mark::Promoting, B);
         });
-        assert_eq!(tried, Some((Step::Promotion, 0)), "a replica had been chosen");
+        assert_eq!(tried, Some((FailoverRequirement::Promotion, 0)), "a replica had been chosen");
     }
 
     #[test]
     fn tilt_is_the_reason_if_nothing_else_keeps_the_sentinels_from_a_verdict() {
         let tilted = |nodes: usize, until: u64, reached: Option<Mark>| {
-            let step = at_step(move |story, sentinels| {
+            let step = at_step(move |builder, sentinels| {
                 for sentinel in &sentinels[..nodes] {
-                    story.gauge(9_000, *sentinel, TILT, 1.0);
-                    story.gauge(until, *sentinel, TILT, 0.0);
+                    builder.gauge(9_000, *sentinel, TILT, 1.0);
+                    builder.gauge(until, *sentinel, TILT, 0.0);
                 }
-                reached.into_iter().for_each(|mark| story.mark(15_000, mark, A));
+                reached.into_iter().for_each(|mark| builder.mark(15_000, mark, A));
             });
             step.map(|(step, _)| step)
         };
         assert_eq!(
             [tilted(3, 45_000, None), tilted(1, 45_000, Some(Mark::Suspected))],
-            [Some(Step::Tilt); 2]
+            [Some(FailoverRequirement::Tilt); 2]
         );
-        assert_eq!(tilted(1, 45_000, None), Some(Step::Suspicion), "the others saw nothing either");
-        assert_eq!(tilted(2, 45_000, Some(Mark::Declared)), Some(Step::Election), "the quorum was there");
-        assert_eq!(tilted(3, 26_000, None), Some(Step::Suspicion), "it was over, and still nothing happened");
+        assert_eq!(
+            tilted(1, 45_000, None),
+            Some(FailoverRequirement::Suspicion),
+            "the others saw nothing either"
+        );
+        assert_eq!(
+            tilted(2, 45_000, Some(Mark::Declared)),
+            Some(FailoverRequirement::Election),
+            "the quorum was there"
+        );
+        assert_eq!(
+            tilted(3, 26_000, None),
+            Some(FailoverRequirement::Suspicion),
+            "it was over, and still nothing happened"
+        );
     }
 
     #[test]
     fn a_leading_coordinator_lacks_time_or_a_replica_and_no_votes() {
         let at = |declared: bool| {
-            let mut story = RunBuilder::new(60_000);
-            story.node("c1", NodeClass::Arbiter, None);
-            story.good_probes(0, 10_000, 100, A);
-            story.kill(10_000, A);
-            story.bad_probes(10_000, 40_000, 100);
+            let mut builder = RunBuilder::new(60_000);
+            builder.node("c1", NodeClass::Arbiter, None);
+            builder.good_probes(0, 10_000, 100, A);
+            builder.kill(10_000, A);
+            builder.bad_probes(10_000, 40_000, 100);
             if declared {
-                story.mark(15_000, Mark::Declared, A);
+                builder.mark(15_000, Mark::Declared, A);
             }
-            story.life(12_000, A, Life::Up);
-            story.promote(39_000, A);
-            story.good_probes(40_000, 50_000, 100, A);
-            story.survives_all_but(&[A, B, C], &[]);
+            builder.life(12_000, A, Life::Up);
+            builder.promote(39_000, A);
+            builder.good_probes(40_000, 50_000, 100, A);
+            builder.survives_all_but(&[A, B, C], &[]);
             let voters = Some(Voters::Coordinators);
-            story.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
+            builder.measure_with(&MeterOptions { voters, ..MeterOptions::default() }).failover.hindrance
         };
         assert_eq!(
             [at(true), at(false)].map(|found| found.map(|found| found.at)),
-            [Some(Step::Choice), Some(Step::Time)]
+            [Some(FailoverRequirement::Choice), Some(FailoverRequirement::Time)]
         );
     }
 
     #[test]
     fn voters_and_replicas_are_missing_if_they_were_down_at_the_end_of_the_outage() {
         let down = |nodes: usize, until: u64| {
-            at_step(move |story, sentinels| {
+            at_step(move |builder, sentinels| {
                 for sentinel in &sentinels[..nodes] {
-                    story.life(10_000, *sentinel, Life::Isolated);
-                    story.life(until, *sentinel, Life::Rejoined);
+                    builder.life(10_000, *sentinel, Life::Isolated);
+                    builder.life(until, *sentinel, Life::Rejoined);
                 }
             })
         };
-        assert_eq!(down(2, 38_000), Some((Step::Majority, 2)));
-        assert_eq!(down(1, 38_000), Some((Step::Suspicion, 1)), "two of three are a majority");
-        assert_eq!(down(2, 30_000), Some((Step::Suspicion, 0)), "they were back, and still nothing happened");
+        assert_eq!(down(2, 38_000), Some((FailoverRequirement::Majority, 2)));
+        assert_eq!(down(1, 38_000), Some((FailoverRequirement::Suspicion, 1)), "two of three are a majority");
+        assert_eq!(
+            down(2, 30_000),
+            Some((FailoverRequirement::Suspicion, 0)),
+            "they were back, and still nothing happened"
+        );
         let replicas =
-            at_step(|story, _| [B, C].iter().for_each(|node| story.life(9_000, *node, Life::Killed)));
-        assert_eq!(replicas, Some((Step::Replicas, 0)));
+            at_step(|builder, _| [B, C].iter().for_each(|node| builder.life(9_000, *node, Life::Killed)));
+        assert_eq!(replicas, Some((FailoverRequirement::Replicas, 0)));
     }
 
     /// The old primary is back before the replica that took its role accepts a write, and is confirmed.
     #[test]
     fn a_replica_that_did_not_keep_the_role_was_promoted_in_vain() {
         let incomplete = |takes_over: bool| {
-            let mut story = RunBuilder::new(60_000);
-            story.mark(1_000, Mark::Promoted, A);
-            story.good_probes(2_000, 10_000, 100, A);
-            story.kill(10_000, A);
-            story.bad_probes(10_000, 40_000, 100);
+            let mut builder = RunBuilder::new(60_000);
+            builder.mark(1_000, Mark::Promoted, A);
+            builder.good_probes(2_000, 10_000, 100, A);
+            builder.kill(10_000, A);
+            builder.bad_probes(10_000, 40_000, 100);
             if takes_over {
-                story.role(20_000, B, Role::Primary);
+                builder.role(20_000, B, Role::Primary);
             }
-            story.life(40_000, A, Life::Up);
-            story.mark(40_000, Mark::Promoted, A);
-            story.good_probes(40_000, 50_000, 100, A);
-            story.survives_all_but(&[A, B, C], &[]);
-            let failover = story.measure().failover;
+            builder.life(40_000, A, Life::Up);
+            builder.mark(40_000, Mark::Promoted, A);
+            builder.good_probes(40_000, 50_000, 100, A);
+            builder.survives_all_but(&[A, B, C], &[]);
+            let failover = builder.measure().failover;
             (failover.count, failover.incomplete)
         };
         assert_eq!((incomplete(true), incomplete(false)), ((0, true), (0, false)));
@@ -387,49 +414,53 @@ mod tests {
     #[test]
     fn replicas_that_may_not_stand_are_the_reason_before_any_vote() {
         let barred = |nodes: &'static [NodeIndex]| {
-            at_step(move |story, _| {
-                story.mark(15_000, Mark::Declared, A);
-                nodes.iter().for_each(|node| story.gauge(15_100, *node, "may_stand", 0.0));
+            at_step(move |builder, _| {
+                builder.mark(15_000, Mark::Declared, A);
+                nodes.iter().for_each(|node| builder.gauge(15_100, *node, "may_stand", 0.0));
             })
         };
-        assert_eq!(barred(&[B, C]), Some((Step::Candidacy, 0)));
-        assert_eq!(barred(&[B]), Some((Step::Election, 0)), "the other one stood");
+        assert_eq!(barred(&[B, C]), Some((FailoverRequirement::Candidacy, 0)));
+        assert_eq!(barred(&[B]), Some((FailoverRequirement::Election, 0)), "the other one stood");
     }
 
     /// Measures a run in which the primary `a` is up the whole time, but writes fail from 10 s to 40 s.
-    fn while_up(voters: Voters, happens: impl Fn(&mut RunBuilder)) -> Option<Step> {
-        let mut story = RunBuilder::new(60_000);
-        story.node("v1", NodeClass::Arbiter, None);
-        story.good_probes(0, 10_000, 100, A);
-        story.fault(10_000, "crash", B);
-        story.bad_probes(10_000, 40_000, 100);
-        happens(&mut story);
-        story.good_probes(40_000, 50_000, 100, A);
-        story.survives_all_but(&[A, B, C], &[]);
+    fn while_up(voters: Voters, happens: impl Fn(&mut RunBuilder)) -> Option<FailoverRequirement> {
+        let mut builder = RunBuilder::new(60_000);
+        builder.node("v1", NodeClass::Arbiter, None);
+        builder.good_probes(0, 10_000, 100, A);
+        builder.fault(10_000, "crash", B);
+        builder.bad_probes(10_000, 40_000, 100);
+        happens(&mut builder);
+        builder.good_probes(40_000, 50_000, 100, A);
+        builder.survives_all_but(&[A, B, C], &[]);
         let options = MeterOptions { voters: Some(voters), ..MeterOptions::default() };
-        story.measure_with(&options).failover.hindrance.map(|hindrance| hindrance.at)
+        builder.measure_with(&options).failover.hindrance.map(|hindrance| hindrance.at)
     }
 
     #[test]
     fn a_primary_that_is_up_waits_for_replicas_and_for_no_successor() {
-        let lose_a_replica = |story: &mut RunBuilder| {
-            story.life(10_000, B, Life::Killed);
-            story.life(39_000, B, Life::Up);
+        let lose_a_replica = |builder: &mut RunBuilder| {
+            builder.life(10_000, B, Life::Killed);
+            builder.life(39_000, B, Life::Up);
         };
-        let refuse = |story: &mut RunBuilder| {
+        let refuse = |builder: &mut RunBuilder| {
             let asked = crate::meter::tests::builder::at(20_000);
-            let refused = story.records.history.operations.iter_mut().find(|o| o.invoked.at >= asked);
+            let refused = builder.records.history.operations.iter_mut().find(|o| o.invoked.at >= asked);
             refused.expect("a probe was sent").outcome = Outcome::Fail(Failure::Unsafe);
         };
-        assert_eq!(while_up(Voters::Coordinators, refuse), Some(Step::Confirmation));
-        assert_eq!(while_up(Voters::Sentinels, refuse), Some(Step::Confirmation));
-        assert_eq!(while_up(Voters::Coordinators, lose_a_replica), Some(Step::Reason), "it may be ASYNC");
-        assert_eq!(while_up(Voters::Coordinators, |_| ()), Some(Step::Reason));
-        assert_eq!(while_up(Voters::Sentinels, |_| ()), Some(Step::Suspicion));
+        assert_eq!(while_up(Voters::Coordinators, refuse), Some(FailoverRequirement::Confirmation));
+        assert_eq!(while_up(Voters::Sentinels, refuse), Some(FailoverRequirement::Confirmation));
+        assert_eq!(
+            while_up(Voters::Coordinators, lose_a_replica),
+            Some(FailoverRequirement::Reason),
+            "it may be ASYNC"
+        );
+        assert_eq!(while_up(Voters::Coordinators, |_| ()), Some(FailoverRequirement::Reason));
+        assert_eq!(while_up(Voters::Sentinels, |_| ()), Some(FailoverRequirement::Suspicion));
     }
 
     #[test]
     fn a_run_with_a_failover_has_no_hindrance() {
-        assert_eq!(hindrance(|story, _| story.promote(20_000, B)), None);
+        assert_eq!(hindrance(|builder, _| builder.promote(20_000, B)), None);
     }
 }

@@ -23,7 +23,7 @@ use crate::measure::{Interval, SharedAddress, SplitBrain};
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
-use crate::record::{Instant, NodeIndex, Outcome, Sentence, SimTime};
+use crate::record::{Instant, NodeIndex, Outcome, SimTime, StorageHarm};
 use firedrill_terms::CompactSort;
 
 /// The maximum number of periods with two writable primaries that a measurement lists. Further periods count
@@ -84,6 +84,9 @@ fn of_primaries(run: &Run) -> SplitBrain {
         worst.probe_divergent_writes += found.probe_divergent_writes;
         worst.ack_window_ms = larger(worst.ack_window_ms, found.ack_window_ms);
     }
+    let has_diverged = worst.divergent_writes + worst.probe_divergent_writes > 0;
+    assert_eq!(worst.grade == 4, has_diverged, "grade 4 means divergent writes");
+    assert!(worst.grade >= 2 || worst.ms == 0.0, "a time with two writable primaries is at least grade 2");
     worst
 }
 
@@ -91,8 +94,13 @@ fn of_primaries(run: &Run) -> SplitBrain {
 /// program cannot tell its state, so its last known one would count.
 fn without_hangs(run: &Run, shard: usize, line: &ShardLine, acks: &Acks) -> Vec<WritablePeriod> {
     let mut periods = line.writable.clone();
-    let faults = run.records.journal.faults.iter().filter(|_| run.records.programs.is_some());
-    for fault in faults.filter(|fault| fault.effects > 0 && Sentence::DiskHangs.matches(&fault.label)) {
+    if run.records.programs.is_none() {
+        return periods;
+    }
+    let faults = run.records.journal.faults.iter();
+    for fault in
+        faults.filter(|fault| fault.effects > 0 && fault.storage_harm() == Some(StorageHarm::DiskHangs))
+    {
         let healed = fault.healed.map_or(run.records.end, |healed| healed.at);
         for &node in &fault.targets {
             let answers = acks.within(shard, node, fault.began.at, healed).iter().map(|ack| ack.completed.at);

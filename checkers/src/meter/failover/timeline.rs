@@ -386,6 +386,12 @@ impl<'a> Sweep<'a> {
                 self.end_reign(shard, node, self.end, true);
                 self.end_hold(shard, node, self.end);
             }
+            let is_closed =
+                |state: &AnnouncedState| state.primary_from.is_none() && state.writable_from.is_none();
+            debug_assert!(
+                self.beliefs[shard].iter().all(is_closed),
+                "an open period would hide a second primary"
+            );
             let line = &mut self.shards[shard];
             line.reigns.compact_sort_by_key(|reign| (reign.from, reign.node));
             line.writable.compact_sort_by_key(|hold| (hold.from, hold.node));
@@ -425,13 +431,16 @@ fn promotions(records: &Records, line: &ShardLine) -> Vec<Promotion> {
     let mut current = first_primary(line, signs.first());
     // All events from before the run have the time 0. A node that claimed the role last may have become a replica since.
     let mut at_start = line.reigns.iter().filter(|reign| reign.from.0 == 0 && reign.until.0 > 0);
-    let sole_at_start = at_start.next().filter(|_| at_start.next().is_none()).map(|reign| reign.node);
+    let sole_at_start = match (at_start.next(), at_start.next()) {
+        (Some(reign), None) => Some(reign.node),
+        _ => None,
+    };
     let mut found = Vec::new();
     for (at, node) in signs {
         if let Some(from) = current.filter(|from| *from != node) {
             found.push(Promotion { at, node, from });
         }
-        current = sole_at_start.filter(|_| at.0 == 0).or(Some(node));
+        current = if at.0 == 0 { sole_at_start.or(Some(node)) } else { Some(node) };
     }
     found
 }
@@ -450,15 +459,15 @@ mod tests {
 
     #[test]
     fn the_promotion_of_a_replica_that_started_as_a_primary_is_counted() {
-        let mut story = RunBuilder::new(60_000);
-        story.promote(0, B);
-        story.demote(0, B);
-        story.good_probes(2_000, 10_000, 100, A);
-        story.kill(10_000, A);
-        story.bad_probes(10_000, 20_000, 100);
-        story.promote(20_000, B);
-        story.good_probes(20_000, 50_000, 100, B);
-        story.survives_all_but(&[B, C], &[]);
-        assert_eq!(story.measure().failover.count, 1);
+        let mut builder = RunBuilder::new(60_000);
+        builder.promote(0, B);
+        builder.demote(0, B);
+        builder.good_probes(2_000, 10_000, 100, A);
+        builder.kill(10_000, A);
+        builder.bad_probes(10_000, 20_000, 100);
+        builder.promote(20_000, B);
+        builder.good_probes(20_000, 50_000, 100, B);
+        builder.survives_all_but(&[B, C], &[]);
+        assert_eq!(builder.measure().failover.count, 1);
     }
 }

@@ -5,10 +5,11 @@ use super::seconds;
 use crate::analysis::account::{Account, SCENARIOS_MAX};
 use crate::analysis::application::length;
 use crate::analysis::damage;
-use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
+use crate::analysis::scenario::goals::{keeps_loss_target, over_target};
+use crate::analysis::scenario::outcome::mood;
 use crate::result::cover::Topic;
 use crate::result::{ExpectationResult, Figure, Judgement, ScenarioResult, ScenarioSummary, Verdict};
-use crate::text::{NOT_MEASURED, bytes, capitalised, number, percent, plural};
+use crate::text::{Mood, NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{Aggregation, Expectation, parse};
 use firedrill_checkers::measure::Span;
@@ -17,8 +18,8 @@ use firedrill_checkers::measure::Span;
 const NOT_GIVEN: &str = "none given";
 const NO_LIMIT: &str = "–";
 
-/// Longer stories are cut at a sentence or a word. The details have them whole.
-pub(crate) const STORY_MAX: usize = 130;
+/// Longer descriptions are cut at a sentence or a word. The details have them in full.
+pub(crate) const DESCRIPTION_MAX: usize = 130;
 
 pub(crate) const HEADINGS: [&str; 7] =
     ["Failure", "Recovery time", "Objective (RTO)", "Data loss", "Objective (RPO)", "Verdict", CONSISTENCY];
@@ -200,7 +201,7 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
         (_, Verdict::Stuck) => ("No recovery".to_owned(), Mood::Bad),
         (_, other) => (capitalised(other.phrase()), mood(other)),
     };
-    let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, STORY_MAX) };
+    let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, DESCRIPTION_MAX) };
     Row {
         index,
         summary: s,
@@ -276,7 +277,10 @@ pub(crate) fn exact_seconds(ms: f64) -> String {
 /// The longest recovery of a scenario. A planned switch has no fault to count from, so its longest gap between writes counts.
 pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
     let rto = result.summary.recovery();
-    let recovery = rto.max.filter(|_| rto.samples > 0).map(|ms| Span { ms, censored: rto.censored > 0 });
+    let recovery = match rto.max {
+        Some(ms) if rto.samples > 0 => Some(Span { ms, censored: rto.censored > 0 }),
+        _ => None,
+    };
     if result.summary.judged_outage().is_none() {
         return longest_gap(result).or(recovery);
     }
@@ -573,6 +577,36 @@ mod tests {
     #[test]
     fn a_write_gap_that_barely_misses_its_objective_is_shown_above_it() {
         assert!(cells(&["write_gap.max <= 12900ms"]).starts_with("13.0 s (write gap)! / 12.9 s"));
+    }
+
+    /// A run in which no probe failed, the probes were 250 ms apart, and the verdict rule found an outage of this length.
+    fn without_failed_probes(outage_ms: f64) -> ScenarioResult {
+        let span = |ms| Span { ms, censored: false };
+        let mut line = RunLine::default();
+        let rto = &mut line.measurement.rto;
+        rto.first = Some(span(0.0));
+        rto.write_gap = Some(span(250.0));
+        rto.resolution_ms = Some(250.0);
+        let outage = rto.longest.get_or_insert_default();
+        outage.counted = span(outage_ms);
+        outage.elapsed = span(outage_ms);
+        rto.judges_longest = true;
+        let summary = summarise(std::slice::from_ref(&line));
+        ScenarioResult { summary, lines: vec![line], stored: Vec::new() }
+    }
+
+    #[test]
+    fn an_outage_that_only_the_workload_saw_is_the_longest_outage() {
+        let result = without_failed_probes(4_000.0);
+        assert_eq!(longest_outage(&result), Some(Span { ms: 4_000.0, censored: false }));
+        assert_eq!(outage_of(&result), "4.0 s");
+    }
+
+    #[test]
+    fn the_latency_of_a_write_is_no_outage() {
+        let result = without_failed_probes(8.0);
+        assert_eq!(longest_outage(&result), Some(Span::default()));
+        assert_eq!(outage_of(&result), "under 0.3 s");
     }
 
     #[test]

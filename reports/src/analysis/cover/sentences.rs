@@ -3,11 +3,11 @@
 use super::advice::some_scenarios;
 use super::listed;
 use super::objectives::shortened;
+use crate::analysis::account::confidence::confidence;
 use crate::analysis::account::{Account, Explanation};
-use crate::analysis::headline::{conclusive_runs, rule_of_three};
 use crate::result::comparison::{Change, Comparison, MetricComparison, ScenarioComparison};
 use crate::result::{Campaign, ScenarioSummary};
-use crate::text::{count, percent, plural};
+use crate::text::{count, plural};
 use std::collections::BTreeSet;
 
 /// A list with more items ends with their number, so that the summary fits on two pages.
@@ -16,9 +16,9 @@ const ITEMS_MAX: usize = 7;
 /// The length at which an item of a list is cut.
 const ITEM_LENGTH_MAX: usize = 320;
 
-/// Reservations matter more than the number of pages. These limits only keep a report within the size of a comment.
-const RESERVATIONS_MAX: usize = 40;
-const RESERVATION_LENGTH_MAX: usize = 600;
+/// Caveats matter more than the number of pages. These limits only keep a report within the size of a comment.
+const CAVEATS_MAX: usize = 40;
+const CAVEAT_LENGTH_MAX: usize = 600;
 
 /// Begins the name of a container image among the fingerprints of files.
 const IMAGE: &str = "image ";
@@ -29,19 +29,16 @@ const TROUBLE_MAX: usize = 3;
 /// Stands in the place of advice that was not asked for.
 pub(crate) fn no_advice(campaign: &Campaign) -> &'static str {
     let has_failed = summaries(campaign).any(|s| s.cause.is_some());
-    match () {
-        () if !campaign.cover.candidates.is_empty() => {
-            "These changes fit what happened, but are untested. Add `--advise` to the command to measure them."
-        }
-        () if summaries(campaign)
-            .any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str())) =>
-        {
-            "No changes were measured. Add `--advise` to the command to find the three that help most."
-        }
-        () if has_failed => {
-            "Firedrill knows no setting that fits this cause. After a change of your own, run the same command again."
-        }
-        () => "No changes were measured. `firedrill sweep` measures the effect of other settings.",
+    let has_model =
+        summaries(campaign).any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str()));
+    if !campaign.cover.candidates.is_empty() {
+        "These changes fit what happened, but are untested. Add `--advise` to the command to measure them."
+    } else if has_model {
+        "No changes were measured. Add `--advise` to the command to find the three that help most."
+    } else if has_failed {
+        "Firedrill knows no setting that fits this cause. After a change of your own, run the same command again."
+    } else {
+        "No changes were measured. `firedrill sweep` measures the effect of other settings."
     }
 }
 
@@ -83,7 +80,7 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
         ("Images", images(campaign).join(", ")),
         ("Topology", some(&cover.topology, 2)),
         ("Settings", some(&cover.settings, 1)),
-        ("Variables", shortened(&cover.configuration.join(", "), RESERVATION_LENGTH_MAX)),
+        ("Variables", shortened(&cover.configuration.join(", "), CAVEAT_LENGTH_MAX)),
         ("Load", some(&cover.load, 2)),
         ("Method", method(campaign)),
         ("Fingerprints", programs(campaign)),
@@ -130,47 +127,6 @@ fn method(campaign: &Campaign) -> String {
     sentences.join(" ")
 }
 
-/// The number of runs, and what the conclusive ones say about runs that were not made.
-fn confidence(campaign: &Campaign) -> Vec<String> {
-    let runs = summaries(campaign).map(|s| s.runs).sum();
-    let scenarios = campaign.scenarios.len() as u64;
-    if runs == 0 {
-        return Vec::new();
-    }
-    let mut sentences =
-        vec![format!("The results rest on {} of {}.", plural(runs, "run"), plural(scenarios, "scenario"))];
-    let conclusive = || summaries(campaign).map(conclusive_runs);
-    let Some(fewest) = conclusive().filter(|runs| *runs > 0).min() else {
-        sentences.push(
-            "They are not conclusive, so nothing is known about the chance of a worse outcome.".to_owned(),
-        );
-        return sentences;
-    };
-    sentences.push(match rule_of_three(fewest) {
-        1.0 => format!("With only {} of a scenario, a worse outcome may well exist.", plural(fewest, "conclusive run")),
-        chance => format!(
-            "After {} conclusive runs of a scenario, the chance of a worse outcome is below {} (95 % confidence).",
-            count(fewest),
-            percent(chance)
-        ),
-    });
-    let shared = summaries(campaign)
-        .filter_map(|s| Some(u64::from(s.programs.as_ref()?.starts)).filter(|it| (1..s.runs).contains(it)));
-    if let Some(starts) = shared.min() {
-        sentences.push(format!(
-            "The runs share {} of the servers, so this does not cover an unlucky start.",
-            plural(starts, "start")
-        ));
-    }
-    if let lacking @ 1.. = conclusive().filter(|runs| *runs == 0).count() as u64 {
-        sentences.push(format!(
-            "That chance is unknown for {} without conclusive evidence.",
-            plural(lacking, "scenario")
-        ));
-    }
-    sentences
-}
-
 /// Each file that real programs loaded, with its fingerprint.
 pub(crate) fn files(campaign: &Campaign) -> BTreeSet<(&String, &String)> {
     let all = summaries(campaign).filter_map(|s| s.programs.as_ref());
@@ -206,18 +162,18 @@ pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 2
         ("Accepted risks", Account::of(campaign).risks()),
         ("Drills that were left out or changed", campaign.cover.waived.clone()),
     ]
-    .map(|(heading, items)| (heading, limited(items, RESERVATIONS_MAX, RESERVATION_LENGTH_MAX)))
+    .map(|(heading, items)| (heading, limited(items, CAVEATS_MAX, CAVEAT_LENGTH_MAX)))
 }
 
 /// The lists with which the summary ends, each under its heading.
-pub(crate) fn reservations(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
+pub(crate) fn caveats(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
     let warnings = campaign.cover.warnings.clone();
     [
         ("Warnings about the configuration", warnings),
         ("Assumptions", assumptions(campaign)),
         ("Not tested", untested(campaign)),
     ]
-    .map(|(heading, items)| (heading, limited(items, RESERVATIONS_MAX, RESERVATION_LENGTH_MAX)))
+    .map(|(heading, items)| (heading, limited(items, CAVEATS_MAX, CAVEAT_LENGTH_MAX)))
 }
 
 /// The assumptions, including the changes that real servers' configuration files needed.
@@ -261,7 +217,7 @@ fn untested(campaign: &Campaign) -> Vec<String> {
             summaries(campaign).filter(|s| s.unproven.contains(reason)).map(|s| &s.name).collect();
         format!("Not proven by {}: {}.", some_scenarios(&names), reason.trim_end_matches('.'))
     });
-    let unproven = limited(unproven.collect(), ITEMS_MAX, RESERVATION_LENGTH_MAX);
+    let unproven = limited(unproven.collect(), ITEMS_MAX, CAVEAT_LENGTH_MAX);
     let is_new = |part: &&String| !unproven.iter().any(|reason| reason.contains(&format!(" {part}")));
     let left_out = campaign.cover.left_out.iter().filter(is_new);
     let left_out: Vec<String> =
@@ -404,9 +360,9 @@ mod tests {
     }
 
     #[test]
-    fn reservations_are_not_cut_to_fit_two_pages() {
+    fn caveats_are_not_cut_to_fit_two_pages() {
         let mut campaign = campaign(&[]);
         campaign.cover.left_out = (0..20).map(|number| format!("part {number}")).collect();
-        assert_eq!(reservations(&campaign)[2].1.last().expect("there are some"), "Not simulated: part 19.");
+        assert_eq!(caveats(&campaign)[2].1.last().expect("there are some"), "Not simulated: part 19.");
     }
 }

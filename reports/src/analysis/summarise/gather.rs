@@ -104,18 +104,17 @@ impl Gatherer {
         }
         s.stuck += u64::from(m.stuck);
         s.not_converged += u64::from(m.converged == Some(false));
-        s.application = add_application(s.application.take(), m.application.as_ref().filter(|_| !line.inert));
-        s.restore = add_restore(s.restore.take(), m.restore.as_ref().filter(|_| !line.inert));
+        if !line.inert {
+            s.application = add_application(s.application.take(), m.application.as_ref());
+            s.restore = add_restore(s.restore.take(), m.restore.as_ref());
+        }
         // The redundancy of a managed database is not under test.
         if let Some(whole) = m.whole.as_ref()
             && m.application.as_ref().is_none_or(|it| !it.is_managed)
         {
             let all = s.whole.get_or_insert_default();
             all.runs_not_whole += u64::from(!whole.flaws.is_empty());
-            all.lacks_own_data |= whole
-                .flaws
-                .iter()
-                .any(|it| firedrill_checkers::record::Sentence::LacksOwnData.occurs_in(&it.what));
+            all.lacks_own_data |= whole.flaws.iter().any(|it| it.lacks_own_data());
             if all.first_flaws.is_none() && !whole.flaws.is_empty() {
                 all.first_flaws = Some((line.seed, whole.flaws.clone()));
             }
@@ -132,7 +131,9 @@ impl Gatherer {
         UnfinishedWork::add(&mut s.under_way, line.seed, &m.under_way);
         UnfinishedWork::add(&mut s.given_up, line.seed, &m.given_up);
         self.backups.add(m.backup.as_ref());
-        self.gathered.lost_bytes.extend(m.rpo.bytes.filter(|_| m.rpo.lost_any()));
+        if m.rpo.lost_any() {
+            self.gathered.lost_bytes.extend(m.rpo.bytes);
+        }
         if self.gathered.violated.is_none() && matches!(m.linearizable, Linearizability::Violated { .. }) {
             self.gathered.violated = Some(line.clone());
         }

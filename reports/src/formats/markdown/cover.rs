@@ -6,18 +6,18 @@ use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::findings::{Finding, Findings};
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
 use crate::analysis::cover::sentences::{
-    also_seen, changed_files, changes, exceptions, facts, files, no_advice, reservations,
+    also_seen, caveats, changed_files, changes, exceptions, facts, files, no_advice,
 };
 use crate::analysis::cover::subject::{introduction, title};
-use crate::analysis::headline::{Mood, answers};
+use crate::analysis::headline::{Mood, verdict};
 use crate::result::Campaign;
-use crate::result::cover::Step;
+use crate::result::cover::AdvisedChange;
 
 pub(super) fn cover(campaign: &Campaign) -> String {
-    let [verdict, ..] = answers(campaign);
     let facts: String =
         facts(campaign).iter().map(|(label, fact)| format!("- **{label}:** {}\n", text(fact))).collect();
     let account = Account::of(campaign);
+    let verdict = verdict(campaign, &account);
     let mut out = format!(
         "## Firedrill: {}\n\n**{} {}.** {}\n\n{}\n\n",
         text(&title(campaign)),
@@ -38,7 +38,7 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     if let Some(comparison) = &campaign.comparison {
         out += &list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison));
     }
-    out.extend(reservations(campaign).map(|(heading, items)| list(heading, &items)));
+    out.extend(caveats(campaign).map(|(heading, items)| list(heading, &items)));
     out
 }
 
@@ -114,7 +114,7 @@ fn finding((one, number): (&Finding<'_>, usize)) -> String {
 }
 
 /// No line of a diff begins with a backtick, so none can end its block.
-fn change(number: Option<usize>, step: &Step) -> String {
+fn change(number: Option<usize>, step: &AdvisedChange) -> String {
     let diff =
         String::from_iter(step.diff().iter().map(|line| format!("{}\n", crate::text::printable(line))));
     format!(

@@ -1,13 +1,11 @@
 //! Reads the logs of real programs for known lines, for errors that outlast the faults, and for a program's last words.
 
 use super::outage::Outage;
-use super::{Scene, clue, time};
-use crate::result::cause::{Clue, Symptom};
+use super::{Scene, clue, clue_named, time};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, Sentence, SimTime,
-};
+use firedrill_checkers::record::{Fact, NodeClass, NodeIndex, Note, Observation, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SECOND: u64 = 1_000_000;
@@ -52,6 +50,7 @@ pub(super) struct Line<'a> {
     pub node: NodeIndex,
     pub at: SimTime,
     pub text: &'a str,
+    pub note: Note<'a>,
 }
 
 /// The lines of the servers and of the clients. The models' notes are left out, because only replays record them.
@@ -113,13 +112,16 @@ fn occurrences(first: SimTime, times: usize) -> String {
 impl<'a> Log<'a> {
     pub fn of(scene: &Scene<'a>) -> Log<'a> {
         let records = scene.records;
-        let line = |seen: &'a firedrill_checkers::record::Observation| match &seen.fact {
-            Fact::Note(text) if !text.starts_with(KUBERNETES_STEP) => {
-                Some(Line { node: seen.node, at: seen.instant.at, text })
+        let line = |seen: &'a Observation| {
+            let Fact::Note(text) = &seen.fact else { return None };
+            match Note::parse(text) {
+                Note::Kubernetes(_) => None,
+                note => Some(Line { node: seen.node, at: seen.instant.at, text, note }),
             }
-            _ => None,
         };
-        let lines = records.observations.iter().take_while(|_| records.programs.is_some()).filter_map(line);
+        let observations: &[Observation] =
+            if records.programs.is_some() { &records.observations } else { &[] };
+        let lines = observations.iter().filter_map(line);
         let class = |line: &Line| records.topology.nodes.get(usize::from(line.node.0)).map(|node| node.class);
         let (clients, servers): (Vec<Line>, Vec<Line>) =
             lines.partition(|line| class(line).is_some_and(NodeClass::is_client));
@@ -144,14 +146,15 @@ impl<'a> Log<'a> {
         let mut clues = Vec::new();
         for sign in &scene.known.signs {
             let is_sign = |line: &&Line| {
-                !line.text.starts_with(FAILOVER_BLOCKED) && sign.texts.iter().any(|it| line.text.contains(it))
+                !matches!(line.note, Note::FailoverBlocked(_))
+                    && sign.texts.iter().any(|it| line.text.contains(it))
             };
             let lines: Vec<&Line> = self.after_fault().filter(is_sign).collect();
             let mut explains = sign.explains.clone();
             explains.retain(|symptom| *symptom != Symptom::Outage || lines.iter().any(in_outage));
             // A line that another member logged for a while during a failover does not explain the state at the end.
             let lasts = |line: &&Line| {
-                scene.is_flawed(&scene.name(line.node)) || 4 * line.at.0 > 3 * scene.records.end.0
+                scene.is_unhealthy(&scene.name(line.node)) || 4 * line.at.0 > 3 * scene.records.end.0
             };
             let has_lost = explains.contains(&Symptom::Loss) && scene.measured.rpo.lost_any();
             explains.retain(|symptom| *symptom != Symptom::Redundancy || has_lost || lines.iter().any(lasts));
@@ -166,7 +169,7 @@ impl<'a> Log<'a> {
                 let text = format!("{name} {}. It logged {}", sign.means, occurrences(first.at, times));
                 clues.push(Clue {
                     line: first.quoted(),
-                    ..clue(&sign.kind, &name, first.at, text, &explains)
+                    ..clue_named(&sign.kind, &name, first.at, text, &explains)
                 });
             }
         }
@@ -178,13 +181,16 @@ impl<'a> Log<'a> {
                 .flat_map(super::terms)
                 .any(|at| at > line.at && at.0 < line.at.0 + 2 * SECOND)
         };
-        let reasons =
-            self.after_fault().filter(in_outage).filter(|line| line.text.starts_with(FAILOVER_BLOCKED));
-        if let Some(first) = reasons.into_iter().find(|line| !failed_over(line)) {
+        let mut reasons = self.after_fault().filter(in_outage).filter_map(|line| match line.note {
+            Note::FailoverBlocked(reason) => Some((line, reason)),
+            _ => None,
+        });
+        if let Some((first, reason)) = reasons.find(|(line, _)| !failed_over(line)) {
             let name = scene.name(first.node);
             let text = format!("At {}, {name} gave a reason for not failing over", time(first.at));
-            let line = quoted(&first.text[FAILOVER_BLOCKED.len()..]);
-            clues.push(Clue { line, ..clue("no-failover", &name, first.at, text, &[Symptom::Outage]) });
+            let line = quoted(reason);
+            clues
+                .push(Clue { line, ..clue(ClueKind::NoFailover, &name, first.at, text, &[Symptom::Outage]) });
         }
         clues
     }
@@ -218,9 +224,10 @@ impl<'a> Log<'a> {
             !usual.contains(shape) && lines.iter().filter(|it| it.at.0 > late).count() >= TIMES_MIN
         });
         // Errors about a member that is known to be broken only repeat that.
-        let has_flaws = scene.measured.whole.as_ref().is_some_and(|whole| !whole.flaws.is_empty());
+        let has_problems = scene.measured.whole.as_ref().is_some_and(|whole| !whole.flaws.is_empty());
         groups.retain(|(node, _), lines| {
-            !(explained.contains(&scene.name(*node)) || has_flaws && has_any(lines[0].text, &OF_THE_NETWORK))
+            !(explained.contains(&scene.name(*node))
+                || has_problems && has_any(lines[0].text, &OF_THE_NETWORK))
         });
         let rank = |lines: &Vec<Line>| {
             (has_any(lines[0].text, &OF_THE_NETWORK), !has_any(lines[0].text, &FATAL), lines[0].at)
@@ -235,7 +242,7 @@ impl<'a> Log<'a> {
             Clue {
                 line: first.quoted(),
                 is_trouble: true,
-                ..clue("repeated-error", &name, first.at, text, &[Symptom::Redundancy])
+                ..clue(ClueKind::RepeatedError, &name, first.at, text, &[Symptom::Redundancy])
             }
         };
         groups.into_values().min_by_key(rank).map(describe).into_iter().collect()
@@ -252,7 +259,7 @@ impl<'a> Log<'a> {
         let is_own = |line: &&Line| {
             line.node == node
                 && period.contains(&line.at)
-                && ![Sentence::CheckFails, Sentence::CheckPasses].iter().any(|own| own.matches(line.text))
+                && !matches!(line.note, Note::CheckFails | Note::CheckPasses)
         };
         let is_code = |text: &str| {
             text.starts_with([' ', '\t'])
@@ -279,8 +286,9 @@ impl<'a> Log<'a> {
     pub fn last_words(&self, node: Option<NodeIndex>, crash: &Crash) -> String {
         let is_last =
             |line: &&Line| Some(line.node) == node && line.at <= crash.at && line.at.0 + SECOND > crash.at.0;
-        let mut lines: Vec<&str> = self.servers.iter().filter(is_last).map(|line| line.text).collect();
-        lines.retain(|line| !Sentence::ProgramEnds.matches(line) && !line.starts_with(FAILOVER_BLOCKED));
+        let is_logged = |line: &&Line| !matches!(line.note, Note::ProgramExits | Note::FailoverBlocked(_));
+        let mut lines: Vec<&str> =
+            self.servers.iter().filter(is_last).filter(is_logged).map(|line| line.text).collect();
         if lines.is_empty() {
             lines = crash.last_lines.iter().map(String::as_str).collect();
         }

@@ -13,9 +13,9 @@ mod restore;
 mod roles;
 
 use super::lanes::{Lane, Lanes, lanes};
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use firedrill_checkers::measure::Measurement;
-use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, Sentence, SimTime};
+use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, SimTime, StorageHarm};
 
 #[doc(hidden)]
 pub use firedrill_checkers::symptoms::KnownBug;
@@ -30,29 +30,15 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min().unwrap_or_default();
     let scene = Scene { records, measured, known, lanes: lanes(records), first_fault };
     let log = logs::Log::of(&scene);
-    let mut outage = outage::Outage::longest(&scene);
-    // The loss of a restore is intended, and has its own clue.
-    let mut loss = loss::clue(&scene)
-        .filter(|_| measured.restore.is_none())
-        .map(|clue| Clue { is_trouble: records.programs.is_some(), ..clue });
-    if let Some(loss) = &mut loss
-        && outage.take_if(|it| it.is_minor(measured)).is_some()
-    {
-        loss.explains.push(Symptom::Outage);
-    }
-    // A lost write breaks linearizability too, but does not explain a stale read.
-    if let Some(loss) = loss.as_mut()
-        && measured.reads.stale + measured.reads.probe_stale == 0
-    {
-        loss.explains.push(Symptom::Inconsistency);
-    }
+    let (loss, outage) = loss_and_outage(&scene);
     let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
         outage.iter().flat_map(|outage| find(outage, &scene, &log)).collect()
     };
     let signs = log.signs(&scene, outage.as_ref());
     let exits = members::exits(&scene, &log, outage.as_ref(), &signs);
     let explained: Vec<String> = signs.iter().chain(&exits).map(|clue| clue.member.clone()).collect();
-    let all: [Vec<Clue>; 15] = [
+    // A cause states the first clue for each symptom, so the more specific sources come first.
+    let all = [
         data_size::clues(&scene, outage.as_ref()),
         restore::clues(&scene, &log),
         application::clues(&scene, &log),
@@ -64,13 +50,38 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         of_outage(outage::Outage::under_fault),
         members::hooks(&scene, &log, outage.as_ref()),
         of_outage(outage::Outage::course),
-        members::flaws(&scene, &log, &explained),
+        members::problems_at_end(&scene, &log, &explained),
         log.lasting_errors(&scene, &explained),
         of_outage(outage::Outage::complaints),
         roles::clues(&scene),
     ];
+    most_telling(&scene, all.into_iter().flatten())
+}
+
+/// Returns the clue for lost writes, and the longest outage unless that loss explains most of the recovery time.
+fn loss_and_outage(scene: &Scene) -> (Option<Clue>, Option<outage::Outage>) {
+    let measured = scene.measured;
+    let mut outage = outage::Outage::longest(scene);
+    // The loss of a restore is intended, and has its own clue.
+    if measured.restore.is_some() {
+        return (None, outage);
+    }
+    let Some(mut loss) = loss::clue(scene) else { return (None, outage) };
+    loss.is_trouble = scene.records.programs.is_some();
+    if outage.as_ref().is_some_and(|it| it.is_minor(measured)) {
+        outage = None;
+        loss.explains.push(Symptom::Outage);
+    }
+    // A lost write breaks linearizability too, but does not explain a stale read.
+    if measured.reads.stale + measured.reads.probe_stale == 0 {
+        loss.explains.push(Symptom::Inconsistency);
+    }
+    (Some(loss), outage)
+}
+
+fn most_telling(scene: &Scene, all: impl Iterator<Item = Clue>) -> Vec<Clue> {
     let mut kept: Vec<Clue> = Vec::new();
-    for clue in all.into_iter().flatten() {
+    for clue in all {
         let is_first = |symptom: &Symptom| kept.iter().all(|other| !other.explains.contains(symptom));
         if kept.len() < CLUES_MAX || clue.explains.iter().any(is_first) {
             kept.push(scene.with_known_bug(clue));
@@ -114,8 +125,11 @@ impl Scene<'_> {
     }
 
     /// Whether a member was not in order at the end, or may not have been.
-    fn is_flawed(&self, member: &str) -> bool {
-        self.measured.whole.as_ref().is_none_or(|whole| whole.flaws.iter().any(|flaw| flaw.member == member))
+    fn is_unhealthy(&self, member: &str) -> bool {
+        self.measured
+            .whole
+            .as_ref()
+            .is_none_or(|whole| whole.flaws.iter().any(|problem| problem.member == member))
     }
 
     /// The data nodes that began in this shard.
@@ -149,7 +163,7 @@ impl Scene<'_> {
         faults.any(|fault| {
             fault.targets.contains(&node)
                 && fault.began.at <= at
-                && Sentence::VolumeLost.occurs_in(&fault.label)
+                && fault.storage_harm() == Some(StorageHarm::VolumeLost)
         })
     }
 
@@ -172,7 +186,12 @@ fn time(at: SimTime) -> String {
     format!("{:.1} s", at.as_ms() / 1e3)
 }
 
-fn clue(kind: &str, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
+fn clue(kind: ClueKind, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
+    clue_named(kind.name(), member, at, text, explains)
+}
+
+/// Builds a clue whose kind comes from the records or from a server profile, and may therefore be one that [`ClueKind`] lacks.
+fn clue_named(kind: &str, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
     let kind = kind.to_owned();
     let member = member.to_owned();
     Clue { kind, member, at_ms: at.as_ms(), text, explains: explains.to_vec(), ..Clue::default() }

@@ -9,18 +9,18 @@ use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::measure::{Measurement, Step};
+use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, Failure, Instant, KUBERNETES_STEP, Life, Mark, NodeClass, NodeIndex, Operation,
-    Outcome, Purpose, Records, Role, SENT_AGAIN, SimTime,
+    Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Note, Operation, Outcome, Purpose, Records,
+    Role, SENT_AGAIN, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Lines of a story that is not verbose: what fits on a screen.
+/// Lines of a timeline that is not verbose: what fits on a screen.
 pub const LINES_MAX: usize = 30;
 
-/// How much a line matters; the least of them go first when a story is too long.
+/// How much a line matters; the least of them go first when a timeline is too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Weight {
     /// What led to the state before the first fault; told only on request.
@@ -37,7 +37,7 @@ pub enum Weight {
     Key,
 }
 
-/// One line of a story.
+/// One line of a timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
     /// When.
@@ -129,7 +129,7 @@ fn after_all(at: SimTime) -> Instant {
     Instant { at, seq: u64::MAX }
 }
 
-/// Leaves out the lightest lines, the latest of them first, until the story fits a screen.
+/// Leaves out the lightest lines, the latest of them first, until the timeline fits a screen.
 fn shortened(mut lines: Vec<Line>, lines_max: usize) -> Timeline {
     let total = lines.len();
     lines.retain(|line| line.weight > Weight::Background);
@@ -150,7 +150,7 @@ fn shortened(mut lines: Vec<Line>, lines_max: usize) -> Timeline {
 }
 
 impl Timeline {
-    /// The story as numbered text, one event per line.
+    /// The timeline as numbered text, one event per line.
     pub fn to_text(&self) -> String {
         self.to_text_since(None)
     }
@@ -296,7 +296,7 @@ impl TimelineBuilder<'_> {
             match &o.fact {
                 Fact::Role(role) => {
                     let before = roles.insert((o.node, o.shard.0), *role);
-                    // A change of primaries that no fault explains is part of the story.
+                    // A change of primaries that no fault explains is part of the timeline.
                     let new_primary = *role == Role::Primary
                         && primaries.insert(o.shard.0, o.node).is_some_and(|old| old != o.node);
                     if before.is_some() && before != Some(*role) {
@@ -324,8 +324,8 @@ impl TimelineBuilder<'_> {
                     }
                 }
                 // The whole line has a note of its own, and the cause of the outage quotes the reason.
-                Fact::Note(note) if note.starts_with(FAILOVER_BLOCKED) => {}
-                Fact::Note(note) if note.starts_with(KUBERNETES_STEP) => {
+                Fact::Note(note) if matches!(Note::parse(note), Note::FailoverBlocked(_)) => {}
+                Fact::Note(note) if matches!(Note::parse(note), Note::Kubernetes(_)) => {
                     self.add(o.instant, self.weight(o.instant, Weight::Turn), note.clone())
                 }
                 Fact::Note(note) => {
@@ -381,9 +381,11 @@ impl TimelineBuilder<'_> {
             _ => Weight::Step,
         };
         let runs_failover = mark == Mark::Elected && seen.contains_key(&(Mark::Declared, about));
-        let text = match about.filter(|_| runs_failover) {
-            Some(lost) => format!("{name} is elected to run the failover of {}", self.name(lost)),
-            None => self.mark(name, mark, about),
+        let text = match about {
+            Some(lost) if runs_failover => {
+                format!("{name} is elected to run the failover of {}", self.name(lost))
+            }
+            _ => self.mark(name, mark, about),
         };
         self.add(at, self.weight(at, usual), text);
     }
@@ -482,7 +484,7 @@ impl TimelineBuilder<'_> {
     /// The first split vote is a cause, unless no candidate could have won. Further ones only repeat it.
     fn split_votes(&mut self, measured: Option<&Measurement>) {
         let hindrance = measured.and_then(|m| m.failover.hindrance);
-        if hindrance.is_some_and(|hindrance| hindrance.at == Step::Majority) {
+        if hindrance.is_some_and(|hindrance| hindrance.at == FailoverRequirement::Majority) {
             return;
         }
         for (nth, split) in votes::split_votes(self.records).into_iter().enumerate() {
@@ -658,7 +660,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_story_is_cut_to_a_screen_and_says_so() {
+    fn a_long_timeline_is_cut_to_a_screen_and_says_so() {
         let mut campaign = sample::campaign(sample::Size::Small);
         let records = &mut campaign.scenarios[0].stored[0].records;
         let note = records.observations[0].clone();
@@ -714,7 +716,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_anything_is_an_empty_story() {
+    fn a_run_without_anything_is_an_empty_timeline() {
         assert_eq!(timeline(&Records::default(), None, &[], false).to_text(), "");
     }
 }

@@ -1,31 +1,33 @@
-//! Measures whether the deployment was whole again at the end, and how long that took.
+//! Measures whether the deployment had fully recovered at the end, and how long that took.
 
 use super::index::Run;
 use super::ms;
 use crate::measure::{Span, Whole};
 use crate::record::roll_calls::Flaw;
-use crate::record::{Life, NodeClass, NodeIndex, Records, SimTime};
+use crate::record::{FaultKind, Life, NodeClass, NodeIndex, Records, SimTime};
 
 /// An operator's command with one of these words may be meant to end a server.
 const ENDING_WORDS: [&str; 9] =
     ["shutdown", "stop", "kill", "crash", "segfault", "scale", "remove", "forget", "decommission"];
 
-/// Returns `None` for a run without roll calls. `disagreement` describes how the final reads differ.
+/// Returns `None` for a run without recovery checks. `disagreement` describes how the final reads differ.
 pub(super) fn measure(run: &Run, disagreement: Option<&String>) -> Option<Whole> {
-    let calls = run.records.roll_calls.as_ref()?;
-    let mut flaws = calls.at_end.clone().unwrap_or_default();
-    if flaws.is_empty() && calls.compares_copies {
-        flaws.extend(disagreement.map(|what| Flaw::new("", what.clone())));
+    let checks = run.records.roll_calls.as_ref()?;
+    let mut problems = checks.at_end.clone().unwrap_or_default();
+    if problems.is_empty() && checks.compares_copies {
+        problems.extend(disagreement.map(|what| Flaw::new("", what.clone())));
     }
-    let holds = (calls.at_end.is_some() || !flaws.is_empty()).then_some(flaws.is_empty());
+    let holds = (checks.at_end.is_some() || !problems.is_empty()).then_some(problems.is_empty());
     let length = |(at, (from, until)): (usize, &(SimTime, Option<SimTime>))| {
-        let until = until.filter(|_| at + 1 < calls.spells.len() || holds == Some(true));
+        // A recovery from the last fault counts only if the deployment was still healthy at the end.
+        let is_confirmed = at + 1 < checks.spells.len() || holds == Some(true);
+        let until = if is_confirmed { *until } else { None };
         (until.is_none(), until.unwrap_or(run.records.end).0.saturating_sub(from.0))
     };
-    let lengths = || calls.spells.iter().enumerate().map(length);
+    let lengths = || checks.spells.iter().enumerate().map(length);
     let censored = lengths().any(|(is_open, _)| is_open);
     let after = lengths().map(|(_, micros)| micros).max().map(|micros| Span { ms: ms(micros), censored });
-    Some(Whole { holds, after, flaws, flaws_at_start: calls.at_start.clone() })
+    Some(Whole { holds, after, flaws: problems, flaws_at_start: checks.at_start.clone() })
 }
 
 /// Returns a data node that has stopped by the end, although neither a fault nor an operator keeps it down.
@@ -43,9 +45,9 @@ pub(super) fn missing_data_node(records: &Records) -> Option<&str> {
 
 fn is_meant_to_be_down(records: &Records, node: NodeIndex, since: SimTime) -> bool {
     let mut faults = records.journal.faults.iter().filter(|fault| fault.began.at <= since);
-    faults.any(|fault| match fault.kind.as_str() {
+    faults.any(|fault| match fault.fault_kind() {
         // A command may end any node, and not only the one that gets it.
-        "command" => ENDING_WORDS.iter().any(|word| fault.label.to_lowercase().contains(word)),
+        FaultKind::Command => ENDING_WORDS.iter().any(|word| fault.label.to_lowercase().contains(word)),
         _ => fault.targets.contains(&node) && fault.healed.is_none(),
     })
 }
