@@ -63,7 +63,7 @@ impl Installed {
     pub fn output_of(programs: &[Installed], command: Command) -> Result<String, String> {
         let mut program = Program::new(command);
         programs.iter().for_each(|installed| installed.show_to(&mut program));
-        firedrill_binary::result_of(&program)
+        firedrill_binary::result_of(&program).map_err(|why| why.to_string())
     }
 
     /// Whether it is no script, as the wrappers of version managers are.

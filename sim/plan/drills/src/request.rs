@@ -134,7 +134,7 @@ impl Request {
         let folder = self.from.first().filter(is_yaml).map(|first| first.with_file_name("."));
         let stored = |path: &Path| Some(seen_from(folder.as_ref()?, path));
         let given = TestedApplication::from_options([&self.check, &self.test, &self.invariant], &stored)
-            .map_err(Error::Usage)?;
+            .map_err(|why| Error::Usage(why.to_string()))?;
         if given.is_some() && !self.real && self.system.is_none() {
             return Err(Error::Usage(NEEDS_APPLICATION.to_owned()));
         }

@@ -172,7 +172,7 @@ impl Subject {
     fn check(&self, plan: &Plan) -> Result<(), String> {
         let variant = self.variant(&plan.settings)?;
         let expect: Vec<&str> = variant.rules.iter().map(|rule| rule.expect.as_str()).collect();
-        Ok(self.backend.check_support(&plan.scenario(&variant, &expect)?)?)
+        self.backend.check_support(&plan.scenario(&variant, &expect)?).map_err(|why| why.to_string())
     }
 
     fn keep_possible_steps(&mut self) -> Result<(), String> {

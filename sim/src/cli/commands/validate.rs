@@ -47,9 +47,9 @@ fn validate_deployment(files: &[String]) -> Result<Exit, Failure> {
     let warnings = if are_yaml && has(&["apiVersion:"]) {
         let mut config = crate::systems::kubernetes::Config::default();
         config.files = files.to_vec();
-        let (place, hints) = config
-            .validated_hints()
-            .map_err(|why| Failure::BadInput(Vec::from_iter(why.lines().map(printable)).join("\n")))?;
+        let (place, hints) = config.validated_hints().map_err(|why| {
+            Failure::BadInput(Vec::from_iter(why.to_string().lines().map(printable)).join("\n"))
+        })?;
         firedrill_import::check_hints(&hints, &place).map(|()| Vec::new())?
     } else if are_yaml && (has(&["services:", "include:", "x-"]) || files.iter().any(is_named_compose)) {
         warnings_of_project(files)?
@@ -68,7 +68,7 @@ fn warnings_of_project(files: &[String]) -> Result<Vec<String>, Failure> {
         ..Default::default()
     })?;
     firedrill_engine::systems::compose::validate_hints(&project)
-        .map_err(|why| firedrill_import::Error::BadInput(printable(&why)))?;
+        .map_err(|why| firedrill_import::Error::BadInput(printable(&why.to_string())))?;
     firedrill_import::check_hints(&project.hints, &format!("{}: x-firedrill", project.hints_place))
         .map_err(|why| Failure::BadInput(project.passwords.hide(&why.to_string())))?;
     let unset =

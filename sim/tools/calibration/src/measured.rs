@@ -132,8 +132,10 @@ impl Measured {
         for set in &self.sets {
             for (at, sample) in set.samples.iter().enumerate() {
                 let text = |(name, value): (&String, &Value)| {
-                    let text = value.as_str().filter(|_| figures::is_figure(name))?;
-                    Some((name.clone(), text.to_owned()))
+                    if !figures::is_figure(name) {
+                        return None;
+                    }
+                    Some((name.clone(), value.as_str()?.to_owned()))
                 };
                 if let Some((name, text)) = sample.iter().find_map(text) {
                     let id = &set.id;

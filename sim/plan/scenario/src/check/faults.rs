@@ -65,7 +65,7 @@ fn check_targets(place: &str, at: usize, fault: &Fault, view: &View) -> Checked 
                 })?;
             } else if let Err(why) = view.validate_target(part) {
                 let within = if part == text { String::new() } else { format!(" (in `{text}`)") };
-                return Err(unknown(&place, why + &within, part, &view.known_words()));
+                return Err(unknown(&place, format!("{why}{within}"), part, &view.known_words()));
             }
         }
     }

@@ -322,7 +322,7 @@ impl Keeps {
     fn label(self) -> &'static str {
         match self {
             Keeps::Kept => "",
-            Keeps::Wiped => ", its data wiped",
+            Keeps::Wiped => Sentence::DataWiped.wording(),
             Keeps::VolumeLost => Sentence::VolumeLost.wording(),
             Keeps::FirstStart => " in order to repeat the first start on new disks",
             Keeps::OnlySynced => ", all unsynced changes lost",

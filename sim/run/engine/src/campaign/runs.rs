@@ -3,7 +3,7 @@
 
 use super::line::scenario_hash;
 use super::{Job, Task, cores, judge_each};
-use firedrill_reports::json::{self, check_line, write_line};
+use firedrill_reports::json::{self, check_version, write_line};
 use firedrill_reports::result::{RunLine, ScenarioSummary, Seed};
 use serde::Deserialize;
 use std::borrow::Cow;
@@ -94,7 +94,7 @@ impl Runs {
             }
             if !text.trim_ascii().is_empty() {
                 let bad = |why| io::Error::new(io::ErrorKind::InvalidData, format!("line {number}: {why}"));
-                check_line(&text).map_err(bad)?;
+                check_version(&text).map_err(|error| bad(error.to_string()))?;
                 let key = Key::of(&text).map_err(|error| bad(error.to_string()))?;
                 let is_its = |job: &Job| job.loaded.scenario.name == key.scenario;
                 // Most runs belong to the same scenario as the previous run.

@@ -11,7 +11,7 @@ use super::{Lab, Promise, lab::Ran};
 use crate::faults::Fault;
 use crate::run::Detail;
 use crate::scenario::{At, Scenario, Seeds, Span, load_text};
-use firedrill_checkers::measure::{Measurement, Step};
+use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::record::{FaultRecord, Records};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -73,7 +73,7 @@ struct Symptom {
     recovered: bool,
     fails_over: bool,
     /// The step of a failover that was not taken, and whether some voters were up.
-    hindrance: Option<(Step, bool)>,
+    hindrance: Option<(FailoverRequirement, bool)>,
 }
 
 impl Symptom {

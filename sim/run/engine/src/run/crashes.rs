@@ -4,7 +4,7 @@ use super::time::Moment;
 use crate::systems::SystemConfig;
 use firedrill_binary::Exit;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{FaultKind, FaultRecord, Records, Sentence};
+use firedrill_checkers::record::{FaultKind, FaultRecord, Records, Sentence, StorageHarm};
 use std::time::Duration;
 
 const SIGABRT: u8 = 6;
@@ -35,7 +35,7 @@ pub(super) fn cause<'a>(
     records.journal.faults.iter().filter(reaches).find(|fault| match fault.fault_kind() {
         // A watchdog ends a server whose disk is slow, but a delay leaves no damage that explains a later end.
         FaultKind::Disk
-            if Sentence::DiskHangs.matches(&fault.label) || Sentence::DiskSlow.matches(&fault.label) =>
+            if matches!(fault.storage_harm(), Some(StorageHarm::DiskHangs | StorageHarm::DiskSlow)) =>
         {
             let is_recent = fault.healed.is_none_or(|end| crash.at <= end.at.later_by(AFTER_SLOW_DISK));
             fault.effects > 0 && is_deliberate(crash) && is_recent && may_follow_from_delay(crash, is_abort)

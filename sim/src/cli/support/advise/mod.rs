@@ -14,7 +14,7 @@ use crate::systems::servers;
 use files::Files;
 use firedrill_checkers::CompactSort;
 use firedrill_reports::result::cause::Clue;
-use firedrill_reports::result::cover::{Advice, Figures, Step};
+use firedrill_reports::result::cover::{Advice, AdvisedChange, Figures};
 use firedrill_reports::result::{Campaign, ScenarioSummary};
 use firedrill_servers::edit::Located;
 
@@ -35,7 +35,7 @@ struct Candidate {
 
 impl Candidate {
     /// Returns `None` if the files have the change already.
-    fn step(&self, files: Option<&Files>) -> Option<Step> {
+    fn step(&self, files: Option<&Files>) -> Option<AdvisedChange> {
         let mut step = step_of(&self.advice, Vec::new());
         match files.map(|files| (files, files.locate(self))) {
             Some((_, Located::Needless)) => return None,
@@ -47,8 +47,8 @@ impl Candidate {
 }
 
 /// Every change that a report shows is made here, so that none lacks its steps for a running deployment.
-fn step_of(advice: &firedrill_servers::Advice, figures: Vec<Figures>) -> Step {
-    let mut step = Step::new(&advice.change, &advice.cost, figures);
+fn step_of(advice: &firedrill_servers::Advice, figures: Vec<Figures>) -> AdvisedChange {
+    let mut step = AdvisedChange::new(&advice.change, &advice.cost, figures);
     if let Some(rollout) = &advice.rollout {
         step.rollout = rollout.steps.clone();
         step.rollout_source = rollout.source.clone();
@@ -113,12 +113,12 @@ fn summaries<'a>(
 }
 
 /// Returns the changes that a report names as untested. Those for failed scenarios come first.
-pub(crate) fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<Step> {
+pub(crate) fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<AdvisedChange> {
     let mut all = fitting(summaries(jobs, campaign));
     all.compact_sort_by_key(|it| {
         it.scenarios.iter().all(|at| campaign.scenarios[*at].summary.cause.is_none())
     });
-    let mut listed: Vec<(&Candidate, Step)> = Vec::new();
+    let mut listed: Vec<(&Candidate, AdvisedChange)> = Vec::new();
     for candidate in &all {
         // Without figures, alternative values of one setting would only contradict each other.
         if listed.len() < CANDIDATES_MAX
@@ -169,7 +169,7 @@ pub(crate) fn advice(
 }
 
 /// Returns the advice that names no cause. A user who asks for advice gets it even if nothing has failed.
-fn general(jobs: &[Job]) -> Vec<Step> {
+fn general(jobs: &[Job]) -> Vec<AdvisedChange> {
     let known = jobs.first().map(|job| servers::advice(&job.loaded.scenario.system)).unwrap_or_default();
     let general = known.iter().filter(|advice| advice.helps.is_empty()).take(CANDIDATES_MAX);
     general.map(|advice| step_of(advice, Vec::new())).collect()

@@ -61,7 +61,7 @@ fn one_command(command: &Command) -> String {
 
 fn argument(argument: &Arg) -> Vec<String> {
     let takes_value = argument.get_action().takes_values();
-    let value = argument.get_value_names().and_then(|names| names.first()).filter(|_| takes_value);
+    let value = if takes_value { argument.get_value_names().and_then(|names| names.first()) } else { None };
     let parts = [argument.get_long().map(|long| format!("--{long}")), value.map(ToString::to_string)];
     let mut meaning = argument.get_help().map_or(String::new(), |help| format!("{help}."));
     let choices = argument.get_possible_values();

@@ -92,11 +92,12 @@ impl<'a> Words<'a> {
     /// Reads the operand of a predicate as JSON.
     fn operand(&mut self) -> Result<Text, String> {
         if self.peek().starts_with('"') {
-            return Text::from_template(&serde_json::json!(self.between('"')?).to_string(), Encoding::Json);
+            let quoted = serde_json::json!(self.between('"')?).to_string();
+            return Ok(Text::from_template(&quoted, Encoding::Json)?);
         }
         let text = std::mem::take(&mut self.0).split('#').next().unwrap_or_default().trim();
         match text.starts_with("{{") || serde_json::from_str::<serde_json::Value>(text).is_ok() {
-            true => Text::from_template(text, Encoding::None),
+            true => Ok(Text::from_template(text, Encoding::None)?),
             false => {
                 Err("a number, `true`, `false`, `null` or a text in double quotes must follow".to_owned())
             }

@@ -9,7 +9,7 @@ const BOUNDARY: &str = "------------------------firedrill";
 const OWN_HEADERS: [&str; 4] = ["accept-encoding", "content-length", "expect", "transfer-encoding"];
 
 pub(super) fn verbatim(text: &str) -> Result<Text, String> {
-    Text::from_template(text, Encoding::None)
+    Ok(Text::from_template(text, Encoding::None)?)
 }
 
 /// Sets the URL, and takes a login out of it.
