@@ -161,7 +161,7 @@ pub(crate) fn planned_jobs(plan: &Plan) -> Result<Vec<Job>, Failure> {
         let seeds = if plan.part.is_some() { Vec::new() } else { planned.seeds.list(0)? };
         jobs.push(Job { loaded, seeds, own_seeds: planned.own_seeds, backend });
     }
-    crate::cli::support::select::tell_apart(
+    crate::cli::support::select::must_have_distinct_names(
         jobs.iter().map(|job| (job.loaded.scenario.name.as_str(), job.loaded.path.as_str())),
     )?;
     match plan.part {

@@ -87,7 +87,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     };
     let names_deployment = largest.is_some() && args.compose.first_file(&args.names).is_some();
     let compose = if names_deployment { args.compose.with_room_for(largest) } else { args.compose.clone() };
-    let drills = compose.drills(&args.names, &args.real, None)?;
+    let drills = compose.discover_and_write_drills(&args.names, &args.real, None)?;
     let selected = select::jobs(cli, &drills.names, Some(&seeds), backend)?;
     let (mut loaded, lists): (Vec<Loaded>, Vec<Vec<u64>>) =
         selected.into_iter().map(|job| (job.loaded, job.seeds)).unzip();
@@ -189,7 +189,8 @@ fn growth(sweep: &Sweep) -> Option<Growth> {
 /// Enough to see what happens in one run of thirty, whatever a scenario needs for its own expectations. Real programs are a
 /// hundred times slower, and get fewer. A Compose file stands for about ten drills, and gets the fewest that can show a difference.
 pub(crate) fn default_seeds(names: &[String], are_real: bool) -> Seeds {
-    let of_programs = if names.iter().any(|name| compose::is_file(name)) { "1..8" } else { "1..20" };
+    let of_programs =
+        if names.iter().any(|name| compose::is_deployment_file(name)) { "1..8" } else { "1..20" };
     Seeds::new(if are_real { of_programs } else { "1..100" }).expect("a range")
 }
 

@@ -17,7 +17,10 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    if !args.print && !args.names.is_empty() && args.names.iter().all(|name| compose::is_file(name)) {
+    if !args.print
+        && !args.names.is_empty()
+        && args.names.iter().all(|name| compose::is_deployment_file(name))
+    {
         return validate_deployment(&args.names);
     }
     let mut last = None;
@@ -54,7 +57,9 @@ fn validate_deployment(files: &[String]) -> Result<Exit, Failure> {
     } else if are_yaml && (has(&["services:", "include:", "x-"]) || files.iter().any(is_named_compose)) {
         warnings_of_project(files)?
     } else {
-        compose::ComposeArgs::default().drills(files, &Default::default(), None).map(|_| Vec::new())?
+        compose::ComposeArgs::default()
+            .discover_and_write_drills(files, &Default::default(), None)
+            .map(|_| Vec::new())?
     };
     println!("{}: valid", printable(&files.join(", ")));
     warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));

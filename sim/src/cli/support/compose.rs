@@ -73,7 +73,9 @@ fn time_or_zero(text: &str) -> Result<Span, String> {
 }
 
 impl ImportArgs {
-    /// Adds the user's options to those of the command, and lets the importer write the drills.
+    /// Adds the user's options to those of the command, and lets the importer write the drills. With real programs, it
+    /// first checks that this host can run them, and the importer boots a deployment of containers. Without them,
+    /// `--images` and `--pull` are errors.
     pub(crate) fn import(&self, mut options: Options, images: &ImageArgs) -> Result<Report, Failure> {
         options.version = self.version.as_deref().and_then(|it| it.parse().ok());
         options.chart = self.chart.as_deref().and_then(|it| it.parse().ok());
@@ -128,6 +130,7 @@ pub(crate) struct ComposeArgs {
     /// Take only this standard drill, such as machine-lost. Repeat it for more.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     drill: Vec<String>,
+    /// The detection time in the runs of `--baseline`, or 0. Short faults are sized for at least this time.
     #[arg(skip)]
     least_detection_ms: u64,
 }
@@ -167,19 +170,22 @@ impl ComposeArgs {
     /// Returns the first name that is a file of a deployment. A pipe counts as one if an option for deployments is given.
     pub(crate) fn first_file<'a>(&self, names: &'a [String]) -> Option<&'a String> {
         let has_deployment_options = self.import != ImportArgs::default() || !self.drill.is_empty();
-        names.iter().find(|name| is_file(name) || (is_pipe(name) && has_deployment_options))
+        names.iter().find(|name| is_deployment_file(name) || (is_pipe(name) && has_deployment_options))
     }
 
-    /// Returns the scenarios that `names` stand for. If they are the files of a deployment, this writes its standard drills below
-    /// `results`, or else into a temporary folder. Other names stay as they are.
-    pub(crate) fn drills(
+    /// Returns the scenarios that `names` stand for. If they are the files of a deployment, this writes its standard
+    /// drills below `results`, or else into a temporary folder, and prints what it has read. With real programs, it
+    /// first boots the whole deployment to discover its servers.
+    ///
+    /// Other names boot and write nothing. They are returned unchanged, unless `--drill` chooses from a folder.
+    pub(crate) fn discover_and_write_drills(
         &self,
         names: &[String],
         real: &BackendArgs,
         results: Option<&Path>,
     ) -> Result<Drills, Failure> {
         let Some(first_file) = self.first_file(names) else {
-            return Ok(Drills { names: self.among_scenarios(names)?, temporary: None });
+            return Ok(Drills { names: self.choose_among_written_scenarios(names)?, temporary: None });
         };
         must_be_one_deployment(first_file, names)?;
         let (folder, temporary) = folder_for_drills(results)?;
@@ -215,8 +221,9 @@ impl ComposeArgs {
         binary::keeping_discovery(move || import_args.import(options, &images))
     }
 
-    /// `--drill` also chooses from one folder of drills. The other options shape drills, so they cannot apply to written ones.
-    fn among_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
+    /// Returns `names`, which are scenarios that exist already, or those drills of one folder that `--drill` names. The
+    /// other options for deployments are errors here, because they apply only while drills are written.
+    fn choose_among_written_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
         match names {
             _ if self.import != ImportArgs::default() => Err(Failure::Usage(
                 "--rto, --rpo, --data-size, --write-rate, --check, --test, --invariant, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
@@ -230,7 +237,8 @@ impl ComposeArgs {
         }
     }
 
-    /// Returns the files of the drills that `--drill` names, or without that option the whole folder.
+    /// Returns the files of the drills that `--drill` names, or without that option the whole folder. A drill that the
+    /// folder lacks is an error, which includes the report's reason for omitting it.
     fn chosen_drills(&self, folder: &Path, report: Option<&Report>) -> Result<Vec<String>, Failure> {
         if self.drill.is_empty() {
             return Ok(vec![folder.display().to_string()]);
@@ -298,7 +306,7 @@ fn folder_for_drills(results: Option<&Path>) -> Result<(PathBuf, Option<TempDir>
 fn must_be_one_deployment(first: &str, names: &[String]) -> Result<(), Failure> {
     let file = printable(&shell_word(first));
     let may_belong = |name: &str| {
-        is_file(name)
+        is_deployment_file(name)
             || is_pipe(name)
             || Path::new(name).is_file() && crate::scenario::load(Path::new(name)).is_err()
     };
@@ -318,8 +326,9 @@ pub(crate) fn is_pipe(name: &str) -> bool {
     name == "-" || std::fs::metadata(name).is_ok_and(|it| !it.is_file() && !it.is_dir())
 }
 
-/// Whether an argument names a file of a deployment. Scenarios are JSON, whatever their files are called.
-pub(crate) fn is_file(name: &str) -> bool {
+/// Guesses whether an argument names a file of a deployment, and not a scenario. A YAML or configuration file is one
+/// unless it loads as a scenario, even if it does not exist. Any other file is judged by its first bytes.
+pub(crate) fn is_deployment_file(name: &str) -> bool {
     let path = Path::new(name);
     if has_extension(path, &["yaml", "yml", "conf", "cfg"]) {
         return is_pipe(name) || (!path.is_dir() && crate::scenario::load(path).is_err());

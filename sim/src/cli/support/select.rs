@@ -7,10 +7,10 @@ use crate::gallery::{self, scenarios as folder};
 use crate::scenario::{Loaded, Seeds, decode, load};
 use std::path::{Path, PathBuf};
 
-/// Known bugs are not part of a default run.
+/// The folder of the known bugs.
 const MUSEUM: &str = "museum";
-/// Nor are scenarios that compare with measurements, and those that must fail.
-const APART: [&str; 3] = [MUSEUM, "calibration", "canary"];
+/// The folders of the known bugs, of the scenarios that compare with measurements, and of those that must fail.
+const NOT_RUN_BY_DEFAULT: [&str; 3] = [MUSEUM, "calibration", "canary"];
 
 /// Beginnings of names that scenarios had in an earlier release, and those that they have now.
 const RENAMED: [(&str, &str); 5] = [
@@ -63,14 +63,16 @@ pub(crate) fn warn_if_incomplete(scenarios: &[Loaded]) -> bool {
     !all.is_empty() || !stand_ins.is_empty()
 }
 
-/// Returns the files of the scenarios that the arguments name, in their order.
+/// Returns the files of the scenarios that the arguments name, in their order and each once. Without arguments, these
+/// are all scenarios outside [`NOT_RUN_BY_DEFAULT`]. A name that matches nothing is an error, and so is a file of a
+/// deployment.
 pub(crate) fn paths(cli: &Cli, names: &[String]) -> Result<Vec<PathBuf>, Failure> {
     if names.is_empty() {
         return everything(&cli.scenarios);
     }
     let mut paths = Vec::new();
     for name in names {
-        if super::compose::is_file(name) && Path::new(name).exists() {
+        if super::compose::is_deployment_file(name) && Path::new(name).exists() {
             return Err(super::compose::needs_drills(name, "this command"));
         }
         match named(&cli.scenarios, name) {
@@ -88,7 +90,9 @@ pub(crate) fn paths(cli: &Cli, names: &[String]) -> Result<Vec<PathBuf>, Failure
 }
 
 /// Refuses two scenarios whose names give the same file name, because their results, records and capsules would collide.
-pub(crate) fn tell_apart<'a>(scenarios: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), Failure> {
+pub(crate) fn must_have_distinct_names<'a>(
+    scenarios: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Result<(), Failure> {
     let mut paths = std::collections::BTreeMap::new();
     for (name, path) in scenarios {
         if let Some((other, first)) = paths.insert(super::outputs::file_name(name), (name, path)) {
@@ -125,7 +129,9 @@ pub(crate) fn jobs_without_seeds(
     backend: Backend,
 ) -> Result<Vec<Job>, Failure> {
     let loaded = scenarios(cli, names)?;
-    tell_apart(loaded.iter().map(|loaded| (loaded.scenario.name.as_str(), loaded.path.as_str())))?;
+    must_have_distinct_names(
+        loaded.iter().map(|loaded| (loaded.scenario.name.as_str(), loaded.path.as_str())),
+    )?;
     Ok(loaded.into_iter().map(|loaded| Job { loaded, seeds: Vec::new(), own_seeds, backend }).collect())
 }
 
@@ -168,7 +174,10 @@ fn everything(root: &Path) -> Result<Vec<PathBuf>, Failure> {
     must_be_there(root)?;
     let apart = |path: &PathBuf| {
         let inside = path.strip_prefix(root).unwrap_or(path);
-        inside.components().next().is_some_and(|first| APART.iter().any(|name| first.as_os_str() == *name))
+        inside
+            .components()
+            .next()
+            .is_some_and(|first| NOT_RUN_BY_DEFAULT.iter().any(|name| first.as_os_str() == *name))
     };
     let paths: Vec<PathBuf> = folder(root).into_iter().filter(|path| !apart(path)).collect();
     if paths.is_empty() { Err(Failure::Nothing(root.display().to_string())) } else { Ok(paths) }
@@ -192,7 +201,8 @@ fn only_described(root: &Path, name: &str) -> Option<Failure> {
     })
 }
 
-/// Returns the files that one argument names. It can be a file, a folder, a scenario by name, a pattern over names, or with `-` the standard input.
+/// Returns the files that one argument names: a file, a folder, a scenario by name, a pattern over names, or with `-`
+/// the standard input. A path in the working folder wins over one below `root`. It fails if nothing matches.
 fn named(root: &Path, name: &str) -> Result<Vec<PathBuf>, Failure> {
     let direct = Path::new(name);
     if name == "-" {
@@ -258,21 +268,17 @@ pub(crate) fn has_model(job: &Job) -> bool {
     !job.loaded.scenario.system.needs_real_programs()
 }
 
-/// Returns the jobs that their backend can run. The other jobs are reported on stderr and skipped, unless no other backend
-/// could run them either, which is an error.
-pub(crate) fn supported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
-    let needs_this_backend = |job: &Job| match job.backend {
-        Backend::Docker => crate::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
-        other => other == Backend::Binary && !has_model(job),
-    };
+/// Returns the jobs that their backend can run, and reports the others on stderr as skipped. It fails if no job is
+/// left. It also fails at the first unsupported job that [must not be skipped](must_not_be_skipped), such as a drill of
+/// containers with `--real`.
+pub(crate) fn skip_or_refuse_unsupported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
     let mut kept = Vec::new();
     let mut reasons = Vec::new();
     for job in jobs {
         match job.backend.check_support(&job.loaded.scenario) {
             Ok(()) => kept.push(job),
-            // No other backend can run this scenario, so skipping it would let a CI job pass although its programs are
-            // missing.
-            Err(why) if needs_this_backend(&job) => {
+            // Skipping this job would let a CI job pass although its programs are missing.
+            Err(why) if must_not_be_skipped(&job) => {
                 return Err(Failure::Usage(format!("{}: {why}", job.loaded.scenario.name)));
             }
             Err(why) => reasons.push(format!("{}: skipped, {why}", job.loaded.scenario.name)),
@@ -282,15 +288,23 @@ pub(crate) fn supported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
     if kept.is_empty() { Err(Failure::AllSkipped) } else { Ok(kept) }
 }
 
+/// Whether the job is meant for its backend: on `binary` it has no model, or on Docker it is of a kind that Docker runs.
+fn must_not_be_skipped(job: &Job) -> bool {
+    match job.backend {
+        Backend::Docker => crate::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
+        other => other == Backend::Binary && !has_model(job),
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::tell_apart;
+    use super::must_have_distinct_names;
 
     #[test]
     fn scenarios_of_one_campaign_need_names_that_differ_as_file_names_too() {
-        assert!(tell_apart([("a/b", "1.json"), ("a/c", "2.json")].into_iter()).is_ok());
+        assert!(must_have_distinct_names([("a/b", "1.json"), ("a/c", "2.json")].into_iter()).is_ok());
         for twin in ["a/b", "a-b"] {
-            let refused = tell_apart([("a/b", "1.json"), (twin, "2.json")].into_iter());
+            let refused = must_have_distinct_names([("a/b", "1.json"), (twin, "2.json")].into_iter());
             let text = refused.expect_err("they share a file name").to_string();
             assert!(text.contains("1.json") && text.contains("2.json") && text.contains(twin), "{text}");
         }

@@ -137,8 +137,9 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
     let seeds = chosen.list(select::entropy())?;
     failing_run::some_seeds(&seeds)?;
     let chosen = if chosen.list(0)? == seeds { chosen } else { Seeds::of(&seeds) };
-    let scenarios =
-        |names: &[String]| select::scenarios(cli, &args.compose.drills(names, &args.real, None)?.names);
+    let scenarios = |names: &[String]| {
+        select::scenarios(cli, &args.compose.discover_and_write_drills(names, &args.real, None)?.names)
+    };
     if !args.a.is_empty() || !args.b.is_empty() {
         let loaded = scenarios(&args.names)?;
         let side = |all: &[String], set: &[String], real: &BackendArgs| -> Result<Side, Failure> {
@@ -163,7 +164,7 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
         let loaded = scenarios(std::slice::from_ref(name))?;
         Side::scenarios(name.clone(), loaded, &seeds, &args.real)
     };
-    let are_projects = compose::is_file(a) && compose::is_file(b);
+    let are_projects = compose::is_deployment_file(a) && compose::is_deployment_file(b);
     let mut a = side(a)?;
     let mut b = side(b)?;
     let notes = if are_projects { sides::use_same_faults(&mut a, &mut b)? } else { Vec::new() };

@@ -74,9 +74,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if is_real && !is_fit {
         return Ok(Exit::Io);
     }
-    let has_deployment = args.names.iter().any(|name| compose::is_file(name));
-    let drills =
-        has_deployment.then(|| ComposeArgs::only(DRILL).drills(&args.names, &args.real, None)).transpose()?;
+    let has_deployment = args.names.iter().any(|name| compose::is_deployment_file(name));
+    let drills = has_deployment
+        .then(|| ComposeArgs::only(DRILL).discover_and_write_drills(&args.names, &args.real, None))
+        .transpose()?;
     let mut args = args.clone();
     // A folder of the user's own scenarios lacks the short one, and is checked as a whole.
     let has_gallery = || {
@@ -224,7 +225,7 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
         args.real.apply_to(&mut loaded)?;
         jobs.push(Job { loaded, seeds: seeds.clone(), own_seeds: false, backend });
     }
-    select::supported(jobs)
+    select::skip_or_refuse_unsupported(jobs)
 }
 
 /// Repeats each run without snapshots. A run with a start of its own has used none, and is repeated with them.

@@ -120,14 +120,15 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
 
 /// Finds the one system that the command line names.
 fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
-    if let Some(name) = args.names.iter().find(|name| args.bugs.partition.is_some() && compose::is_file(name))
+    if let Some(name) =
+        args.names.iter().find(|name| args.bugs.partition.is_some() && compose::is_deployment_file(name))
     {
         return Err(compose::needs_drills(name, "--partition"));
     }
     let mut beside = args
         .names
         .iter()
-        .filter(|name| compose::is_file(name))
+        .filter(|name| compose::is_deployment_file(name))
         .map(|name| Path::new(name).with_file_name(gallery::SEARCH));
     if let Some(file) = beside.find(|file| file.is_file()) {
         eprintln!(
@@ -135,7 +136,8 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
             printable(&file.to_string_lossy())
         );
     }
-    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.keep_files();
+    let names =
+        args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))?.keep_files();
     let several = || {
         Failure::Usage(format!(
             "--bugs searches one system at a time\n  help: name one scenario, or one {DEPLOYMENT}"

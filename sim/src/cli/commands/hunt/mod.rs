@@ -80,7 +80,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if args.bugs.bugs || args.bugs.crashes {
         return bugs::main(cli, args);
     }
-    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.keep_files();
+    let names =
+        args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))?.keep_files();
     let mut loaded = select::scenarios(cli, &names)?;
     let seeds = args.seeds.list(select::entropy())?;
     failing_run::some_seeds(&seeds)?;

@@ -118,7 +118,7 @@ fn on_real_programs(entries: Vec<Loaded>, args: &Args, threads: usize) -> Result
         jobs.push(Job { loaded, seeds, own_seeds: false, backend: Backend::Binary });
     }
     let mut exit = Exit::Holds;
-    let jobs = select::supported(jobs)?;
+    let jobs = select::skip_or_refuse_unsupported(jobs)?;
     let asked = signals::listen();
     for job in jobs {
         let scenario = &job.loaded.scenario;

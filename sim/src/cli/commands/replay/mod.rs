@@ -94,7 +94,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         }
     }
     let path = Path::new(&args.name);
-    if compose::is_file(&args.name) {
+    if compose::is_deployment_file(&args.name) {
         return Err(compose::needs_drills(&args.name, "replay"));
     }
     if crate::campaign::holds_records(path) {

@@ -20,6 +20,8 @@ const ESTIMATE_AFTER: usize = 3;
 /// Models that have less work left than this go straight to their result, without messages on the way.
 const LONG_WAIT: Duration = Duration::from_secs(20);
 
+/// Receives the result of each run. The *first pass* of a campaign is the first seed of every job. These runs come
+/// first, so that the user soon has a provisional result for each scenario.
 pub(super) struct Collector<'a> {
     jobs: &'a [Job],
     runs: &'a mut Runs,
@@ -49,6 +51,8 @@ fn has_first_seed(jobs: &[Job], task: &Task) -> bool {
 }
 
 impl<'a> Collector<'a> {
+    /// Creates a collector for `tasks`, and shows its progress bar. A job whose first seed is not among the tasks, as
+    /// after `--resume`, is no part of the first pass.
     pub(super) fn new(
         jobs: &'a [Job],
         tasks: &[Task],
@@ -153,7 +157,8 @@ impl<'a> Collector<'a> {
         was_awaited && self.jobs_in_first_pass.is_empty()
     }
 
-    /// Says how the first seeds went, and writes the report that stays if the command is killed.
+    /// Prints how many scenarios have passed so far. With `--out`, it also writes a provisional report, which stays if
+    /// the command is killed. The verdict of that report is at best inconclusive.
     fn conclude_first_pass(&mut self) -> Result<(), Failure> {
         // A scenario's `min_runs` is for all its seeds.
         let jobs = Vec::from_iter(self.jobs.iter().map(|job| Job { own_seeds: false, ..job.clone() }));
@@ -178,7 +183,9 @@ impl<'a> Collector<'a> {
 }
 
 impl Progress for Collector<'_> {
-    /// Stores and counts the result of one run. During a long campaign, it also prints what is known so far.
+    /// Stores and counts the result of one run. During a long campaign, it also prints each job's first failure, the
+    /// time left, and the result of the first pass. A failed run is no error, but real programs that did not start are,
+    /// and end the campaign.
     fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
         real::must_have_started(&line).map_err(std::io::Error::other)?;
         self.runs.append(task.job, &line)?;

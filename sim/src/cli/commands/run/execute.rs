@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering;
 
 impl Session<'_> {
     /// Makes the remaining runs, and stores their result lines. An interrupt is no error: it only leaves runs missing.
+    /// Unless it does, this campaign then replaces an earlier one in the folder of `--out`.
     pub(super) fn execute(&mut self, interrupt: &Interrupt) -> Result<(), Failure> {
         let tasks = self.remaining_tasks();
         // A resumed campaign to which no run is added keeps the date of its report.
@@ -27,7 +28,7 @@ impl Session<'_> {
         }
 
         if let Err(error) = self.run_tasks(&tasks, interrupt) {
-            return Err(self.explain(error));
+            return Err(self.failure_from(error));
         }
 
         // The plan must list the seeds that `--for` has added, because `report` and `--resume` read it.
@@ -57,7 +58,9 @@ impl Session<'_> {
         tasks
     }
 
-    /// Executes the tasks on all threads. With `--for`, new seeds follow until the time is up.
+    /// Executes the tasks on all threads, and counts in `runs_missing` those that got no result. If none is missing,
+    /// the new seeds of `--for` follow until the time is up. It fails if a result cannot be stored, or the real
+    /// programs of a run did not start.
     fn run_tasks(&mut self, tasks: &[Task], interrupt: &Interrupt) -> std::io::Result<()> {
         let args = self.args;
         let made_runs = self.made_runs();
@@ -82,7 +85,7 @@ impl Session<'_> {
     }
 
     /// A campaign can return only I/O errors. Such an error either wraps another failure, or means that a result was not stored.
-    fn explain(&self, error: std::io::Error) -> Failure {
+    fn failure_from(&self, error: std::io::Error) -> Failure {
         match (error.downcast::<Failure>(), &self.store) {
             (Ok(failure), _) => failure,
             (Err(error), Some(store)) => store.explained(error).into(),
@@ -97,7 +100,9 @@ fn failure_rank(job: &Job) -> Option<usize> {
     firedrill_import::failure_rank(drill)
 }
 
-/// Makes one run in the cheapest way that gives the command all that it needs.
+/// Makes one run in the cheapest way that gives the command all that it needs. For a report, the full records of real
+/// programs are stored in `made_runs`. With `--fail-fast`, a run in virtual time may instead end at its first
+/// violation.
 fn run_one(args: &Args, made_runs: &MadeRuns, job: &Job, seed: u64) -> RunLine {
     let writes_report = args.out.is_some();
     // The report draws some runs, and a run in real time cannot be replayed for that.

@@ -16,7 +16,8 @@ use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::{plural, shell_word};
 
 impl<'a> Session<'a> {
-    /// Does everything that comes before the first run. A wrong argument or file therefore fails here, and costs no runs.
+    /// Does everything that comes before the first run: it writes the drills of a deployment, loads the jobs, and opens
+    /// the folder of `--out`. A wrong argument or file therefore fails here, and costs no runs.
     pub(super) fn prepare(cli: &Cli, args: &'a Args) -> Result<Self, Failure> {
         if let Some(path) = &args.save_baseline {
             must_be_free("--save-baseline", path, Kind::Baseline)?;
@@ -25,7 +26,8 @@ impl<'a> Session<'a> {
         let seeds = args.seeds.chosen()?;
         let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
 
-        let mut all_jobs = select_jobs(cli, args, seeds.as_ref(), baseline.as_deref().unwrap_or_default())?;
+        let mut all_jobs =
+            write_drills_and_load_jobs(cli, args, seeds.as_ref(), baseline.as_deref().unwrap_or_default())?;
         if args.advise {
             advise::announce(&all_jobs);
         }
@@ -55,9 +57,10 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Returns the jobs that the command line names, and that their backend can run. The files of a deployment stand for its
-/// standard drills, which are written here.
-fn select_jobs(
+/// Returns the jobs that the command line names. The files of a deployment stand for its standard drills, which are
+/// written here; with real programs, that boots the deployment once. A job that its backend cannot run is an error if
+/// it needs that backend, and is skipped otherwise.
+fn write_drills_and_load_jobs(
     cli: &Cli,
     args: &Args,
     seeds: Option<&Seeds>,
@@ -77,7 +80,8 @@ fn select_jobs(
     }
 
     let options = args.compose.with_fault_lengths_of(baseline);
-    let scenario_names = options.drills(&args.names, &args.real, args.out.as_deref())?.keep_files();
+    let scenario_names =
+        options.discover_and_write_drills(&args.names, &args.real, args.out.as_deref())?.keep_files();
     let backend = args.real.backend();
     let mut jobs = match args.partition {
         // A campaign in parts may have too many seeds to list, so `plan_part` lists only those of this part.
@@ -99,15 +103,14 @@ fn select_jobs(
     for job in &mut jobs {
         args.real.apply_to(&mut job.loaded)?;
     }
-    select::supported(jobs)
+    select::skip_or_refuse_unsupported(jobs)
 }
 
-/// Filters the scenarios when the command names none. The backend `binary` keeps the systems that real programs can run,
-/// and the other backends keep the systems that have a model.
+/// Filters the scenarios when the command names none. The backend `binary` keeps the systems that accept a server
+/// program. The other backends keep the systems that have a model, and print how many they leave out.
 fn keep_gallery_for(backend: Backend, jobs: &mut Vec<Job>) {
     if backend == Backend::Binary {
-        // `run` sets the system's program and returns whether it can have one, so it is tried on a copy.
-        jobs.retain(|job| job.loaded.scenario.system.clone().run(""));
+        jobs.retain(accepts_server_program);
         return;
     }
     let before = jobs.len();
@@ -116,6 +119,13 @@ fn keep_gallery_for(backend: Backend, jobs: &mut Vec<Job>) {
         let left_out = plural((before - jobs.len()) as u64, "scenario");
         eprintln!("{left_out} of real programs left out; run them as in: firedrill run etcd --real");
     }
+}
+
+/// Whether a real server program, such as `redis-server`, can take the place of the job's nodes.
+fn accepts_server_program(job: &Job) -> bool {
+    // `run` sets the program and returns whether the system accepts one, so it is tried on a copy.
+    let mut system = job.loaded.scenario.system.clone();
+    system.run("")
 }
 
 fn describe_command(cover: &mut Cover, args: &Args, jobs: &[Job]) -> Result<(), Failure> {

@@ -7,6 +7,8 @@ use crate::cli::support::conclude::{Outputs, conclude};
 use firedrill_reports::result::Campaign;
 
 impl Session<'_> {
+    /// Writes the reports into `--out`, prints the results, and saves the baseline of `--save-baseline`. A failure of
+    /// one step does not prevent the later ones. If several fail, the error of the baseline is returned.
     pub(super) fn publish(&mut self, campaign: &Campaign) -> Result<(), Failure> {
         let args = self.args;
         let outputs = Outputs {
