@@ -61,7 +61,8 @@ pub(crate) fn print_runs(jobs: &[Job], runs: &mut Runs, out: &mut dyn Write) -> 
     out.flush()
 }
 
-/// Writes a campaign's reports, and then prints its results, so that nothing remains to be done after the verdict.
+/// Writes a campaign's reports if it has a folder, and then prints its results, so that nothing remains to be done
+/// after the verdict. The results are printed even if writing fails, and that error is returned afterwards.
 pub(crate) fn conclude(
     outputs: &Outputs<'_>,
     jobs: &[Job],
@@ -132,7 +133,8 @@ fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     lines
 }
 
-/// Returns the command that replays the slowest recovery, and a description of that run.
+/// Returns the command that replays the slowest recovery of all scenarios, and a description of that run. Returns
+/// `None` if no recovery was measured.
 fn slowest_recovery(jobs: &[Job], campaign: &Campaign) -> Option<(String, String)> {
     let slowest_of_each = jobs.iter().zip(&campaign.scenarios).filter_map(|(job, result)| {
         let gathered = result.summary.gathered.as_ref()?;
@@ -163,10 +165,10 @@ fn write_reports(
         // may kill the job during the replays of real programs, which can take minutes.
         write_campaign(archive.store, &campaign.clone().reproducible())?;
     }
-    let no_room = archive.keep_runs(jobs, &mut campaign.scenarios, threads)?;
+    let lack_of_room = archive.keep_runs(jobs, &mut campaign.scenarios, threads)?;
     write_campaign(archive.store, &campaign.reproducible())?;
     archive.store.remove_others()?;
-    match no_room {
+    match lack_of_room {
         Some(error) => Err(error.into()),
         None => Ok(()),
     }

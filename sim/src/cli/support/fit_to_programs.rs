@@ -31,13 +31,15 @@ pub(crate) fn seeds(job: &Job) -> Seeds {
 
 /// Shortens the absence that outlasts Linux's retransmissions.
 pub(crate) fn shorten(loaded: &mut Loaded) {
-    if let Some(shorter) = is_for_model(loaded).then(|| shortened(&loaded.scenario)).flatten() {
+    if let Some(shorter) = is_for_model(loaded).then(|| with_shorter_absence(&loaded.scenario)).flatten() {
         loaded.scenario = shorter;
         loaded.renew_text();
     }
 }
 
-fn shortened(scenario: &Scenario) -> Option<Scenario> {
+/// Returns the scenario with its absence of 17 minutes reduced to the recovery target plus [`MARGIN`]. Returns `None`
+/// if the scenario has no such absence or target, or has another form than the generated drill.
+fn with_shorter_absence(scenario: &Scenario) -> Option<Scenario> {
     let expected = Vec::from_iter(scenario.expect.iter().filter_map(|text| parse(text).ok()));
     let absence =
         Duration::from_secs((recovery_target(expected.iter())? / 1e3).ceil() as u64).checked_add(MARGIN)?;

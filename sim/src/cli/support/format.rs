@@ -78,7 +78,8 @@ pub(crate) fn show_with(
     write!(out, "{results}{more}{verdict}")
 }
 
-/// Returns the screen without its last line that states the exit code, and that line.
+/// Returns the screen without the last line that states the exit code, and that line. The line is empty if there is
+/// none.
 fn split_off_verdict(screen: &str, exit: u8) -> (String, &str) {
     let mut lines: Vec<&str> = screen.split_inclusive('\n').collect();
     let mark = format!("   exit {exit}");

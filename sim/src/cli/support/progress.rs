@@ -52,6 +52,8 @@ impl Display {
         self.statuses.iter().rfind(|status| !status.text.is_empty())
     }
 
+    /// Redraws the progress on the terminal: the latest status once it is [`TEXT_EVERY`] old, and the first of `runs`.
+    /// The display is removed if there is neither.
     fn draw(&mut self, runs: &[Activity]) {
         let status = self.status().filter(|status| status.began.elapsed() >= TEXT_EVERY);
         let part = status.and_then(|status| status.part);

@@ -99,7 +99,9 @@ impl BackendArgs {
             .collect()
     }
 
-    /// Adapts a scenario to these flags. The programs are written into its text, so that results and capsules name them.
+    /// Adapts a scenario to these flags: it sets the programs, shortens a drill that was written for a model, and
+    /// renews the digests of its files. The scenario's text changes too, so that results and capsules name the
+    /// programs. It fails if this host cannot run real programs, or the flags do not fit the scenario.
     pub(crate) fn apply_to(&self, loaded: &mut Loaded) -> Result<(), Failure> {
         if self.backend().has_programs() {
             check_host()?;
@@ -114,7 +116,7 @@ impl BackendArgs {
         }
         self.add_companions(loaded)?;
         if self.backend() == Backend::Binary {
-            self.remove_what_only_models_need(loaded);
+            self.adapt_model_drill_to_programs(loaded);
         }
         self.renew_digests(loaded, "the drills were written");
         if loaded.scenario.system != original_system {
@@ -162,7 +164,7 @@ impl BackendArgs {
         Ok(())
     }
 
-    fn remove_what_only_models_need(&self, loaded: &mut Loaded) {
+    fn adapt_model_drill_to_programs(&self, loaded: &mut Loaded) {
         // The long absence of a machine shows for how long a client library hangs, so it stays for a real library.
         if self.with.is_empty() {
             super::fit_to_programs::shorten(loaded);

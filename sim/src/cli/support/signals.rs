@@ -52,6 +52,10 @@ pub(super) fn stop_for_trouble() {
     activity::stop_all();
 }
 
+/// Handles one signal. The first stops all runs and child processes. After [`listen`], the command then ends by itself;
+/// otherwise this waits a limited time for the clean-up, and exits the process.
+///
+/// A further signal exits at once, unless it comes within [`REPETITION_WITHIN`] of the first.
 #[expect(clippy::disallowed_methods, reason = "signals arrive in real time")]
 fn hear(number: u8) {
     static FIRST: OnceLock<Instant> = OnceLock::new();
@@ -131,6 +135,7 @@ pub(crate) fn listen() -> &'static StopRequest {
     &ASKED
 }
 
+/// Starts the thread that handles SIGINT, SIGTERM and SIGHUP. SIGHUP stays ignored if the process was started that way.
 fn install() -> std::io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];

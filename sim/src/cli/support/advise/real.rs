@@ -90,8 +90,10 @@ struct Search<'a> {
 struct Promising {
     candidate: Candidate,
     files: Files,
-    /// The copies must exist while their jobs run.
-    copies: (tempfile::TempDir, Vec<Job>),
+    /// The jobs that read the changed copies of the files.
+    jobs: Vec<Job>,
+    /// The folder of those copies, which is deleted when this is dropped.
+    folder: tempfile::TempDir,
     gain: f64,
 }
 
@@ -118,10 +120,10 @@ impl Search<'_> {
         let mut promising: Vec<Promising> =
             self.candidates().into_iter().filter_map(|candidate| self.try_out(candidate)).collect();
         promising.compact_sort_by(|a, b| b.gain.total_cmp(&a.gain));
-        for Promising { candidate, files, copies, .. } in promising {
+        for Promising { candidate, files, jobs, folder: _kept_for_the_runs, .. } in promising {
             let change = &candidate.advice.change;
             progress::say(&format!("advice: running all scenarios with this change: {}", printable(change)));
-            let Some(results) = self.run(&copies.1) else { return false };
+            let Some(results) = self.run(&jobs) else { return false };
             let before = figures(&self.results);
             let after = figures(&results);
             if is_worth_it(&before, &after) {
@@ -145,27 +147,17 @@ impl Search<'_> {
         self.seen.len() > tried && !self.interrupt.load(Ordering::Relaxed)
     }
 
+    /// Runs a change with one seed of at most [`TRIED_ON_MAX`] scenarios, and returns it if it helps there. A change
+    /// that cannot run or does not help is recorded as rejected. One that has no lines in the files, or is interrupted,
+    /// returns `None` without a record.
     fn try_out(&mut self, candidate: Candidate) -> Option<Promising> {
         let Located::Lines(changes) = self.files.locate(&candidate) else { return None };
         progress::say(&format!("advice: trying this change: {}", printable(&candidate.advice.change)));
         let files = self.files.with(&changes);
-        let copies = match files.jobs(&self.jobs) {
+        let (folder, jobs) = match files.jobs(&self.jobs) {
             Ok(copies) => copies,
             Err(why) => {
-                let change = &candidate.advice.change;
-                let first = why.lines().next().unwrap_or_default();
-                let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
-                let logs = Sentence::folder_of_logs(&why)
-                    .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
-                let logs = logs.unwrap_or_default();
-                // The reader may still make a change that could not be measured.
-                let rollout = step_of(&candidate.advice, Vec::new()).rollout_in_words();
-                let rollout = rollout.map(|text| format!(" {text}")).unwrap_or_default();
-                self.advice
-                    .rejected
-                    .push(format!("Could not be measured: {change} With it, {first}.{logs}{rollout}"));
-                self.seen.push(change.clone());
-                self.unmeasured += 1;
+                self.reject_as_unmeasured(&candidate, &why);
                 return None;
             }
         };
@@ -174,7 +166,7 @@ impl Search<'_> {
             let summary = &self.results[*at].summary;
             let seed =
                 summary.cause.as_ref().map(|cause| cause.seed.0).or(self.jobs[*at].seeds.first().copied());
-            Job { seeds: Vec::from_iter(seed), ..copies.1[*at].clone() }
+            Job { seeds: Vec::from_iter(seed), ..jobs[*at].clone() }
         };
         let after = figures(&self.run(&Vec::from_iter(chosen.iter().map(worst_run)))?);
         let before: Vec<Figures> = chosen.iter().map(|at| Figures::of(&self.results[*at])).collect();
@@ -184,7 +176,25 @@ impl Search<'_> {
             return None;
         }
         let gain = (harm(&before) - harm(&after)) * candidate.scenarios.len() as f64 / chosen.len() as f64;
-        Some(Promising { candidate, files, copies, gain })
+        Some(Promising { candidate, files, jobs, folder, gain })
+    }
+
+    /// Records that no scenario can run with a change. The advice quotes the first sentence of the error `why`.
+    fn reject_as_unmeasured(&mut self, candidate: &Candidate, why: &str) {
+        let change = &candidate.advice.change;
+        let first = why.lines().next().unwrap_or_default();
+        let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
+        let logs = Sentence::folder_of_logs(why)
+            .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
+        let logs = logs.unwrap_or_default();
+        // The reader may still make a change that could not be measured.
+        let rollout = step_of(&candidate.advice, Vec::new()).rollout_in_words();
+        let rollout = rollout.map(|text| format!(" {text}")).unwrap_or_default();
+        self.advice
+            .rejected
+            .push(format!("Could not be measured: {change} With it, {first}.{logs}{rollout}"));
+        self.seen.push(change.clone());
+        self.unmeasured += 1;
     }
 
     fn reject(&mut self, candidate: &Candidate, why: &str) {

@@ -11,6 +11,8 @@ use firedrill_reports::text::number;
 const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is cut off and killed, but keeps the data that it has not \
     synced. The drill starts a killed container when its restart policy would. Other work on this machine lengthens all times.";
 
+/// Returns the sentences about clients, hardware and faults that hold for the whole campaign. If the scenarios differ
+/// in their clients or their simulated hardware, one sentence says only that.
 pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
     let simulated = || {
         jobs.iter()
@@ -62,6 +64,7 @@ fn hardware(scenario: &Scenario) -> String {
     )
 }
 
+/// Returns a sentence about the clients that produce a job's load. The first case that applies decides.
 fn clients(job: &Job) -> String {
     let scenario = &job.loaded.scenario;
     let config = &scenario.to_value()["system"][scenario.system.name()];
@@ -84,6 +87,8 @@ fn has_data_size(scenario: &Scenario) -> bool {
     ["/size/data_size", "/data/data_size", "/load/data"].iter().any(|path| config.pointer(path).is_some())
 }
 
+/// Returns the topics that the campaign does not test. Data size and the application are always listed, in a narrower
+/// form if every scenario covers them. Restores are listed unless some scenario has a backup or a restore.
 pub(super) fn untested(jobs: &[Job]) -> Vec<String> {
     let scenarios = || jobs.iter().map(|job| &job.loaded.scenario);
     let application = match scenarios().all(super::containers::tests_application) {

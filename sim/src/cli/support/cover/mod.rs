@@ -87,6 +87,8 @@ fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
     texts.filter(|text| !text.is_empty() && seen.insert(text.clone())).collect()
 }
 
+/// Describes the clients, rate, reads and timeout of a scenario's workload. A rate of 10 per second or more is rounded
+/// to a whole number.
 fn load(scenario: &Scenario) -> String {
     let load = scenario.workload.load();
     let rate = match 1.0 / load.rate.interval().as_secs_f64().max(1e-9) {

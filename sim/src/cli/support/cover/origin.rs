@@ -35,7 +35,7 @@ pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
     }
     for job in jobs {
         if let Some(reservations) = job.loaded.reservations() {
-            add_reservations(job, reservations, cover);
+            add_caveats(job, reservations, cover);
         }
     }
     let Cover { sources, warnings, assumptions, left_out, untested, waived, .. } = cover;
@@ -108,7 +108,9 @@ fn add_digests(paths: impl Iterator<Item = String>, cover: &mut Cover) {
 
 const WITHOUT_DRILL: &str = "The deployment gets no standard drill for: ";
 
-fn add_reservations(job: &Job, reservations: Reservations, cover: &mut Cover) {
+/// Copies to the cover the caveats that were stored with a job's drills. On the backend `binary`, a part that the model
+/// leaves out is not listed if the real programs cover it.
+fn add_caveats(job: &Job, reservations: Reservations, cover: &mut Cover) {
     let Reservations { warnings, assumed, mut left_out, waived, without_drill, .. } = reservations;
     cover.untested.extend(
         (!without_drill.is_empty())

@@ -8,14 +8,16 @@ use firedrill_engine::passwords::Passwords;
 use firedrill_reports::result::cover::{Cover, Provenance};
 use firedrill_reports::text::shell_word;
 
-/// These options of `run` change no result, and equal campaigns must have equal reports. Those in the second list have no value.
-const WITHOUT_EFFECT: [&[&str]; 2] = [
-    &["--out", "--jobs", "--partition", "--format", "--keep", "--progress-every", "--save-baseline"],
-    &["--resume", "--full", "--verbose", "-v", "-vv", "-vvv"],
-];
+/// These options of `run` take a value and change no result. Reports omit them, so that equal campaigns have equal reports.
+const OMITTED_OPTIONS: [&str; 7] =
+    ["--out", "--jobs", "--partition", "--format", "--keep", "--progress-every", "--save-baseline"];
+/// Reports omit these flags, which take no value, for the same reason.
+const OMITTED_FLAGS: [&str; 6] = ["--resume", "--full", "--verbose", "-v", "-vv", "-vvv"];
 /// A set of seeds is shown up to this many ranges.
 const RANGES_MAX: usize = 8;
 
+/// Returns the build, the seeds, and the digests of the input files of Compose projects and manifests. Images and file
+/// modes are left out, and [`add_command`] adds the command.
 pub(super) fn of(jobs: &[Job]) -> Provenance {
     let mut it = Provenance::default();
     it.version = format!("{}, build {ENGINE}", env!("CARGO_PKG_VERSION"));
@@ -68,6 +70,8 @@ pub(crate) fn add_command(cover: &mut Cover, jobs: &[Job]) {
     cover.provenance.get_or_insert_default().command = jobs.iter().fold(text, hide);
 }
 
+/// Returns the command line for a report, quoted for a shell, with passwords masked and without the options that change
+/// no result.
 fn command(words: &[&str]) -> String {
     let mut kept = vec!["firedrill".to_owned()];
     let mut rest = words.iter();
@@ -75,9 +79,10 @@ fn command(words: &[&str]) -> String {
     passwords.learn_command(words);
     while let Some(word) = rest.next() {
         let name = word.split('=').next().unwrap_or_default();
-        if WITHOUT_EFFECT[0].contains(word) {
+        if OMITTED_OPTIONS.contains(word) {
+            // The next word is the value of this option.
             rest.next();
-        } else if WITHOUT_EFFECT.iter().all(|names| !names.contains(&name)) {
+        } else if !OMITTED_OPTIONS.contains(&name) && !OMITTED_FLAGS.contains(&name) {
             kept.push(shell_word(&passwords.hide(word)));
         }
     }

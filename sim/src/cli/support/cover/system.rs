@@ -16,6 +16,9 @@ pub(super) struct Description {
     pub accuracy: String,
 }
 
+/// Describes the system of a scenario for the cover of a report. A named program replaces the description of the
+/// software, and the checks of the user's application are appended to the topology. A field is empty if nothing is
+/// known about it.
 pub(super) fn describe(scenario: &Scenario) -> Description {
     let config = &scenario.to_value()["system"][scenario.system.name()];
     let number = |name: &str| config[name].as_u64().unwrap_or(0);
