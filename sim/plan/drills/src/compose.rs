@@ -97,7 +97,7 @@ fn account(project: &Project, request: &firedrill_compose::Request, deployment: 
         // The deployment's file must not depend on the folder in which the import ran.
         let mut item = item.clone();
         item.place.file = name(Path::new(&item.place.file));
-        deployment.breaks_unseen(item.to_string());
+        deployment.add_not_simulated(item.to_string());
     }
     let pair = |item: &Omission| (item.reason.clone(), item.name.clone());
     deployment.without_effect = project.without_effect.iter().map(pair).collect();

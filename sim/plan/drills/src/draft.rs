@@ -121,13 +121,14 @@ impl Draft {
         Ok(())
     }
 
-    /// Notes something that is known to break failovers and cannot be simulated.
-    pub(crate) fn breaks_unseen(&mut self, what: String) {
+    /// Notes something that is known to break failovers and cannot be simulated. No drill of the deployment can pass
+    /// then.
+    pub(crate) fn add_not_simulated(&mut self, what: String) {
         self.cannot.push(what.clone());
         self.not_simulated.push(what);
     }
 
-    /// Several files often say the same.
+    /// Keeps only the first of equal texts in each list, because several input files often say the same.
     pub(crate) fn remove_repetitions(&mut self) {
         let Draft { warnings, assumed, used, ignored, cannot, not_simulated, .. } = self;
         for texts in [warnings, assumed, used, ignored, cannot, not_simulated] {
@@ -142,7 +143,7 @@ impl Draft {
     }
 
     /// Returns the load of the drills in words, unless only the application's checks matter, or only restores, which set their own.
-    pub(crate) fn load(&self, objectives: Objectives) -> Option<String> {
+    pub(crate) fn describe_load(&self, objectives: Objectives) -> Option<String> {
         let of_model = self.model.as_ref().map(|model| model.load.clone());
         of_model.or_else(|| {
             (self.topology.managed.is_none() && self.profile.only != ["restore"])
@@ -150,8 +151,12 @@ impl Draft {
         })
     }
 
-    /// Says what the drills of restores and sites assume, and fails if the profile leaves no drill.
-    pub(crate) fn describe_disasters(&mut self, objectives: Objectives) -> Result<(), Error> {
+    /// Adds what the drills of restores and sites assume. It fails if an entry of the profile's `only` matches no
+    /// drill, or if the sites are invalid or leave out a data node.
+    pub(crate) fn check_profile_and_describe_disasters(
+        &mut self,
+        objectives: Objectives,
+    ) -> Result<(), Error> {
         self.place_sites()?;
         let unknown = self.profile.only.iter().find(|start| !catalog::offers(&self.fit(objectives), start));
         if let Some(start) = unknown {
@@ -201,8 +206,9 @@ impl Draft {
         }
     }
 
-    /// Returns the deployment's file and its drills, by their names.
-    pub(crate) fn files(&mut self, objectives: Objectives, prefix: &str) -> Files {
+    /// Returns the deployment's file and then its drills, by their names, without writing them. For real programs, it
+    /// also fills in `omitted` and `untested`.
+    pub(crate) fn generate_files(&mut self, objectives: Objectives, prefix: &str) -> Files {
         let mut shared = self.system.clone();
         if !self.not_simulated.is_empty() {
             shared[NOT_SIMULATED] = json!(self.not_simulated);
@@ -226,6 +232,7 @@ impl Draft {
         selection.plans.iter().map(|(name, plan)| fit.file(name, plan, prefix)).chain(experiments).collect()
     }
 
+    /// Returns the drills of the catalogue that apply to a model, followed by the user's experiments.
     fn drills_of_model(
         &self,
         model: &Model,

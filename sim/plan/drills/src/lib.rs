@@ -75,7 +75,7 @@ pub type Reader = fn(&Ledger, &Request) -> Result<Draft, Error>;
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn write(request: &Request, read: Reader) -> Result<Report, Error> {
     let ledger = Ledger::default();
-    match steps::write_unmasked(&ledger, request, read) {
+    match steps::write_drills(&ledger, request, read) {
         Ok(report) => Ok(report.without_secrets(ledger.secrets())),
         Err(error) => Err(error.cleaned(|message| ledger.secrets().hide(message))),
     }

@@ -10,7 +10,8 @@ fn time(ms: u64) -> String {
     text::ms(ms as f64)
 }
 
-/// Says that the drills cannot test the user's RPO, because their clients read nothing back.
+/// Says that the drills cannot test the user's RPO, because their clients read nothing back. For a managed database
+/// this is a warning. Otherwise it keeps every drill from passing.
 fn report_untested_rpo(deployment: &mut Draft) {
     if deployment.topology.managed.is_some() {
         deployment.warnings.push(
@@ -19,15 +20,15 @@ fn report_untested_rpo(deployment: &mut Draft) {
 .to_owned(),
 );
     } else {
-        deployment.breaks_unseen(
+        deployment.add_not_simulated(
 "the loss of data that --rpo limits, because the workload only checks for answers (leave out --rpo)".to_owned(),
 );
     }
 }
 
 impl Objectives {
-    /// Adds the objectives to the report, or the targets that stand in for them.
-    pub(crate) fn report(self, deployment: &mut Draft) {
+    /// Adds the objectives to the texts of the draft, or the targets that stand in for them.
+    pub(crate) fn describe_in(self, deployment: &mut Draft) {
         self.report_recovery_target(deployment);
         self.report_loss_target(deployment);
         // The failover of a managed database is its provider's concern.
@@ -37,6 +38,7 @@ impl Objectives {
         }
     }
 
+    /// Lists the user's RTO as used. Without `--rto`, it lists the assumed target and its origin instead.
     fn report_recovery_target(self, deployment: &mut Draft) {
         if let Some(rto) = self.rto_ms {
             deployment.used.push(format!("RTO {}", time(rto)));
@@ -59,6 +61,8 @@ impl Objectives {
         deployment.assumed.push(format!("a recovery target (RTO) of {target} {terms} (`--rto` sets yours)"));
     }
 
+    /// Lists the user's RPO as used, or without `--rpo` the assumed target. If the drills cannot measure a loss, no
+    /// target is assumed, and a given RPO is reported as untested.
     fn report_loss_target(self, deployment: &mut Draft) {
         if !deployment.topology.measures_loss() {
             if self.rpo_ms.is_some() {

@@ -46,16 +46,36 @@ pub struct Request {
     pub upgrade_to: Option<String>,
     pub data_size: Option<u64>,
     pub write_rate: Option<u64>,
+    /// Only a command that writes drills for its own run sets this, to the detection time of its baseline or else to 0.
     #[doc(hidden)]
     pub least_detection_ms: Option<u64>,
 }
 
+/// Who writes a folder of drills.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WrittenBy {
+    /// The user asks for the drills with `firedrill new`, and may edit them afterwards.
+    User,
+    /// A command such as `firedrill run` writes the drills only to run them, and the next such command may replace them.
+    Run,
+}
+
 impl Request {
+    pub(crate) fn written_by(&self) -> WrittenBy {
+        match self.least_detection_ms {
+            Some(_) => WrittenBy::Run,
+            None => WrittenBy::User,
+        }
+    }
+
     /// Returns the error for a remembered option that is invalid.
     pub fn damaged(&self, why: &str) -> Error {
         Error::BadInput(format!("{}: {why}", self.out.join(RECORD).display()))
     }
 
+    /// Returns these options, with each one that is not given taken from the record of an earlier import. The record's
+    /// paths are relative to the folder of the drills, and are converted. Input that came from a pipe is not taken
+    /// over.
     fn with_earlier(&self, record: &Record) -> Request {
         let mut all = self.clone();
         if all.from.is_empty() && all.system.is_none() {
@@ -93,7 +113,8 @@ impl Request {
         all
     }
 
-    /// Returns these options, completed with those of an earlier import, and checks them.
+    /// Returns these options, completed with those of an earlier import if there is a `record`. It fails if options
+    /// contradict each other, no input is named, or `--rto` is out of range.
     pub(crate) fn completed(&self, record: Option<&Record>) -> Result<Request, Error> {
         let mut all = record.map_or_else(|| self.clone(), |record| self.with_earlier(record));
         let is_about_files = !all.from.is_empty() || all.version.is_some() || all.chart.is_some();
@@ -148,7 +169,8 @@ impl Request {
         size
     }
 
-    /// Fails if the drills would hold a password, or would ignore the checks.
+    /// Fails if `--check`, `--test` or `--invariant` would write a password into the drills, or if the deployment has
+    /// neither containers nor a description in which they could run.
     pub(crate) fn check_stored_checks(&self, secrets: &Secrets, topology: &Topology) -> Result<(), Error> {
         let runs_containers = topology.runs_containers();
         let passwords = secrets.passwords();

@@ -5,7 +5,9 @@ use firedrill_checkers::text::ms;
 use firedrill_input::Error;
 
 impl Draft {
-    pub(crate) fn check_size(&mut self, options: &Request) -> Result<(), Error> {
+    /// Sets the time of a backup from the declared data size, if the profile has a restore, and warns if backups would
+    /// overlap. It fails if real programs outside containers get a size, or if the restore has a size of its own.
+    pub(crate) fn apply_size(&mut self, options: &Request) -> Result<(), Error> {
         if options.size().is_declared()
             && !self.topology.runs_containers()
             && (self.model.is_none() || options.real)

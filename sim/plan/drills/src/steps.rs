@@ -3,29 +3,36 @@
 use crate::expect::{Objectives, RPO_METRICS, RTO_METRICS};
 use crate::folder::Changes;
 use crate::folder::record::Record;
+use crate::request::WrittenBy;
 use crate::{Draft, Files, Reader, Report, Request, Server, caveats, report, sources};
 use firedrill_input::{Account, Error, Ledger};
 
-/// Writes the drills of a request. The report and the error may still hold passwords.
-pub(crate) fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
+/// Reads a deployment, which boots it if it runs containers, and writes or updates its folder of drills. The folder
+/// changes only after all checks have passed. The files hold no passwords, except for manifests that are kept from a
+/// pipe, but the caller must mask the report and the error.
+pub(crate) fn write_drills(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
     let earlier = if given.update { Record::read(&given.out)? } else { None };
     let remembered = if given.forget_options { None } else { earlier.as_ref() };
     let options = given.completed(remembered)?;
 
     // A command may replace the drills that it has written for its own run, but not those of the user.
-    let of_user = earlier.as_ref().filter(|it| !given.forget_options || it.detection_of_run_ms.is_none());
-    if let Some(record) = of_user
+    let is_disposable = |record: &Record| given.forget_options && record.written_by() == WrittenBy::Run;
+    let protected = earlier.as_ref().filter(|record| !is_disposable(record));
+    // Without `--real` the new drills cannot run containers, so this error need not wait until the input is read.
+    if let Some(record) = protected
         && !options.real
     {
         record.check_kind(&options.out, false)?;
     }
-    let mut deployment = draft(ledger, &options, read)?;
+    let mut deployment = read_deployment(ledger, &options, read)?;
     options.check_stored_checks(ledger.secrets(), &deployment.topology)?;
-    if let Some(record) = of_user {
+    if let Some(record) = protected {
         check_replacement(record, given, &options, &deployment)?;
     }
 
-    let account = account(ledger, &deployment);
+    // The parser of Compose projects keeps a ledger of its own, so for containers this one matters only with experiments.
+    let needs_account = !deployment.topology.runs_containers() || !deployment.experiments.is_empty();
+    let account = if needs_account { ledger.account() } else { Account::default() };
     let unread = report::add_not_understood(&account, &mut deployment);
     for (_, text) in &mut deployment.copies {
         *text = ledger.secrets().hide_in_text(text);
@@ -36,8 +43,9 @@ pub(crate) fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> 
         record.sources = sources::digests(ledger, &options.out);
     }
     let objectives = objectives(&record, remembered, given, &deployment);
-    describe_drills(&mut deployment, objectives)?;
-    let mut files = masked_files(ledger, &mut deployment, objectives, &record.prefix);
+    check_and_describe_objectives(&mut deployment, objectives)?;
+    let mut files = deployment.generate_files(objectives, &record.prefix);
+    mask_passwords_unless_containers(ledger, &deployment, &mut files);
     caveats::add(&mut files, &deployment, &unread, ledger.secrets())?;
 
     // Nothing in the folder changes until all files have been checked.
@@ -49,7 +57,10 @@ pub(crate) fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> 
     changes.add_piped(&options.out, &deployment.piped, options.update)?;
 
     // The next update needs these to keep the targets, and to tell the user's edits from the generated text.
-    record.detection_of_run_ms = given.least_detection_ms.is_some().then_some(deployment.detection_ms);
+    record.detection_of_run_ms = match given.written_by() {
+        WrittenBy::Run => Some(deployment.detection_ms),
+        WrittenBy::User => None,
+    };
     record.assumed_recovery_ms = Some(objectives.assumed_recovery_ms);
     record.first_detection_ms = Some(objectives.first_detection_ms);
     record.generated = files.into_iter().collect();
@@ -58,7 +69,10 @@ pub(crate) fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> 
     Ok(Report::new(&options, deployment, account, objectives, changes))
 }
 
-fn draft(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Error> {
+/// Drafts the deployment of `--system`, or else lets `read` draft it from the user's files, which boots it if it runs
+/// containers. It then applies the options for the application, the upgrade and the data size, and fails if they do not
+/// fit.
+fn read_deployment(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Error> {
     let mut deployment = match &options.system {
         Some(system) => Server::find(system)?.into_draft()?,
         None => read(ledger, options)?,
@@ -72,12 +86,13 @@ fn draft(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Erro
     if let Some(release) = &options.upgrade_to {
         deployment.upgrade_to(release)?;
     }
-    deployment.check_size(options)?;
+    deployment.apply_size(options)?;
     deployment.remove_repetitions();
     Ok(deployment)
 }
 
-/// Fails if the new drills must not replace the user's earlier ones.
+/// Fails if the new drills must not replace the user's earlier ones: if only one of the two sets runs containers, or if
+/// a run would replace drills without containers.
 fn check_replacement(
     earlier: &Record,
     given: &Request,
@@ -87,7 +102,7 @@ fn check_replacement(
     let runs_containers = deployment.topology.runs_containers();
     earlier.check_kind(&options.out, runs_containers)?;
     // Earlier releases wrote drills of containers for a run without marking them.
-    if given.least_detection_ms.is_some() && !runs_containers {
+    if given.written_by() == WrittenBy::Run && !runs_containers {
         let folder = options.out.display();
         let help = "name another folder with --out, or run those drills";
         return Err(Error::Usage(format!(
@@ -97,17 +112,8 @@ fn check_replacement(
     Ok(())
 }
 
-/// Returns what has become of each part of the input.
-fn account(ledger: &Ledger, deployment: &Draft) -> Account {
-    // The parser of Compose projects keeps a ledger of its own.
-    if deployment.topology.runs_containers() && deployment.experiments.is_empty() {
-        Account::default()
-    } else {
-        ledger.account()
-    }
-}
-
-/// Returns the user's objectives, with the assumed target and the detection time that an update keeps.
+/// Returns the user's objectives, with the assumed recovery target and the detection time. An update keeps these two
+/// from the `remembered` record, so that worse settings cannot relax their own drills.
 fn objectives(
     record: &Record,
     remembered: Option<&Record>,
@@ -126,25 +132,24 @@ fn objectives(
 }
 
 /// Adds to the draft what its drills assume, and fails if they cannot test the objectives.
-fn describe_drills(deployment: &mut Draft, objectives: Objectives) -> Result<(), Error> {
-    objectives.report(deployment);
+fn check_and_describe_objectives(deployment: &mut Draft, objectives: Objectives) -> Result<(), Error> {
+    objectives.describe_in(deployment);
     objectives.check_probes(deployment)?;
     objectives.warn_of_overwrites(deployment);
-    deployment.describe_disasters(objectives)?;
+    deployment.check_profile_and_describe_disasters(objectives)?;
     deployment.add_example_of_lost_writes();
-    deployment.assumed.extend(deployment.load(objectives));
+    deployment.assumed.extend(deployment.describe_load(objectives));
     Ok(())
 }
 
-fn masked_files(ledger: &Ledger, deployment: &mut Draft, objectives: Objectives, prefix: &str) -> Files {
-    let mut files = deployment.files(objectives, prefix);
-    // Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.
-    if !deployment.topology.runs_containers() {
-        for (_, file) in &mut files {
-            ledger.secrets().hide_in_file(file);
-        }
+/// Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.
+fn mask_passwords_unless_containers(ledger: &Ledger, deployment: &Draft, files: &mut Files) {
+    if deployment.topology.runs_containers() {
+        return;
     }
-    files
+    for (_, file) in files {
+        ledger.secrets().hide_in_file(file);
+    }
 }
 
 /// An objective that is given now replaces the user's edits. One that is only remembered does not.

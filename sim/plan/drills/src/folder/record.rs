@@ -2,6 +2,7 @@
 //! repeat the import and to distinguish the user's edits from generated text.
 
 use crate::folder::COPIES;
+use crate::request::WrittenBy;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::Error;
 use firedrill_input::text::normalized;
@@ -65,7 +66,8 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// Reads the record of a folder, if it has one.
+    /// Reads the record of a folder, or returns `None` if it has none. It fails if the record is damaged, has another
+    /// format, or names a file outside the folder.
     pub fn read(folder: &Path) -> Result<Option<Record>, Error> {
         let path = folder.join(RECORD);
         let damaged = |why: String| {
@@ -90,6 +92,14 @@ impl Record {
         match stray.or(record.copies.keys().find(|name| !is_copy(name))) {
             Some(name) => Err(damaged(format!("`{name}` is not a file of this folder"))),
             None => Ok(Some(record)),
+        }
+    }
+
+    /// Returns who has written the folder. Earlier releases did not mark a run's drills of containers, so those count as the user's.
+    pub fn written_by(&self) -> WrittenBy {
+        match self.detection_of_run_ms {
+            Some(_) => WrittenBy::Run,
+            None => WrittenBy::User,
         }
     }
 
