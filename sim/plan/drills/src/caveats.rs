@@ -8,8 +8,11 @@ use firedrill_input::secrets::Secrets;
 use firedrill_scenario::reservations::{RESERVATIONS, Reservations};
 use std::collections::BTreeSet;
 
-/// Adds the caveats to the deployment's file. `unread` are the warnings about input that is not understood. They
-/// name files by their paths, and `not_simulated` says the same without depending on the working folder.
+/// Adds the caveats and the accepted risks to the deployment's file, with passwords masked. It fails if a risk names an
+/// unknown drill.
+///
+/// The warnings in `unread`, about input that is not understood, are left out. They name files by their paths, and
+/// `not_simulated` says the same without depending on the working folder.
 pub(crate) fn add(
     files: &mut Files,
     deployment: &Draft,

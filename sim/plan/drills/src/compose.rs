@@ -10,7 +10,8 @@ use firedrill_input::Error;
 use firedrill_input::{Ledger, Place};
 use std::path::{Path, PathBuf};
 
-/// Reads the project of these files, and starts it once.
+/// Reads the project of these files, and boots it once to discover its servers and their roles. The paths in the draft
+/// lead from the folder of the drills, and the ledger learns the project's passwords.
 ///
 /// # Errors
 /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
@@ -29,7 +30,10 @@ pub fn draft(
     };
     let project = firedrill_compose::load(&request)?;
     project.passwords.iter().for_each(|password| ledger.secrets().learn(password));
-    request.files.first().map(|first| checked_catalog(first)).transpose()?;
+    if let Some(first) = request.files.first() {
+        // Only the error matters here, which must come before the slow discovery.
+        checked_catalog(first)?;
+    }
     let set_paths = |config: &mut Config, change: &dyn Fn(&Path) -> PathBuf| {
         let changed =
             |paths: &[PathBuf]| paths.iter().map(|path| change(path).display().to_string()).collect();
@@ -47,7 +51,7 @@ pub fn draft(
     set_paths(&mut discovered.config, &|path| seen_from(&out, path));
     let hints = format!("{}: x-firedrill", project.hints_place);
     let mut deployment = Draft::of_containers(ledger, discovered.into(), &hints)?;
-    account(&project, &request, &mut deployment);
+    add_findings_of_parser(&project, &request, &mut deployment);
     Ok(deployment)
 }
 
@@ -57,6 +61,8 @@ pub(crate) fn without_links(folder: &Path) -> PathBuf {
     folder.ancestors().find_map(resolved).unwrap_or_else(|| folder.to_owned())
 }
 
+/// Refuses the input that a Compose project cannot use with `--real`: a pipe, a file that is neither a Compose file nor
+/// a file of variables, `--version` and `--chart`.
 fn check_inputs(files: &[PathBuf], env_files: &[PathBuf], inputs: &Request) -> Result<(), Error> {
     let refusal = |what: String, help: &str| Err(Error::Usage(format!("{what}\n  help: {help}")));
     if let Some(pipe) = files.iter().chain(env_files).find(|path| crate::request::is_pipe(path)) {
@@ -90,8 +96,9 @@ fn unset_variables(project: &Project) -> Option<String> {
     (!names.is_empty()).then(|| format!("these variables are not set, so they are empty: {names}"))
 }
 
-/// Adds what the parser left out, and what it took from outside the named files.
-fn account(project: &Project, request: &firedrill_compose::Request, deployment: &mut Draft) {
+/// Adds to the draft what the parser left out, and what it took from outside the named files. A key that the parser
+/// could not honour keeps every drill from passing.
+fn add_findings_of_parser(project: &Project, request: &firedrill_compose::Request, deployment: &mut Draft) {
     let name = |path: &Path| path.file_name().unwrap_or_default().display().to_string();
     for item in &project.not_honoured {
         // The deployment's file must not depend on the folder in which the import ran.

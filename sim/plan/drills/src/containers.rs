@@ -13,7 +13,7 @@ impl Draft {
     /// The hint `drills` is invalid. The error begins with `hints`, which says where the user has written it.
     #[doc(hidden)]
     pub fn of_containers(ledger: &Ledger, start: FirstStart, hints: &str) -> Result<Draft, Error> {
-        let profile = profile(ledger, &start.profile, hints)?;
+        let profile = checked_profile(ledger, &start.profile, hints)?;
         Ok(Draft {
             summary: start.summary,
             system: start.system,
@@ -39,10 +39,12 @@ impl Draft {
 pub fn check_hints(hints: &Value, place: &str) -> Result<(), Error> {
     let mut fields = hints["drills"].as_object().cloned().unwrap_or_default();
     fields.extend(hints.get("accept").map(|risks| ("accept".to_owned(), risks.clone())));
-    profile(&Ledger::default(), &fields.into(), place).map(drop)
+    checked_profile(&Ledger::default(), &fields.into(), place).map(drop)
 }
 
-fn profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profile, Error> {
+/// Parses the settings that fit the drills to a deployment. It fails if one is invalid, or would write a known password
+/// into the drills. `hints` is the place of the settings in the user's file, for the error.
+fn checked_profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profile, Error> {
     let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
     for (drill, risk) in fields["accept"].as_object().into_iter().flatten() {
         Profile::of_fields(json!({ "accept": { drill: risk } })).map_err(|why| {

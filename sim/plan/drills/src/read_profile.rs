@@ -92,6 +92,7 @@ impl Profile {
         Ok(profile)
     }
 
+    /// Fails if one of these times is shorter than 1 ms or longer than [`TIME_MAX`].
     fn check_times(&self) -> Result<(), InvalidProfile> {
         let required = [
             self.detection,

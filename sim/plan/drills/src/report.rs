@@ -90,6 +90,8 @@ fn file_name(path: &Path) -> String {
 }
 
 impl Report {
+    /// Collects the report of an import from the draft and the changes to the folder. Input that is not understood but
+    /// cannot matter becomes a note. Passwords are not masked yet.
     pub(crate) fn new(
         options: &Request,
         deployment: Draft,
@@ -180,7 +182,8 @@ fn labelled(word: &str, text: &str) -> String {
 }
 
 impl Content {
-    /// `as_json` is the way to the full list of ignored keys.
+    /// Returns the lines that say what was read, chosen, assumed and ignored. `as_json` is the option that shows all
+    /// ignored keys.
     fn findings(&self, as_json: &str, is_minor: fn(&str) -> bool) -> String {
         let mut out = String::new();
         let mut line = |word: &str, text: &str| out.push_str(&labelled(word, text));
@@ -201,6 +204,8 @@ impl Content {
         out
     }
 
+    /// Returns the lines that say which files were written, and which command runs them. `flags` is appended to that
+    /// command.
     fn outcome(&self, folder: &Path, flags: &str) -> String {
         let folder = folder.display();
         let scenarios = plural(self.wrote.len() as u64 - 1, "scenario");

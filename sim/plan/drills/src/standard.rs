@@ -11,7 +11,9 @@ pub const RESTART_MS: u64 = 2_000;
 /// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
 pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
 
-/// A failure that every deployment should survive.
+/// A fault template for a caller that writes the drills of its own `Model`.
+///
+/// This is not the list of standard drills. The private module `catalog` has that list, and does not use this type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Standard {

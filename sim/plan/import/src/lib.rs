@@ -22,7 +22,7 @@ use firedrill_input::{Ledger, yaml};
 /// # Errors
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn import(options: &Options) -> Result<Report, Error> {
-    firedrill_drills::write(&options.request(), read)
+    firedrill_drills::write(&options.request(), draft_deployment)
 }
 
 /// Checks that the drills in `options.out` still describe their files. It returns a warning if that cannot be told.
@@ -31,17 +31,22 @@ pub fn import(options: &Options) -> Result<Report, Error> {
 /// A file has changed.
 #[doc(hidden)]
 pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
-    firedrill_drills::check_sources(&options.request(), read)
+    firedrill_drills::check_sources(&options.request(), draft_deployment)
 }
 
-fn read(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
+/// Drafts the deployment of a request's files. A Compose project that is to run as it is, and manifests with `--real`,
+/// are booted once to discover their servers. All other input goes through `translation`. `--namespace` is an error
+/// except for such manifests.
+fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
     let sorted = sorted::sort(ledger, request)?;
     let documents = &sorted.documents;
-    let files = documents.files_to_run(request)?;
-    if request.namespace.is_some() && (files.is_some() || !request.real || documents.resources.is_empty()) {
+    let compose_files = documents.files_to_run(request)?;
+    if request.namespace.is_some()
+        && (compose_files.is_some() || !request.real || documents.resources.is_empty())
+    {
         return Err(Error::Usage("--namespace needs manifests and --real\n  help: leave it out".to_owned()));
     }
-    if let Some(files) = files {
+    if let Some(files) = compose_files {
         return firedrill_drills::compose::draft(ledger, files, sorted.env_files, request);
     }
     if request.real && !documents.resources.is_empty() {

@@ -170,7 +170,8 @@ impl Entry {
         needs::require(applies, "the model does not get this drill")
     }
 
-    /// Returns its plans with their names, and with the user's changes.
+    /// Returns the drill's plans with their names, their evidence and the user's patches, or the reason why the
+    /// deployment does not get the drill. The profile's `only` and `without` are not applied here.
     fn plans(self, fit: &Fit<'_>) -> Result<Vec<(String, Plan)>, Reason> {
         self.check(fit)?;
         let plans = match self.drill.plan {
@@ -208,7 +209,8 @@ impl Entry {
     }
 }
 
-/// Goes through the catalogue for a deployment.
+/// Returns the plans of all drills that a deployment of real programs gets, and a reason for each other drill. If the
+/// profile excludes a drill, that reason wins over an unmet need.
 pub(crate) fn select(fit: &Fit<'_>) -> Selection {
     let mut selection = Selection::default();
     for entry in entries() {

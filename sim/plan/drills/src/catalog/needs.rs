@@ -116,6 +116,8 @@ impl Need {
         }
     }
 
+    /// Returns the reason, in words for the user, if the deployment does not meet this need. Of several reasons, it
+    /// returns the first.
     pub fn check(self, fit: &Fit<'_>) -> Result<(), Reason> {
         let topology = fit.topology;
         let profile = fit.profile;

@@ -23,6 +23,7 @@ const TIMES: [&str; 14] = [
     "takes",
 ];
 
+/// Returns a fault as the file of a drill has it, which omits most fields that have their default value.
 pub(crate) fn to_json(fault: &Fault) -> Value {
     let mut written = json!(fault);
     let fields = written[fault.kind()].as_object_mut().expect("a fault is an object below its kind");

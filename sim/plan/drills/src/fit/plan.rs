@@ -71,7 +71,8 @@ impl Plan {
 }
 
 impl Fit<'_> {
-    /// Adds the expectations about the end of a run, and removes those that cannot be checked in this deployment.
+    /// Returns a plan with these faults and expectations. It adds the expectations about the end of a run, and removes
+    /// all that cannot be checked in this deployment. Linearizability is expected only if the drill allows no loss.
     pub fn plan(&self, description: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
         let topology = self.topology;
         // A lost write breaks linearizability, so a drill that may lose one cannot expect it.
@@ -109,7 +110,8 @@ impl Fit<'_> {
         self.plan(&description, faults, lasts, expect)
     }
 
-    /// Plans one injection, and the operator's command after it.
+    /// Plans one injection. With a `repair`, an operator runs that command [`REPAIR_AFTER_MS`] after the victim has
+    /// returned.
     pub fn once(&self, injection: Injection, repair: Option<&str>, expect: &[Expect]) -> Plan {
         let follows_return = self.platform.times_return(&injection.fault);
         let mut plan = self.plan(
@@ -141,7 +143,8 @@ impl Fit<'_> {
         plan.description += REPAIRED;
     }
 
-    /// Plans the same injection for several victims, of which `each` names one.
+    /// Plans the injections one after another, each after the deployment has recovered. `each` is the noun for a victim
+    /// in the description. With `has_one_victim`, only the first injection is planned. There must be at least one.
     pub fn in_turn(
         &self,
         each: &str,

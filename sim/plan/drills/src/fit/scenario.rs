@@ -62,16 +62,18 @@ impl Fit<'_> {
         )
     }
 
+    /// Returns the JSON scenario of a plan, with the user's patches applied. Unless the plan or a patch fixes the
+    /// times, a run ends once the deployment has stayed healthy, and `heal_at` and `duration` are only upper limits.
     fn scenario(&self, name: &str, plan: &Plan) -> Value {
         let (mut load, probe) = self.load_and_probe(plan.load);
-        let mut heal = self.latest_start() + plan.lasts + 1_000;
-        let mut tail = millis(self.profile.rejoins) + self.rebuild();
+        let mut heal_at = self.latest_start() + plan.lasts + 1_000;
+        let mut time_after_healing = millis(self.profile.rejoins) + self.rebuild();
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
-            let waits = plan.waits();
-            heal += START_WITHIN_MS + waits * (self.healthy_within() + 2_000);
-            let (terms, longest_wait) = self.until_healthy(waits);
+            let recoveries_between_faults = plan.waits();
+            heal_at += START_WITHIN_MS + recoveries_between_faults * (self.healthy_within() + 2_000);
+            let (terms, longest_wait) = self.until_healthy(recoveries_between_faults);
             load["until_whole"] = terms;
-            tail = longest_wait;
+            time_after_healing = longest_wait;
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
         let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);
@@ -83,8 +85,8 @@ impl Fit<'_> {
             "system": DEPLOYMENT,
             "workload": { self.profile.workload.name(): load },
             "probe": probe,
-            "duration": ms(heal + tail),
-            "heal_at": ms(heal),
+            "duration": ms(heal_at + time_after_healing),
+            "heal_at": ms(heal_at),
             "faults": plan.faults.iter().map(fault::to_json).collect::<Vec<_>>(),
             "expect": expectations,
             "seeds": if self.rebuild() > LONG_REBUILD_MS { "1" } else { "1..3" },
@@ -108,12 +110,13 @@ impl Fit<'_> {
         scenario
     }
 
-    /// Returns the terms on which a run ends, and the longest time that they take after the last fault.
-    fn until_healthy(&self, waits: u64) -> (Value, u64) {
+    /// Returns the value of `until_whole`, which says when a run ends, and the longest time in ms that the run may then
+    /// take after its last fault.
+    fn until_healthy(&self, recoveries_between_faults: u64) -> (Value, u64) {
         let mut within = self.healthy_within();
         let mut terms = json!({ "within": ms(within), "stays": ms(HEALTHY_FOR_MS) });
         // One long wait shows how late the application is, so a drill with several faults need not repeat it.
-        if self.topology.application.is_some() && waits == 0 {
+        if self.topology.application.is_some() && recoveries_between_faults == 0 {
             within = within.max(millis(self.profile.application_within));
             terms["application"] = json!(ms(within));
         }

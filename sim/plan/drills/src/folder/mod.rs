@@ -71,7 +71,9 @@ impl Changes {
         })
     }
 
-    /// Prepares an update. The expectations on `replaced_metrics` are generated anew even where the user edited them.
+    /// Prepares an update, which keeps the user's edits, own scenarios and deletions of drills. The expectations on
+    /// `replaced_metrics` are generated anew even where the user edited them. It fails if a file of the folder or a
+    /// merged scenario is invalid.
     pub fn update(
         folder: &Path,
         files: &Files,
@@ -153,11 +155,14 @@ impl Changes {
         Ok(())
     }
 
-    fn merge(&mut self, name: &str, sides: [&Value; 3], replaced_metrics: &[&str]) -> Value {
+    /// Merges the fresh content of a file with the user's edits, and notes which edits were kept or replaced. In a
+    /// conflict, the fresh value wins in the deployment's file, and the user's in a drill, except for
+    /// `replaced_metrics`.
+    fn merge(&mut self, name: &str, [base, edited, fresh]: [&Value; 3], replaced_metrics: &[&str]) -> Value {
         // The configuration files are the truth about the deployment, but the scenarios belong to the user.
         let prefers_fresh = name == DEPLOYMENT;
         let mut merge = Merge { prefers_fresh, replaced_metrics, kept: Vec::new(), replaced: Vec::new() };
-        let value = merge.value("", sides.map(Some)).unwrap_or_default();
+        let value = merge.value("", [base, edited, fresh].map(Some)).unwrap_or_default();
         if !merge.kept.is_empty() {
             self.notes.push(format!("{name} keeps your edits of {}", merge.kept.join(", ")));
         }
@@ -179,7 +184,8 @@ impl Changes {
             .collect()
     }
 
-    /// Writes all files or, if the disk is full, none of them.
+    /// Writes the files and the record, and then removes the obsolete files. All are first written under temporary
+    /// names, so a full disk changes none of them. A failure while they are renamed can leave some replaced.
     pub fn apply(&self, folder: &Path, record: Record) -> Result<(), Error> {
         let unwritable = |path: &Path| {
             let path = path.to_owned();
@@ -259,7 +265,8 @@ pub(crate) fn check_system(folder: &Path, system: &Value, copies: &Copies) -> Re
     check(folder, &vec![(DEPLOYMENT.to_owned(), system.clone()), ("drill.json".to_owned(), scenario)], copies)
 }
 
-/// Checks each scenario together with the deployment, as `firedrill run` will.
+/// Loads each scenario together with the deployment, as `firedrill run` will, and fails at the first invalid one. A
+/// scenario that does not refer to the deployment's file is not checked.
 fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
     let Some(((_, deployment), scenarios)) = files.split_first() else { return Ok(()) };
     let mut system = deployment.clone();
