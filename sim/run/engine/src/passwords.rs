@@ -26,8 +26,8 @@ impl Passwords {
         let none = Map::new();
         let settings = system["programs"]["settings"].as_object().unwrap_or(&none);
         let mut search = Search { settings, used: Vec::new(), found: Default::default() };
-        search.value(system, Place::default());
-        search.value(&whole["faults"], Place::default());
+        search.find_in_value(system, Place::default());
+        search.find_in_value(&whole["faults"], Place::default());
         Passwords(search.found)
     }
 
@@ -59,7 +59,7 @@ impl Passwords {
 #[derive(Clone, Copy, Default)]
 struct Place {
     /// Whether it is below `settings` or `environment`, where the user chooses the names.
-    is_free: bool,
+    has_user_names: bool,
     /// Whether its name, or that of a free value around it, says that it is a secret.
     is_secret: bool,
 }
@@ -73,21 +73,24 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn value(&mut self, value: &Value, place: Place) {
+    /// Collects the passwords in a part of a scenario: the values below a name that means a secret, and those that a
+    /// text or a list of words shows by its form.
+    fn find_in_value(&mut self, value: &Value, place: Place) {
         match value {
             Value::Object(fields) => {
-                for (name, inner) in
-                    fields.iter().filter(|(name, _)| place.is_free || !PATTERNS.contains(&name.as_str()))
+                for (name, inner) in fields
+                    .iter()
+                    .filter(|(name, _)| place.has_user_names || !PATTERNS.contains(&name.as_str()))
                 {
-                    let is_free = place.is_free || name == "settings" || name == "environment";
+                    let has_user_names = place.has_user_names || name == "settings" || name == "environment";
                     // Among the user's own names, even `key` is likely to mean a secret.
-                    let is_named = is_secret_name(name) || place.is_free && name == "key";
-                    let is_secret = place.is_secret || is_named && (is_free || inner.is_string());
-                    self.value(inner, Place { is_free, is_secret });
+                    let is_named = is_secret_name(name) || place.has_user_names && name == "key";
+                    let is_secret = place.is_secret || is_named && (has_user_names || inner.is_string());
+                    self.find_in_value(inner, Place { has_user_names, is_secret });
                 }
             }
             Value::Array(items) => {
-                items.iter().for_each(|item| self.value(item, place));
+                items.iter().for_each(|item| self.find_in_value(item, place));
                 // In a list of words, a flag and its value are two items.
                 let quoted =
                     |word: &str| if word.contains(' ') { format!("'{word}'") } else { word.to_owned() };

@@ -95,7 +95,8 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
     scenario.system.with_usual_program().visit(Find(scenario)).map_err(|why| mask(&why))
 }
 
-/// Whether real programs can run a scenario here; if not, why.
+/// Fails with the reason if real programs cannot run a scenario here: the host is unfit, a program is not found, or the
+/// scenario uses something that only models have.
 pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
     super::installation::validate_host()?;
     snapshot_threads::budget()?;
@@ -257,7 +258,8 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     Inspected { output, failure }
 }
 
-/// Makes one run, from a snapshot of its start if that is possible and useful, and otherwise from its beginning.
+/// Makes one run, from a snapshot of its start if that is possible and useful, and otherwise from its beginning. If the
+/// host fails to copy the snapshot, the run is repeated from its beginning, and its records give the reason.
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut options: RunOptions) -> FinishedRun {
     let request = RunRequest { scenario, seed, detail };
     let start = starts::of(scenario, seed, detail);
@@ -292,7 +294,7 @@ fn should_use_snapshot(request: RunRequest<'_>, start: Start, options: &RunOptio
     if options.from_beginning || must_show_start || snapshot_threads::budget() == Ok(0) {
         return false;
     }
-    options.keeps_any_start || starts::is_worth_keeping(&request.scenario.system, start)
+    options.keeps_any_start || starts::note_use_and_decide_to_keep(&request.scenario.system, start)
 }
 
 fn run_on_snapshot_thread(request: RunRequest<'_>, start: Start, options: RunOptions) -> FinishedRun {
@@ -310,8 +312,9 @@ fn run_on_snapshot_thread(request: RunRequest<'_>, start: Start, options: RunOpt
     })
 }
 
-/// Makes the run, and begins it again whenever it finds a new busy loop that counts its turns. The next attempt knows that
-/// loop from the start.
+/// Makes the run, and masks the passwords in its result. It begins again whenever it finds a new busy loop that counts
+/// its turns, so that the next attempt knows that loop from the start. If all runs have been stopped, it unwinds
+/// instead of returning.
 fn run_on_this_thread(
     request: RunRequest<'_>,
     mut options: RunOptions,
@@ -376,7 +379,8 @@ fn attempt(request: RunRequest<'_>, options: &RunOptions, cache: &mut StartCache
     system.visit(Attempt { request, options, cache }).unwrap_or_else(FinishedRun::not_started)
 }
 
-/// Finds the programs of a system, gets a world in which they have started, and drives that world through the scenario.
+/// Finds the programs of a system, boots them or continues from a snapshot in `cache`, and drives that world through
+/// the scenario. It fails only before the scenario begins. Later problems are in the records.
 fn start_and_drive<T: SystemUnderTest>(
     system: &T,
     request: RunRequest<'_>,

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
+/// Returns the digests of the host's files that a run has loaded or read, their modes, and the host's CPU and kernel. A
+/// file that cannot be read now gets an empty digest.
 pub(super) fn of(report: &Report) -> Fingerprints {
     let digest =
         |path: &PathBuf| (path.to_string_lossy().into_owned(), file_fingerprint(path).unwrap_or_default());

@@ -24,7 +24,8 @@ pub(super) fn share(kept: &mut firedrill_secrets::Passwords) {
     });
 }
 
-/// Masks the passwords of this thread's run in every text that may quote a program.
+/// Masks the passwords of this thread's run in every text that may quote a program. If that changes how many log lines
+/// match an expectation, the records keep the original count.
 pub(super) fn apply(scenario: &Scenario, outcome: &mut Outcome) {
     let mut counts = logs::counts(scenario, &outcome.records);
     for text in texts_of(&mut outcome.records).into_iter().chain(&mut outcome.events) {
@@ -42,6 +43,7 @@ pub(super) fn apply(scenario: &Scenario, outcome: &mut Outcome) {
     }
 }
 
+/// Returns every text of the records that may quote a program or a command, and so may hold a password.
 fn texts_of(
     Records { observations, journal, programs, roll_calls, runbooks, digests, .. }: &mut Records,
 ) -> Vec<&mut String> {

@@ -114,7 +114,8 @@ impl SnapshotThread {
     }
 }
 
-/// Does the work of a snapshot thread, until its sender is dropped.
+/// Does the work of a snapshot thread, until its sender is dropped. If the whole pool has been unused for about
+/// [`IDLE_FOR`], it ends all idle threads, which frees their snapshots.
 fn serve(requests: &Receiver<Work>) {
     let mut cache = StartCache::default();
     let mut returned_at_last_timeout = 0;

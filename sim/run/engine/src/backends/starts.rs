@@ -1,4 +1,6 @@
 //! Decides from which start of its servers a run of real programs branches.
+//!
+//! A *start* is one boot of the programs, up to the moment at which the load begins. Several seeds can continue from its snapshot.
 
 use crate::run::Detail;
 use crate::scenario::Scenario;
@@ -47,9 +49,10 @@ pub(super) fn of(scenario: &Scenario, seed: u64, detail: &Detail) -> Start {
     Start { deployment: StableHasher::digest(&parts), seed: seed_of(system, seed) }
 }
 
-/// Whether later runs are likely to use this start. One that belongs to a single seed is kept from its second use on, because
-/// most campaigns never need it again.
-pub(super) fn is_worth_keeping(system: &SystemConfig, start: Start) -> bool {
+/// Returns whether later runs are likely to use this start, which is always so for a shared one. A start that belongs
+/// to a single seed is remembered at its first use and kept from its second, because most campaigns never need it
+/// again.
+pub(super) fn note_use_and_decide_to_keep(system: &SystemConfig, start: Start) -> bool {
     const REMEMBERED: usize = 64;
     static RECENT: Mutex<VecDeque<Start>> = Mutex::new(VecDeque::new());
     let mut recent = RECENT.lock().unwrap_or_else(PoisonError::into_inner);

@@ -26,7 +26,8 @@ pub enum Unsupported {
 }
 
 impl Backend {
-    /// Works as [`Backend::supports`], with a typed error.
+    /// Works as [`Backend::supports`], with a typed error. For real programs, it also checks this host and looks for
+    /// the programs.
     #[doc(hidden)]
     pub fn check_support(self, scenario: &Scenario) -> Result<(), Unsupported> {
         let has_no_model = scenario.system.needs_real_programs();
@@ -49,6 +50,7 @@ impl Backend {
         }
     }
 
+    /// Fails if the scenario needs something that this backend, which is the kernel, turmoil or tcp, lacks.
     fn check_model(self, scenario: &Scenario) -> Result<(), Unsupported> {
         if let Some(why) = why_real_programs_are_needed(scenario) {
             return Err(Unsupported::NeedsRealPrograms(why));

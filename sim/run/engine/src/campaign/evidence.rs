@@ -106,6 +106,8 @@ impl Evidence {
         self.add_checks(line);
     }
 
+    /// Counts a run whose real programs did not work, had a hanging client or a busy loop, or could not be copied for a
+    /// snapshot.
     fn add_programs(&mut self, seed: Seed, measurement: &Measurement) {
         if !measurement.problems().is_empty() {
             self.problems.add(seed, &measurement.problems().join("; "));
@@ -122,6 +124,7 @@ impl Evidence {
         }
     }
 
+    /// Counts a run's first crash that no fault explains, and separately its first exit that a fault has caused.
     fn add_crashes(&mut self, scenario: &Scenario, seed: Seed, measurement: &Measurement) {
         if let Some(crash) = unprovoked_crash(scenario, measurement) {
             self.crashes.add(seed, &crash.describe());
@@ -139,6 +142,8 @@ impl Evidence {
         }
     }
 
+    /// Counts what weakens the faults of a run: an unhealthy deployment before them, missing evidence, and faults that
+    /// were cut short or had no effect. It keeps the longest list of shortened faults of any run.
     fn add_faults(&mut self, line: &RunLine) {
         let measurement = &line.measurement;
         if let Some(health) = &measurement.whole
@@ -180,6 +185,8 @@ impl Evidence {
         }
     }
 
+    /// Counts a run whose final state is unknown, whose checks prove nothing, or that never served or ended without
+    /// service. A run with a fault without effect does not count as stuck.
     fn add_checks(&mut self, line: &RunLine) {
         let measurement = &line.measurement;
         if let Some(why) = &measurement.rpo.unknown_because {
@@ -218,6 +225,8 @@ impl Evidence {
         all
     }
 
+    /// Returns the weaknesses that come from the real programs. Programs that did not work, a hanging client, and an
+    /// unexplained crash that no expectation counts make the scenario inconclusive. The others are only notes.
     fn weaknesses_of_programs(&self, scenario: &Scenario, runs: u64) -> Vec<Weakness> {
         let mut found = Vec::new();
         if let Some(note) = self.problems.describe(runs, "the real programs did not work") {
@@ -249,6 +258,8 @@ impl Evidence {
         found
     }
 
+    /// Returns the weaknesses that come from the faults. Each makes the scenario inconclusive, except that faults
+    /// without effect are only a note while their share of the runs is within `inert_max`.
     fn weaknesses_of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> Vec<Weakness> {
         let runs = summary.runs;
         let mut found = Vec::new();
@@ -292,6 +303,8 @@ impl Evidence {
         found
     }
 
+    /// Returns the weaknesses that come from the checks. An unknown final state is only a note, and a run that ended
+    /// without service fails the scenario unless an expectation judges `stuck`. The others make it inconclusive.
     fn weaknesses_of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> Vec<Weakness> {
         let runs = summary.runs;
         let all = plural(runs, "run");

@@ -131,7 +131,9 @@ fn in_seconds(length: Duration) -> f64 {
     length.as_micros() as f64 / 1e6
 }
 
-/// Builds the result line of a run that has been executed and measured. The line has no CPU time.
+/// Builds the result line of a run that has been executed and measured, with the expectations that this run alone
+/// breaks. The line is `inert` if some fault had no effect, and no fault counts as effective if the host stalled a
+/// process. The line has no CPU time.
 pub fn line_from(job: &Job, seed: u64, outcome: &Outcome, mut measurement: Measurement) -> RunLine {
     if outcome.starved.is_some() {
         // The host stalled a process, which may have caused what happened. Like a run whose faults had no effect, this

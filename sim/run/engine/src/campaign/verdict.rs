@@ -79,6 +79,7 @@ struct ExpectationTally<'a> {
 }
 
 impl<'a> Tally<'a> {
+    /// Creates the tally of a scenario without runs.
     fn new(job: &'a Job, expectations: &'a [Expectation]) -> Self {
         let empty = |expectation| ExpectationTally {
             expectation,
@@ -96,6 +97,7 @@ impl<'a> Tally<'a> {
         }
     }
 
+    /// Adds one run. The runs must come in seed order, because the digest and the list of failures depend on the order.
     fn add(&mut self, line: &RunLine) {
         self.causes.add(line);
         for (index, tally) in self.expectations.iter_mut().enumerate() {
@@ -114,7 +116,8 @@ impl<'a> Tally<'a> {
         self.digest.update(line.trace_hash.as_bytes());
     }
 
-    /// The verdict is the worst of those that the expectations and the weaknesses of the evidence ask for.
+    /// Returns the summary of all runs. Its verdict is the worst of those that the expectations and the weaknesses of
+    /// the evidence ask for. It lists at most [`FAILURES_LISTED`] failing seeds.
     fn into_summary(self) -> ScenarioSummary {
         let job = self.job;
         let mut summary = with_description(job, self.figures.summary());

@@ -17,7 +17,7 @@ pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurem
     let broken: Vec<Expectation> =
         expectations.filter(|expectation| expectation.broken_by(measurement).is_some()).collect();
     let mut found: Vec<ViolationAt> =
-        broken.iter().filter_map(|expectation| too_late(expectation, records, measurement)).collect();
+        broken.iter().filter_map(|expectation| missed_deadline(expectation, records, measurement)).collect();
     if broken.iter().any(|expectation| expectation.subject.name().starts_with("rpo.")) {
         found.extend(losses(scenario, records));
     }
@@ -25,7 +25,13 @@ pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurem
     found
 }
 
-fn too_late(expectation: &Expectation, records: &Records, measurement: &Measurement) -> Option<ViolationAt> {
+/// Returns the moment at which a broken upper limit of `rto` or `rto.longest` ran out. Returns `None` for any other
+/// expectation, and if the run does not show when the outage began.
+fn missed_deadline(
+    expectation: &Expectation,
+    records: &Records,
+    measurement: &Measurement,
+) -> Option<ViolationAt> {
     let limits = matches!(expectation.operator, Operator::AtMost | Operator::Below);
     let began_ms = match expectation.subject.name() {
         "rto" if limits => records.journal.faults.get(measurement.rto.fault? as usize)?.began.at.as_ms(),
@@ -41,6 +47,8 @@ fn too_late(expectation: &Expectation, records: &Records, measurement: &Measurem
     })
 }
 
+/// Returns the acknowledgements of the first and the last lost write, or of the only one. The list is empty if no write
+/// was lost, or if the loss is unknown.
 fn losses(scenario: &Scenario, records: &Records) -> Vec<ViolationAt> {
     let options = meter_options(scenario);
     let mut lost = lost_writes(records, &options).unwrap_or_default();

@@ -1,4 +1,7 @@
 //! Runs tasks on worker threads, which take them from one queue and send the results back to the calling thread.
+//!
+//! A *start* is one boot of a deployment's real programs, up to the moment at which the load begins. It is kept as a snapshot,
+//! from which the runs of several seeds continue. A start is identified by the seed with which it has booted.
 
 use super::order::StartQueue;
 use super::{Job, lines_of, replay_command};
@@ -62,8 +65,11 @@ pub fn execute(
     execute_singly(jobs, tasks, Schedule::in_order(&|_| 1), threads, interrupt, make, progress)
 }
 
-/// Works as [`execute`], but avoids repeating the start-up of real programs. The first `in_order` tasks begin in their order.
-/// After those, each thread takes the tasks that continue from the same start for as long as there are any.
+/// Works as [`execute`], but avoids booting real programs again. The first `in_order` tasks begin in their order. After
+/// those, each thread takes the tasks that continue from the same start (the snapshot of one boot) for as long as there
+/// are any.
+///
+/// All tasks begin in their order if `progress` wants its results so, or if any job has another backend than `binary`.
 ///
 /// # Errors
 /// Fails if `progress` cannot store a result.
@@ -156,7 +162,9 @@ const UNREAD_RESULTS_MAX: usize = 256;
 
 /// Decides which tasks a worker takes next.
 enum Schedule<'a> {
+    /// Each batch begins with the first task that no worker has taken.
     InOrder { next_task: Mutex<usize>, batch_size: &'a BatchSize<'a> },
+    /// Each batch is one task. The first tasks go out in their order, and later a worker stays with its start if it can.
     ByStart(Mutex<StartQueue>),
 }
 
@@ -165,7 +173,10 @@ impl<'a> Schedule<'a> {
         Schedule::InOrder { next_task: Mutex::new(0), batch_size }
     }
 
-    /// Returns the indices of the next tasks for a worker whose last batch began with the task `previous`.
+    /// Returns the indices of the next tasks for a worker whose last batch began with the task `previous`, or `None` if
+    /// all tasks have begun. By start, it also drops the snapshots of the previous start if no waiting task needs them.
+    /// With `None` it drops nothing, so the last starts stay until they have been idle for a while or the process
+    /// exits.
     fn next_batch(&self, tasks: &[Task], previous: Option<usize>) -> Option<Range<usize>> {
         const NOT_POISONED: &str = "no worker fails while it takes tasks";
         match self {
@@ -216,7 +227,8 @@ impl<'a> Pool<'a> {
         Pool { jobs, tasks, schedule, run_batch, interrupt, is_closed: AtomicBool::new(false) }
     }
 
-    /// Starts the workers, and passes their results to `progress` on the calling thread.
+    /// Starts at least one worker, and passes the results to `progress` on the calling thread. It returns when all
+    /// workers have ended. If `progress` fails or has enough, the results of the runs still in progress are discarded.
     fn execute(&self, threads: usize, progress: &mut dyn Progress) -> std::io::Result<()> {
         let (sender, results) = mpsc::sync_channel(UNREAD_RESULTS_MAX);
         std::thread::scope(|scope| {
@@ -238,7 +250,8 @@ impl<'a> Pool<'a> {
         !self.interrupt.load(Ordering::Relaxed) && !self.is_closed.load(Ordering::Relaxed)
     }
 
-    /// Executes one batch after another on a worker thread, until none is left or the campaign stops.
+    /// Executes one batch after another on a worker thread, until none is left or the campaign stops. A run that a
+    /// signal has stopped gives no result. Any other panic is passed on, after printing the command that reproduces it.
     fn work(&self, results: &mpsc::SyncSender<TaskResult>) {
         let mut previous = None;
         while self.should_continue() {

@@ -8,7 +8,8 @@ use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::meter::MeterOptions;
 use firedrill_checkers::record::{Records, SimTime};
 
-/// Computes all measurements of a run from its records.
+/// Computes all measurements of a run from its records. If the real programs did not work, the figures from their logs
+/// and the causes of their crashes are left out.
 pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     let check_linearizability = |survivors| match super::stoppable::check(scenario, records, survivors) {
         // The accounts of the bank workload can show a violation that no single key shows.

@@ -79,6 +79,8 @@ impl Harness<'_> {
         }
     }
 
+    /// Returns why an operator's command counts as without effect: it failed, got no answer, or matched nothing.
+    /// Returns `None` if it succeeded, was expected to get no answer, or has triggered a later fault.
     fn why_command_had_no_effect(&mut self, injection: usize, outcome: &Outcome) -> Option<String> {
         // A command may get no answer because one of its own steps has set off the fault that kills its server.
         if self.has_triggered_later_fault(injection) {

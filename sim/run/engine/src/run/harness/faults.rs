@@ -19,13 +19,18 @@ use std::time::Duration;
 /// The event that follows the healing of a fault.
 const HEALED: &str = "healed";
 
+/// An index into the faults of the scenario.
+pub(super) type FaultIndex = usize;
+
+/// An index into [`Harness::injections`].
+pub(super) type InjectionIndex = usize;
+
 /// One injection of a fault.
 #[derive(Clone)]
 pub(super) struct Injection {
     /// The name by which the world knows this injection.
     pub(super) id: FaultId,
-    /// The index of the fault in the scenario.
-    pub(super) fault: usize,
+    pub(super) fault: FaultIndex,
     /// The index of its record in the journal.
     pub(super) record: usize,
     pub(super) began: SimTime,
@@ -70,7 +75,7 @@ impl Injection {
 /// A fault that begins some time after an event, such as a promotion.
 #[derive(Clone)]
 pub(super) struct WaitingFault {
-    pub(super) fault: usize,
+    pub(super) fault: FaultIndex,
     pub(super) event: String,
     pub(super) delay: Duration,
 }
@@ -78,7 +83,7 @@ pub(super) struct WaitingFault {
 /// An action that an injection carries out after its beginning, such as the restart of a killed process.
 #[derive(Clone)]
 pub(super) struct DelayedAction {
-    pub(super) injection: usize,
+    pub(super) injection: InjectionIndex,
     pub(super) action: Action,
     /// Whether it was carried out before its alarm, because the fault healed early.
     is_done: bool,
@@ -116,7 +121,7 @@ impl Harness<'_> {
 
     /// A fault reacts to an event only after the preceding fault has been injected. A fault that waits for a healthy deployment
     /// also follows one whose trigger has never fired.
-    fn is_turn_of(&self, fault: usize, event: &str) -> bool {
+    fn is_turn_of(&self, fault: FaultIndex, event: &str) -> bool {
         let Some(preceding) = fault.checked_sub(1) else { return true };
         self.times_injected[preceding] > 0 || (event == WHOLE && self.triggers.has_expired(preceding))
     }
@@ -131,7 +136,7 @@ impl Harness<'_> {
         });
     }
 
-    fn are_preceding_targets_ready(&self, fault: usize) -> bool {
+    fn are_preceding_targets_ready(&self, fault: FaultIndex) -> bool {
         let Some(preceding) = self.injections.iter().rfind(|injection| injection.fault + 1 == fault) else {
             return false;
         };
@@ -154,8 +159,10 @@ impl Harness<'_> {
         self.waiting = still_waiting;
     }
 
-    /// Injects a fault of the scenario now, unless the time for faults is over.
-    pub(super) fn inject(&mut self, fault: usize, world: &mut dyn World) {
+    /// Injects a fault of the scenario now, schedules its healing and its next repetition, and releases the faults that
+    /// wait for its beginning. A fault whose target matches no node is recorded and counted too. It does nothing once
+    /// the time for faults is over.
+    pub(super) fn inject(&mut self, fault: FaultIndex, world: &mut dyn World) {
         let now = world.now();
         if self.is_too_late_for_faults(now) {
             return;
@@ -187,7 +194,7 @@ impl Harness<'_> {
     }
 
     /// Resolves the fault's targets, such as `primary`, to the nodes that they mean now, and decides the actions on them.
-    fn plan_fault(&mut self, index: usize, now: SimTime) -> Plan {
+    fn plan_fault(&mut self, index: FaultIndex, now: SimTime) -> Plan {
         let fault = &self.scenario.faults[index];
         self.view.at(now);
         self.view.set_cause(self.triggers.cause_of(index));
@@ -206,7 +213,7 @@ impl Harness<'_> {
     }
 
     /// Adds a fault that begins now to the journal and to the injections, and returns its index among the injections.
-    fn record_injection(&mut self, index: usize, plan: &Plan, now: SimTime) -> usize {
+    fn record_injection(&mut self, index: FaultIndex, plan: &Plan, now: SimTime) -> InjectionIndex {
         let fault = &self.scenario.faults[index];
         let label = plan.label.clone();
         let record =
@@ -241,7 +248,7 @@ impl Harness<'_> {
     }
 
     /// Carries out the actions and commands with which a fault begins.
-    fn apply_plan(&mut self, injection: usize, plan: &Plan, world: &mut dyn World) {
+    fn apply_plan(&mut self, injection: InjectionIndex, plan: &Plan, world: &mut dyn World) {
         let began = self.injections[injection].began;
         for action in &plan.actions {
             world.act(self.injections[injection].id, action);
@@ -257,7 +264,7 @@ impl Harness<'_> {
     }
 
     /// Sets the alarms for the delayed actions of a fault and for its healing.
-    fn schedule_rest_of_plan(&mut self, injection: usize, plan: &Plan, world: &mut dyn World) {
+    fn schedule_rest_of_plan(&mut self, injection: InjectionIndex, plan: &Plan, world: &mut dyn World) {
         let now = world.now();
         for (after, action) in &plan.later {
             self.schedule_action(injection, action.clone(), now.later_by(after.0), world);
@@ -269,7 +276,7 @@ impl Harness<'_> {
 
     pub(super) fn schedule_action(
         &mut self,
-        injection: usize,
+        injection: InjectionIndex,
         action: Action,
         at: SimTime,
         world: &mut dyn World,
@@ -278,7 +285,7 @@ impl Harness<'_> {
         self.delayed_actions.push(DelayedAction { injection, action, is_done: false });
     }
 
-    fn schedule_repetition(&self, fault: usize, world: &mut dyn World) {
+    fn schedule_repetition(&self, fault: FaultIndex, world: &mut dyn World) {
         if let (times, Some(every)) = self.scenario.faults[fault].repeats()
             && self.times_injected[fault] < times
         {
@@ -296,7 +303,7 @@ impl Harness<'_> {
     /// Performs an action that was planned when the fault was injected, unless it is obsolete or must wait for an exit.
     pub(super) fn perform_delayed_action(
         &mut self,
-        injection: usize,
+        injection: InjectionIndex,
         action: &Action,
         world: &mut dyn World,
     ) {
@@ -316,7 +323,8 @@ impl Harness<'_> {
         world.act(self.injections[injection].id, action);
     }
 
-    fn is_obsolete(&self, injection: usize, action: &Action, now: SimTime) -> bool {
+    /// Whether a delayed action must be dropped, because of what has happened to its node since the action was planned.
+    fn is_obsolete(&self, injection: InjectionIndex, action: &Action, now: SimTime) -> bool {
         let injection = &self.injections[injection];
         match *action {
             // A disk that works again brings back only a process that has exited by itself.
@@ -344,7 +352,7 @@ impl Harness<'_> {
     }
 
     /// Heals a fault before its time, and starts the processes that it has stopped.
-    pub(super) fn heal_early(&mut self, injection: usize, world: &mut dyn World) {
+    pub(super) fn heal_early(&mut self, injection: InjectionIndex, world: &mut dyn World) {
         // Without a length, the fault is not reported as cut short.
         self.injections[injection].length = None;
         self.injections[injection].restarts_at = None;
@@ -372,8 +380,10 @@ impl Harness<'_> {
         }
     }
 
-    /// Undoes a fault and records its end. It does nothing for a fault that has healed, or that never heals.
-    pub(super) fn heal(&mut self, index: usize, world: &mut dyn World) {
+    /// Undoes a fault, records its end, and releases the faults that wait for a healing. It does nothing for a fault
+    /// that has healed, or that never heals. If an action of the fault waits for a process to exit, the healing waits
+    /// too.
+    pub(super) fn heal(&mut self, index: InjectionIndex, world: &mut dyn World) {
         if self.postpone_healing_until_exit(index) {
             return;
         }

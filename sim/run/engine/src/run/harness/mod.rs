@@ -98,6 +98,7 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
     scenario.system.accept(Run { scenario, seed, detail }).expect("backends refuse the system `own`")
 }
 
+/// Builds the simulated world of a model, and drives it through the scenario.
 fn run_system<T: SystemUnderTest>(scenario: &Scenario, system: &T, seed: u64, detail: &Detail) -> Outcome {
     let layout = layout_of(scenario, system, SIMULATED);
     let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
@@ -186,6 +187,7 @@ struct Harness<'a> {
 }
 
 impl<'a> Harness<'a> {
+    /// Creates the state of a run in which nothing has happened yet. [`Self::prepare`] sets its alarms.
     fn new(scenario: &'a Scenario, setup: Setup<'a>, seed: u64) -> Self {
         Harness {
             scenario,
@@ -258,7 +260,8 @@ impl<'a> Harness<'a> {
         }
     }
 
-    /// Sets the alarms for the final reads and for the end of the run. A load that ends early calls this a second time.
+    /// Sets the alarms for the final reads and for the end of the run. A load that ends early calls this a second time,
+    /// and the earlier alarms then decide.
     fn schedule_end(&self, load_ends: SimTime, world: &mut dyn World) {
         let load = self.scenario.workload.load();
         let allowed_lag = load.until_whole.map_or(Duration::ZERO, |limits| limits.lag.0);
@@ -317,6 +320,7 @@ impl<'a> Harness<'a> {
     }
 
     /// Passes the answer to a request of the operator's client to the part of the harness that has sent the request.
+    /// The answer to a recovery check is dropped after the load has ended.
     fn on_answer(&mut self, request: RequestId, outcome: &node::Outcome, world: &mut dyn World) {
         if let Some(injection) = self.open_commands.remove(&request.0) {
             self.on_command_answer(injection, outcome);
@@ -378,7 +382,8 @@ impl<'a> Harness<'a> {
         self.schedule_faults_if_targets_ready(world);
     }
 
-    /// An alarm cannot be cancelled, so those from [`Self::prepare`] also arrive after a load that has ended early.
+    /// Carries out the step for which an alarm was set. An alarm cannot be cancelled, so those from [`Self::prepare`]
+    /// also arrive after a load that has ended early, and must then repeat nothing.
     fn on_alarm(&mut self, alarm: Alarm, world: &mut dyn World) {
         match alarm {
             Alarm::Inject(fault) => {

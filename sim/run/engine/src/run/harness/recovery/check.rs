@@ -132,7 +132,8 @@ impl Harness<'_> {
         self.check_data(problems, Abilities { reads_copies, has_new_clients: true }, world);
     }
 
-    /// Adds the problems that the roles and the history show to those of the members. If there are none, it begins the requests.
+    /// Adds the problems that the roles and the history show to those of the members. With any problem, or with a queue
+    /// as the workload, it completes the check. Otherwise it sends the first request.
     fn check_data(&mut self, mut problems: Vec<Problem>, abilities: Abilities, world: &mut dyn World) {
         let now = world.now();
         // A queue gets no requests: a read would take messages from it, and a write would add one that no client has sent.
@@ -155,7 +156,8 @@ impl Harness<'_> {
         self.send_next_request(world);
     }
 
-    /// Returns the requests of a check, with the one to send first at the end.
+    /// Returns the requests of a check, with the one to send first at the end. Each running data node is read if its
+    /// shard has a write that is older than the allowed lag. After the first fault, a new client then writes.
     fn plan_requests(&self, abilities: Abilities, now: SimTime) -> Vec<Request> {
         let mut requests = Vec::new();
         // Before the first fault, the clients of the load are new themselves.
@@ -266,6 +268,7 @@ impl Harness<'_> {
         self.send_next_request(world);
     }
 
+    /// Returns a problem if a request of the check has failed, or if a copy lacks the write that it must hold by now.
     fn problem_in_answer(&self, request: Request, outcome: &Outcome) -> Option<Problem> {
         let failure = self.reason_of_failure(outcome);
         match request {

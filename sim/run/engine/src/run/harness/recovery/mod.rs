@@ -120,7 +120,8 @@ impl Harness<'_> {
         }
     }
 
-    /// Begins a check that is due, or ends the wait of one that is overdue. The ticks stop when the load has ended.
+    /// Begins a check that is due, or ends the wait of one that is overdue. No check begins during a fault. A tick may
+    /// also end faults or the load early, and the ticks stop when the load has ended.
     pub(super) fn on_recovery_tick(&mut self, world: &mut dyn World) {
         if self.load_ended.is_none() {
             self.end_faults_after_failover(world);

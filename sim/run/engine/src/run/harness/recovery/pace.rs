@@ -34,6 +34,7 @@ impl Harness<'_> {
     }
 
     /// Postpones a fault that is due, if the deployment is still starting or has started late. Returns whether it did.
+    /// Only a fault with a fixed time in a run with `until_whole` is postponed, and only once.
     pub(in crate::run::harness) fn postpone_for_start(
         &mut self,
         fault: usize,
@@ -148,7 +149,7 @@ impl Harness<'_> {
         }
         let limits = self.recovery().limits;
         match status {
-            Status::Healthy { since } => self.end_load_if_recovered(since, world),
+            Status::Healthy { since } => self.end_load_or_heal_faults(since, world),
             Status::AwaitingApplication => {
                 self.end_load_if_overdue(limits.application.unwrap_or(limits.within).0, world);
             }
@@ -161,8 +162,9 @@ impl Harness<'_> {
         self.recovery().health.fault_free_since.unwrap_or(now)
     }
 
-    /// Ends the load after the last fault, once the deployment has stayed healthy for long enough.
-    fn end_load_if_recovered(&mut self, healthy_since: SimTime, world: &mut dyn World) {
+    /// Ends the load if the deployment has stayed healthy for long enough, and otherwise heals the faults that are
+    /// still open. It does nothing while a fault is still to be injected.
+    fn end_load_or_heal_faults(&mut self, healthy_since: SimTime, world: &mut dyn World) {
         if self.next_pending_fault().is_some() {
             return;
         }
@@ -192,7 +194,8 @@ impl Harness<'_> {
         }
     }
 
-    /// Schedules the faults that wait for the start, once the deployment is healthy or has had enough time.
+    /// Schedules the faults that wait for the start, once the deployment is healthy or they have waited for
+    /// [`START_DELAY_MAX`]. If no write has been acknowledged by then, it ends the load instead.
     fn release_faults_if_started(&mut self, world: &mut dyn World) {
         let recovery = self.recovery_mut();
         debug_assert!(recovery.start_delay.length.is_none(), "faults are held only until the delay is known");

@@ -68,6 +68,8 @@ impl Roles {
         problems
     }
 
+    /// Returns the first problem of a shard: it has no primary, several primaries, or in a sharded deployment too few
+    /// copies. Several primaries are accepted if no node has ever been a replica.
     fn problem_of_shard(
         &self,
         shard: Shard,
