@@ -34,8 +34,10 @@ pub(crate) fn add_from(path: &Path, jobs: &mut [Job]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Compares the results with their risks as of today. An old `SOURCE_DATE_EPOCH` or an old campaign must not keep a risk alive.
-pub(crate) fn judge(jobs: &[Job], campaign: &mut Campaign) {
+/// Compares each result with its accepted risk, and sets the scenario's exit code to 0 if the risk covers it. The
+/// verdict stays. The real date of today counts, because an old `SOURCE_DATE_EPOCH` or an old campaign must not keep a
+/// risk alive.
+pub(crate) fn apply_risks(jobs: &[Job], campaign: &mut Campaign) {
     let day = super::cover::real_day();
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
         if result.summary.runs == 0 {

@@ -24,8 +24,8 @@ pub(crate) fn must_be_current(jobs: &[Job]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the present digests of a scenario's files and images, and how they differ from the recorded ones. It returns `None`
-/// if they cannot be read, which the backend reports.
+/// Returns the present digests of a scenario's files and images, and how they differ from the recorded ones. Returns
+/// `None` for a system without containers, and if the files cannot be read, which the backend reports.
 pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<Change>)> {
     let containers = system.containers()?;
     let earlier = containers.stored_digests().clone();

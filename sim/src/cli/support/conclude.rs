@@ -29,7 +29,8 @@ pub(crate) struct Outputs<'a> {
     pub(crate) resume: &'a str,
 }
 
-/// Sorts the runs, gives each scenario its verdict, and applies the accepted risks. If the campaign has a folder, its `runs.jsonl` is sorted too.
+/// Sorts the runs, gives each scenario its verdict, and applies the accepted risks. With a `store`, its `runs.jsonl` is
+/// rewritten in that order too. It fails if a stored run cannot be read.
 pub(crate) fn judge_campaign(
     jobs: &[Job],
     runs: &mut Runs,
@@ -46,7 +47,7 @@ pub(crate) fn judge_campaign(
         })?;
         campaign.scenarios.push(ScenarioResult { summary, ..ScenarioResult::default() });
     }
-    super::accept::judge(jobs, &mut campaign);
+    super::accept::apply_risks(jobs, &mut campaign);
     Ok(campaign)
 }
 
@@ -165,10 +166,10 @@ fn write_reports(
         // may kill the job during the replays of real programs, which can take minutes.
         write_campaign(archive.store, &campaign.clone().reproducible())?;
     }
-    let lack_of_room = archive.keep_runs(jobs, &mut campaign.scenarios, threads)?;
+    let no_room = archive.keep_runs(jobs, &mut campaign.scenarios, threads)?;
     write_campaign(archive.store, &campaign.reproducible())?;
     archive.store.remove_others()?;
-    match lack_of_room {
+    match no_room {
         Some(error) => Err(error.into()),
         None => Ok(()),
     }

@@ -43,8 +43,8 @@ pub(crate) fn shelf(folder: &Path) -> Shelf {
     Shelf(Some(Arc::new(take)))
 }
 
-/// Returns whether the replay of a failed run has another digest than that run, and warns if it has.
-fn replay_differs(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
+/// Warns if the replay of a failed run has another digest than that run, and returns whether it has.
+fn warn_if_replay_differs(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
     let differs = RunDigest::of_failure(failure).is_some_and(|digest| digest.trace() != outcome.trace.hex());
     if differs {
         let name = &job.loaded.scenario.name;
@@ -124,7 +124,7 @@ impl RunArchive<'_> {
             // A report reads and draws what lies in `records/`, not the samples below it.
             let folder = if why == SAMPLE { "records/samples" } else { "records" };
             let name = format!("{folder}/{}-{seed}{PACKED}", file_name(&result.summary.name));
-            let Some(bytes) = self.packed_record(job, seed, why, &name, result)? else { continue };
+            let Some(bytes) = self.replay_and_pack(job, seed, why, &name, result)? else { continue };
             let mut no_room = no_room.lock().expect(NOT_POISONED);
             if no_room.is_none() {
                 *no_room = self.store.write(&name, &bytes).err();
@@ -133,9 +133,10 @@ impl RunArchive<'_> {
         Ok(())
     }
 
-    /// Returns the contents of the file `name` for one run, and adds the run to `result` if the report draws it. Returns `None`
-    /// if the run needs a replay after an interrupt, or if its replay is another run.
-    fn packed_record(
+    /// Replays one run unless it is stored, and returns the contents of its file `name`. It adds the run to `result`
+    /// unless it is a sample, and writes the logs of programs that did not work. Returns `None` if the run needs a
+    /// replay after an interrupt, or if its replay is another run.
+    fn replay_and_pack(
         &self,
         job: &Job,
         seed: Seed,
@@ -153,7 +154,7 @@ impl RunArchive<'_> {
         }
         let outcome = whole_run(job, seed.0, &Detail { notes: true, ..Detail::default() }, self.made)?;
         if let Some(failure) = result.summary.failures.iter().find(|failure| failure.seed == seed)
-            && replay_differs(job, failure, &outcome)
+            && warn_if_replay_differs(job, failure, &outcome)
         {
             return Ok(None);
         }
@@ -191,7 +192,9 @@ impl RunArchive<'_> {
         self.parts.iter().find_map(|folder| std::fs::read(folder.join(name)).ok())
     }
 
-    /// Writes a capsule for each of the first failing runs, and notes its path in the result.
+    /// Writes a capsule, the file from which a run can be replayed, for each of the first [`CAPSULES_MAX`] failing
+    /// runs, and notes its path in the result. A run that is not stored is replayed for that, and gets no capsule if
+    /// its replay differs.
     fn write_capsules(&self, job: &Job, result: &mut ScenarioResult) -> Result<(), Failure> {
         let scenario = &job.loaded.scenario;
         for failure in result.summary.failures.iter_mut().take(CAPSULES_MAX) {
@@ -205,7 +208,7 @@ impl RunArchive<'_> {
                 continue;
             }
             let outcome = whole_run(job, failure.seed.0, &Detail::default(), self.made)?;
-            if replay_differs(job, failure, &outcome) {
+            if warn_if_replay_differs(job, failure, &outcome) {
                 continue;
             }
             let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));

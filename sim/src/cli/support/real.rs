@@ -289,7 +289,9 @@ pub(crate) fn tell_changes<'a>(programs: impl Iterator<Item = &'a Programs>) {
 
 /// Fails if the processes of a run in real time could not be started, for example because a server rejected its
 /// configuration. Further seeds would only wait for the same error.
-pub(crate) fn must_have_started(line: &firedrill_reports::result::RunLine) -> Result<(), Failure> {
+pub(crate) fn must_have_started_if_real_time(
+    line: &firedrill_reports::result::RunLine,
+) -> Result<(), Failure> {
     let has_no_containers = line.backend == Backend::Docker.name() && line.sim_seconds == 0.0;
     if (has_no_containers || line.backend == Backend::Tcp.name())
         && let Some(problem) = line.measurement.problems().first()

@@ -326,7 +326,7 @@ struct Collector<'a> {
 
 impl Progress for Collector<'_> {
     fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
-        crate::cli::support::real::must_have_started(&line).map_err(std::io::Error::other)?;
+        crate::cli::support::real::must_have_started_if_real_time(&line).map_err(std::io::Error::other)?;
         (self.tell)(&line.scenario);
         let [lines_of_a, lines_of_b] = &mut self.lines;
         if task.job < self.of_a {

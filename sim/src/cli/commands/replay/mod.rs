@@ -223,7 +223,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
     let replayed = Replay::of(job, seed, &outcome);
     let line = &replayed.line;
     let measurement = replayed.line.measurement.clone();
-    crate::cli::support::real::must_have_started(line)?;
+    crate::cli::support::real::must_have_started_if_real_time(line)?;
     println!("{}  seed {seed}  trace {}  build {ENGINE}", printable(&scenario.name), outcome.trace.hex());
     measurement
         .programs

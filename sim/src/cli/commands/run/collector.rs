@@ -184,10 +184,10 @@ impl<'a> Collector<'a> {
 
 impl Progress for Collector<'_> {
     /// Stores and counts the result of one run. During a long campaign, it also prints each job's first failure, the
-    /// time left, and the result of the first pass. A failed run is no error, but real programs that did not start are,
-    /// and end the campaign.
+    /// time left, and the result of the first pass. A failed run is no error, unless its processes could not start on
+    /// the backend docker or tcp.
     fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
-        real::must_have_started(&line).map_err(std::io::Error::other)?;
+        real::must_have_started_if_real_time(&line).map_err(std::io::Error::other)?;
         self.runs.append(task.job, &line)?;
 
         self.runs_done += 1;

@@ -59,8 +59,8 @@ impl Session<'_> {
     }
 
     /// Executes the tasks on all threads, and counts in `runs_missing` those that got no result. If none is missing,
-    /// the new seeds of `--for` follow until the time is up. It fails if a result cannot be stored, or the real
-    /// programs of a run did not start.
+    /// the new seeds of `--for` follow until the time is up. It fails if a result cannot be stored, or processes cannot
+    /// start on the backend docker or tcp.
     fn run_tasks(&mut self, tasks: &[Task], interrupt: &Interrupt) -> std::io::Result<()> {
         let args = self.args;
         let made_runs = self.made_runs();
@@ -101,8 +101,8 @@ fn failure_rank(job: &Job) -> Option<usize> {
 }
 
 /// Makes one run in the cheapest way that gives the command all that it needs. For a report, the full records of real
-/// programs are stored in `made_runs`. With `--fail-fast`, a run in virtual time may instead end at its first
-/// violation.
+/// programs are stored in `made_runs`. With `--fail-fast`, a run may instead end at its first violation of
+/// linearizability.
 fn run_one(args: &Args, made_runs: &MadeRuns, job: &Job, seed: u64) -> RunLine {
     let writes_report = args.out.is_some();
     // The report draws some runs, and a run in real time cannot be replayed for that.

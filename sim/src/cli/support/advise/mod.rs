@@ -66,12 +66,13 @@ fn fits(advice: &firedrill_servers::Advice, clue: &Clue) -> bool {
     })
 }
 
-/// Returns the changes that fit the clues of these results, in the order of the clues. Scenarios that should show damage get none.
-fn fitting<'a>(results: impl Iterator<Item = (&'a Job, &'a ScenarioSummary)>) -> Vec<Candidate> {
+/// Returns each change once that fits a symptom of these results, with the scenarios that it may help. A change that
+/// names no symptom fits every failed scenario. Scenarios that should show damage get none.
+fn fitting_changes<'a>(results: impl Iterator<Item = (&'a Job, &'a ScenarioSummary)>) -> Vec<Candidate> {
     let mut all: Vec<Candidate> = Vec::new();
     for (at, (job, s)) in results
         .enumerate()
-        .filter(|(_, (job, s))| !is_control(job) && (s.cause.is_some() || !s.trouble.is_empty()))
+        .filter(|(_, (job, s))| !expects_damage(job) && (s.cause.is_some() || !s.trouble.is_empty()))
     {
         let scenario = &job.loaded.scenario;
         let of_model = changes::Change::all()
@@ -101,7 +102,8 @@ fn fitting<'a>(results: impl Iterator<Item = (&'a Job, &'a ScenarioSummary)>) ->
     all
 }
 
-fn is_control(job: &Job) -> bool {
+/// Whether the scenario passes by showing damage, such as a loss, so that no change should prevent that.
+fn expects_damage(job: &Job) -> bool {
     firedrill_reports::damage::required(&job.loaded.scenario.expect).is_some()
 }
 
@@ -112,9 +114,10 @@ fn summaries<'a>(
     jobs.iter().zip(campaign.scenarios.iter().map(|result| &result.summary))
 }
 
-/// Returns the changes that a report names as untested. Those for failed scenarios come first.
+/// Returns at most [`CANDIDATES_MAX`] changes that a report names as untested, with those for failed scenarios first.
+/// It leaves out a change that the files have already, and all but the first of several values for one setting.
 pub(crate) fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<AdvisedChange> {
-    let mut all = fitting(summaries(jobs, campaign));
+    let mut all = fitting_changes(summaries(jobs, campaign));
     all.compact_sort_by_key(|it| {
         it.scenarios.iter().all(|at| campaign.scenarios[*at].summary.cause.is_none())
     });
@@ -142,7 +145,8 @@ pub(crate) fn announce(jobs: &[Job]) {
     }
 }
 
-/// Returns `None` if the user interrupted the search.
+/// Searches for the changes that help most, which makes further runs. They use the real programs if the campaign did
+/// and its files can be changed, and otherwise a model. Returns `None` if the user interrupted the search.
 pub(crate) fn advice(
     jobs: &[Job],
     campaign: &Campaign,
@@ -153,7 +157,9 @@ pub(crate) fn advice(
     let are_all_real = jobs.iter().all(|job| job.backend == Backend::Binary);
     let files = if are_all_real { Files::of_all(jobs) } else { None };
     let can_change = |files: &Files| {
-        fitting(summaries(jobs, campaign)).iter().any(|it| matches!(files.locate(it), Located::Lines(_)))
+        fitting_changes(summaries(jobs, campaign))
+            .iter()
+            .any(|it| matches!(files.locate(it), Located::Lines(_)))
     };
     let mut advice = match files {
         Some(files) if !has_model || can_change(&files) => {

@@ -4,7 +4,7 @@
 //! scenarios and seeds, which also shows what it makes worse. The next change is sought among the failures that remain.
 
 use super::files::Files;
-use super::{Candidate, fitting, is_control, step_of};
+use super::{Candidate, expects_damage, fitting_changes, step_of};
 use crate::backends::activity;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::{self, ProgressBar};
@@ -35,7 +35,7 @@ pub(super) fn advice(
     advice.on_real_programs = true;
     let mut kept = Vec::new();
     let mut results = Vec::new();
-    for (job, result) in jobs.iter().zip(&campaign.scenarios).filter(|(job, _)| !is_control(job)) {
+    for (job, result) in jobs.iter().zip(&campaign.scenarios).filter(|(job, _)| !expects_damage(job)) {
         if Figures::of(result).inconclusive {
             advice.inconclusive.push(result.summary.name.clone());
         } else {
@@ -99,7 +99,8 @@ struct Promising {
 
 impl Search<'_> {
     fn candidates(&self) -> Vec<Candidate> {
-        let mut all = fitting(self.jobs.iter().zip(self.results.iter().map(|result| &result.summary)));
+        let mut all =
+            fitting_changes(self.jobs.iter().zip(self.results.iter().map(|result| &result.summary)));
         all.retain(|it| !self.seen.contains(&it.advice.change));
         // A scenario that passes with a loss is worth a change too, but the failed ones come first.
         all.iter_mut()

@@ -27,7 +27,7 @@ const UNRECORDED: &str = "An earlier release generated the scenarios, and did no
 const REAL_OPTIONS: &str = "Where the parts above are options in your files, the real servers got them all the same, except for \
     addresses, paths, logins and TLS.";
 
-/// Adds the sources of the scenarios, and their reservations.
+/// Adds the sources of the scenarios and their caveats, each text once.
 pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
     for folder in distinct(jobs.iter().map(folder_of)) {
         let own: Vec<&Job> = jobs.iter().filter(|job| folder_of(job) == folder).collect();
@@ -49,7 +49,9 @@ fn folder_of(job: &Job) -> String {
     folder.filter(|folder| !folder.is_empty()).unwrap_or_else(|| ".".to_owned())
 }
 
-/// Describes the scenarios of one folder.
+/// Says where the scenarios of one folder come from: they are built in, written by the user, or generated, which a
+/// readable `import.lock` shows. For generated drills it also adds their inputs, titles and targets, and notes whether
+/// the user has edited them.
 fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
     if folder.starts_with(BUILT_IN) {
         return cover.sources.push("Firedrill's built-in scenarios".to_owned());
