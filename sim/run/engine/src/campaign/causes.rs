@@ -73,8 +73,9 @@ impl Causes {
         self.worst.insert(expectation, Run::of(line));
     }
 
-    /// Explains the first broken expectation by its worst run, and adds what the other broken ones show. Without a broken
-    /// expectation, it explains the first run that did not recover. Returns `None` if no run failed.
+    /// Explains the first broken expectation by its worst run, and adds what the other broken ones show. Without a
+    /// broken expectation, it explains the first run that did not recover. Returns `None` if no run failed, or if the
+    /// first broken expectation asks for damage that did not show.
     pub fn of(self, summary: &ScenarioSummary) -> Option<Cause> {
         let mut broken =
             summary.expectations.iter().enumerate().filter(|(_, result)| result.verdict == Judgement::Broken);

@@ -49,7 +49,7 @@ impl Key {
     /// times as long.
     fn of(text: &[u8]) -> serde_json::Result<Key> {
         const SEED: &[u8] = b"\"seed\":\"";
-        let begun = text.windows(SEED.len()).take(FIRST).position(|part| part == SEED);
+        let begun = text.windows(SEED.len()).take(KEY_WITHIN_BYTES).position(|part| part == SEED);
         let rest = begun.map(|at| at + SEED.len());
         let end = rest.and_then(|at| Some(at + text[at..].iter().position(|byte| *byte == b'"')? + 1));
         let short = end.and_then(|end| serde_json::from_slice(&[&text[..end], b"}"].concat()).ok());
@@ -58,7 +58,7 @@ impl Key {
 }
 
 /// The number of bytes that are searched for the key before the whole line is parsed.
-const FIRST: usize = 1_000;
+const KEY_WITHIN_BYTES: usize = 1_000;
 
 impl Runs {
     /// Creates an empty set of results in memory.
@@ -190,7 +190,7 @@ impl Runs {
         work: impl FnOnce(&mut dyn Iterator<Item = io::Result<RunLine>>) -> T,
     ) -> T {
         let mut lines = self.of(job);
-        if lines.places.len() < MANY {
+        if lines.places.len() < PARALLEL_FROM_RUNS {
             return work(&mut lines);
         }
         // One thread deals batches of text to the parsers in turn. Their results are read in the same turn, which keeps the order.
@@ -211,7 +211,8 @@ impl Runs {
             }
             scope.spawn(move || {
                 for sender in senders.iter().cycle() {
-                    let texts: Vec<_> = std::iter::from_fn(|| lines.next_text()).take(BATCH).collect();
+                    let texts: Vec<_> =
+                        std::iter::from_fn(|| lines.next_text()).take(RUNS_PER_BATCH).collect();
                     if texts.is_empty() || sender.send(texts).is_err() {
                         return;
                     }
@@ -250,7 +251,8 @@ impl Runs {
         self.each(at, |lines| judge_each(job, lines))
     }
 
-    /// Sorts the runs into the order of the jobs and their seeds, and removes duplicates.
+    /// Sorts the index of the runs into the order in which the jobs list their seeds, and keeps one entry for a run
+    /// that is stored twice. The stored lines do not move.
     pub fn sort(&mut self, jobs: &[Job]) {
         // Most jobs list their seeds in ascending order. Only the others need a table of each seed's position.
         let positions_of = |job: &Job| -> Option<BTreeMap<u64, u64>> {
@@ -367,9 +369,9 @@ impl<'a> Text<'a> {
     }
 }
 
-/// With at least `MANY` runs, several threads parse them, in batches of `BATCH`.
-const MANY: usize = 2_000;
-const BATCH: usize = 256;
+/// With at least this many runs, several threads parse them.
+const PARALLEL_FROM_RUNS: usize = 2_000;
+const RUNS_PER_BATCH: usize = 256;
 
 impl Place {
     /// Parses the line of this run and restores its CPU time.
@@ -411,7 +413,7 @@ mod tests {
     #[test]
     fn many_runs_come_in_the_order_of_their_seeds_though_several_threads_read_them() {
         let mut runs = Runs::in_memory();
-        let count = MANY as u64 + 700;
+        let count = PARALLEL_FROM_RUNS as u64 + 700;
         for seed in (0..count).rev() {
             let line =
                 RunLine { scenario: "a \"seed\":\"".to_owned(), seed: Seed(seed), ..RunLine::default() };

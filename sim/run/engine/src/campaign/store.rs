@@ -5,7 +5,7 @@
 //! - `runs.jsonl` has one line for each run. Lines are appended as runs end, and sorted when the campaign is over.
 //! - `cover.json` holds the parts of the reports' summary that are not results, such as the date.
 //! - The reports are the files in `REPORTS`, the style sheet `report.css`, and the pages in `scenarios/` and `timelines/`.
-//! - `logs/` holds the logs of the programs in recorded runs that could not start or be simulated.
+//! - `start-logs/` holds the logs of the programs in recorded runs that could not start or be simulated.
 //! - `capsules/` and `records/` hold the failing and the worst runs. Records are JSON, compressed with gzip.
 //! - `records/samples/` holds some of the other runs, or all of them with `--keep all`.
 //! - `made/` holds runs that their seed cannot reproduce, until the campaign is over.
@@ -97,8 +97,9 @@ pub enum StoreError {
 }
 
 impl Store {
-    /// Opens the folder for a new campaign, or resumes an interrupted one, and returns the results that it already has.
-    /// `jobs` are the jobs of the plan that this machine runs.
+    /// Locks the folder, and returns it with the results of the campaign to resume. `jobs` are the jobs of the plan
+    /// that this machine runs. If there is nothing to resume, a new campaign begins without results. It writes into
+    /// `unfinished/` if the folder has earlier results, which stay until [`Self::replace_earlier`].
     ///
     /// # Errors
     /// Fails if the folder cannot be written or is in use, or if the campaign to resume is a different one.
@@ -136,7 +137,7 @@ impl Store {
         }
 
         // The plan is written last, so a folder with a plan always has a results file.
-        clear(&store.folder)?;
+        remove_campaign(&store.folder)?;
         let results = store.folder.join(RUNS);
         let runs = Runs::create(&results).map_err(|source| io_error("write", &results, source))?;
         store.write_plan(plan)?;
@@ -239,21 +240,21 @@ fn replace_campaign(folder: &Path, beside: &Path) -> Result<(), StoreError> {
         moved.map_err(|source| io_error("replace", &folder.join(name), source))
     };
     if beside.join(RUNS).exists() {
-        clear(folder)?;
+        remove_campaign(folder)?;
         take(RUNS)?;
     }
     if beside.join(MADE).exists() {
         take(MADE)?;
     }
     take(PLAN)?;
-    clear(beside)?;
+    remove_campaign(beside)?;
     // The subfolder stays if it contains other files.
     let _ = fs::remove_dir(beside);
     Ok(())
 }
 
 /// Removes a campaign's files from a folder, starting with the plan. Other files are left alone.
-fn clear(folder: &Path) -> Result<(), StoreError> {
+fn remove_campaign(folder: &Path) -> Result<(), StoreError> {
     remove(
         [PLAN, RUNS, COVER, firedrill_reports::html::STYLE_SHEET.0]
             .iter()
@@ -276,7 +277,8 @@ fn remove_runs(folder: &Path, wanted: &BTreeSet<PathBuf>) -> Result<(), StoreErr
     Ok(())
 }
 
-/// Returns the first of these folders that has runs of this plan. Fails if they hold only other campaigns.
+/// Returns the first of these folders that has this plan, or `None` if that has no results file or no folder has a
+/// plan. Fails if they hold only other campaigns.
 fn folder_to_resume<'a>(folders: &[&'a Path], plan: &Plan) -> Result<Option<&'a Path>, StoreError> {
     let mut other = None;
     for folder in folders.iter().filter(|folder| folder.join(PLAN).exists()) {

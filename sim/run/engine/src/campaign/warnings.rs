@@ -48,7 +48,8 @@ pub(super) fn of_settings(scenario: &Scenario) -> Vec<String> {
         .collect()
 }
 
-/// Warns if the probes limit the precision of recovery times to more than a hundredth of the target.
+/// Warns if the probes limit the precision of recovery times to more than a hundredth of the target. A scenario without
+/// a recovery target gets no warning, and a `probe.resolution` of [`FINEST_NEEDED_MS`] is always fine enough.
 fn coarse_probe(scenario: &Scenario) -> Option<String> {
     let target = scenario.targets.and_then(|targets| targets.rto).map(|rto| rto.0.as_secs_f64() * 1e3);
     let target = target.or_else(|| recovery_target(parsed(&scenario.expect).iter()))?;

@@ -14,8 +14,9 @@ const AFTER_SLOW_DISK: Duration = Duration::from_secs(10);
 /// SIGILL, SIGBUS, SIGFPE and SIGSEGV. A shell reports such an end of its child as the exit code 128 plus the signal.
 const FAULTS_OF_THE_CODE: [u8; 4] = [4, 7, 8, 11];
 
-/// Returns the fault that was a reason for this program to end. It must have begun earlier, and on the same node unless
-/// the program is a container.
+/// Returns the earlier fault that explains why a program has exited, or `None` for an unexplained crash. A container
+/// that exits with an error code is explained by the last fault that had an effect, on any node. Otherwise only a disk
+/// fault, damage or a command on the same node can explain it.
 pub(super) fn cause<'a>(
     crash: &Crash,
     system: &SystemConfig,
@@ -59,7 +60,8 @@ fn may_follow_from_delay(crash: &Crash, is_abort: bool) -> bool {
         || failure.map_or(!is_abort, |line| has_any(line, &["timeout", "timed out", "deadline", "too long"]))
 }
 
-/// Whether the program exited or aborted.
+/// Whether the program has exited with an error code or has aborted, without any sign of a segmentation fault or the
+/// like.
 pub(crate) fn is_deliberate(crash: &Crash) -> bool {
     let is = |exit: Exit| crash.how == exit.to_string();
     let exited = (1..=u8::MAX).any(|code| is(Exit::Code(code)))

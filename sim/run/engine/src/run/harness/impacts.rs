@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 const CERTIFICATE_EXPIRES: &str = "certificate-expires";
 
 impl Harness<'_> {
-    /// Describes the fault with this index, which begins now. Its end is not known yet.
+    /// Describes what the fault with this index takes away from now on: the nodes that it stops or isolates, the links
+    /// between data nodes that it blocks, and a service such as DNS. [`Self::impacts`] adds its end.
     pub(super) fn impact(&self, index: usize, plan: &Plan, now: SimTime) -> Impact {
         let fault = &self.scenario.faults[index];
         let mut impact = Impact::default();
@@ -60,7 +61,8 @@ impl Harness<'_> {
         Vec::from_iter(pairs)
     }
 
-    /// Returns the impacts of all faults that have taken something away, at the end of the run.
+    /// Returns the impacts of all faults that have taken something away. Each lasts until its fault has healed, or else
+    /// until `end`. That of an expired certificate lasts until the next injection, which renews it.
     pub(super) fn impacts(&self, end: SimTime) -> Vec<Impact> {
         let mut impacts = Vec::new();
         for (index, injection) in self.injections.iter().enumerate() {
