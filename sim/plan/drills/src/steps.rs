@@ -8,8 +8,8 @@ use crate::{Draft, Files, Reader, Report, Request, Server, caveats, report, sour
 use firedrill_input::{Account, Error, Ledger};
 
 /// Reads a deployment, which boots it if it runs containers, and writes or updates its folder of drills. The folder
-/// changes only after all checks have passed. The files hold no passwords, except for manifests that are kept from a
-/// pipe, but the caller must mask the report and the error.
+/// changes only after all checks have passed. The report and the error may still hold passwords, which the caller must
+/// mask.
 pub(crate) fn write_drills(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
     let earlier = if given.update { Record::read(&given.out)? } else { None };
     let remembered = if given.forget_options { None } else { earlier.as_ref() };
