@@ -29,7 +29,8 @@ pub(crate) struct Outputs<'a> {
     pub(crate) resume: &'a str,
 }
 
-/// Sorts the runs, gives each scenario its verdict, and applies the accepted risks. If the campaign has a folder, its `runs.jsonl` is sorted too.
+/// Sorts the runs, gives each scenario its verdict, and applies the accepted risks. With a `store`, its `runs.jsonl` is
+/// rewritten in that order too. It fails if a stored run cannot be read.
 pub(crate) fn judge_campaign(
     jobs: &[Job],
     runs: &mut Runs,
@@ -46,7 +47,7 @@ pub(crate) fn judge_campaign(
         })?;
         campaign.scenarios.push(ScenarioResult { summary, ..ScenarioResult::default() });
     }
-    super::accept::judge(jobs, &mut campaign);
+    super::accept::apply_risks(jobs, &mut campaign);
     Ok(campaign)
 }
 
@@ -61,7 +62,8 @@ pub(crate) fn print_runs(jobs: &[Job], runs: &mut Runs, out: &mut dyn Write) -> 
     out.flush()
 }
 
-/// Writes a campaign's reports, and then prints its results, so that nothing remains to be done after the verdict.
+/// Writes a campaign's reports if it has a folder, and then prints its results, so that nothing remains to be done
+/// after the verdict. The results are printed even if writing fails, and that error is returned afterwards.
 pub(crate) fn conclude(
     outputs: &Outputs<'_>,
     jobs: &[Job],
@@ -132,7 +134,8 @@ fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     lines
 }
 
-/// Returns the command that replays the slowest recovery, and a description of that run.
+/// Returns the command that replays the slowest recovery of all scenarios, and a description of that run. Returns
+/// `None` if no recovery was measured.
 fn slowest_recovery(jobs: &[Job], campaign: &Campaign) -> Option<(String, String)> {
     let slowest_of_each = jobs.iter().zip(&campaign.scenarios).filter_map(|(job, result)| {
         let gathered = result.summary.gathered.as_ref()?;

@@ -4,7 +4,7 @@
 //! scenarios and seeds, which also shows what it makes worse. The next change is sought among the failures that remain.
 
 use super::files::Files;
-use super::{Candidate, fitting, is_control, step_of};
+use super::{Candidate, expects_damage, fitting_changes, step_of};
 use crate::backends::activity;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::{self, ProgressBar};
@@ -35,7 +35,7 @@ pub(super) fn advice(
     advice.on_real_programs = true;
     let mut kept = Vec::new();
     let mut results = Vec::new();
-    for (job, result) in jobs.iter().zip(&campaign.scenarios).filter(|(job, _)| !is_control(job)) {
+    for (job, result) in jobs.iter().zip(&campaign.scenarios).filter(|(job, _)| !expects_damage(job)) {
         if Figures::of(result).inconclusive {
             advice.inconclusive.push(result.summary.name.clone());
         } else {
@@ -90,14 +90,17 @@ struct Search<'a> {
 struct Promising {
     candidate: Candidate,
     files: Files,
-    /// The copies must exist while their jobs run.
-    copies: (tempfile::TempDir, Vec<Job>),
+    /// The jobs that read the changed copies of the files.
+    jobs: Vec<Job>,
+    /// The folder of those copies, which is deleted when this is dropped.
+    folder: tempfile::TempDir,
     gain: f64,
 }
 
 impl Search<'_> {
     fn candidates(&self) -> Vec<Candidate> {
-        let mut all = fitting(self.jobs.iter().zip(self.results.iter().map(|result| &result.summary)));
+        let mut all =
+            fitting_changes(self.jobs.iter().zip(self.results.iter().map(|result| &result.summary)));
         all.retain(|it| !self.seen.contains(&it.advice.change));
         // A scenario that passes with a loss is worth a change too, but the failed ones come first.
         all.iter_mut()
@@ -118,10 +121,10 @@ impl Search<'_> {
         let mut promising: Vec<Promising> =
             self.candidates().into_iter().filter_map(|candidate| self.try_out(candidate)).collect();
         promising.compact_sort_by(|a, b| b.gain.total_cmp(&a.gain));
-        for Promising { candidate, files, copies, .. } in promising {
+        for Promising { candidate, files, jobs, folder: _kept_for_the_runs, .. } in promising {
             let change = &candidate.advice.change;
             progress::say(&format!("advice: running all scenarios with this change: {}", printable(change)));
-            let Some(results) = self.run(&copies.1) else { return false };
+            let Some(results) = self.run(&jobs) else { return false };
             let before = figures(&self.results);
             let after = figures(&results);
             if is_worth_it(&before, &after) {
@@ -145,27 +148,17 @@ impl Search<'_> {
         self.seen.len() > tried && !self.interrupt.load(Ordering::Relaxed)
     }
 
+    /// Runs a change with one seed of at most [`TRIED_ON_MAX`] scenarios, and returns it if it helps there. A change
+    /// that cannot run or does not help is recorded as rejected. One that has no lines in the files, or is interrupted,
+    /// returns `None` without a record.
     fn try_out(&mut self, candidate: Candidate) -> Option<Promising> {
         let Located::Lines(changes) = self.files.locate(&candidate) else { return None };
         progress::say(&format!("advice: trying this change: {}", printable(&candidate.advice.change)));
         let files = self.files.with(&changes);
-        let copies = match files.jobs(&self.jobs) {
+        let (folder, jobs) = match files.jobs(&self.jobs) {
             Ok(copies) => copies,
             Err(why) => {
-                let change = &candidate.advice.change;
-                let first = why.lines().next().unwrap_or_default();
-                let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
-                let logs = Sentence::folder_of_logs(&why)
-                    .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
-                let logs = logs.unwrap_or_default();
-                // The reader may still make a change that could not be measured.
-                let rollout = step_of(&candidate.advice, Vec::new()).rollout_in_words();
-                let rollout = rollout.map(|text| format!(" {text}")).unwrap_or_default();
-                self.advice
-                    .rejected
-                    .push(format!("Could not be measured: {change} With it, {first}.{logs}{rollout}"));
-                self.seen.push(change.clone());
-                self.unmeasured += 1;
+                self.reject_as_unmeasured(&candidate, &why);
                 return None;
             }
         };
@@ -174,7 +167,7 @@ impl Search<'_> {
             let summary = &self.results[*at].summary;
             let seed =
                 summary.cause.as_ref().map(|cause| cause.seed.0).or(self.jobs[*at].seeds.first().copied());
-            Job { seeds: Vec::from_iter(seed), ..copies.1[*at].clone() }
+            Job { seeds: Vec::from_iter(seed), ..jobs[*at].clone() }
         };
         let after = figures(&self.run(&Vec::from_iter(chosen.iter().map(worst_run)))?);
         let before: Vec<Figures> = chosen.iter().map(|at| Figures::of(&self.results[*at])).collect();
@@ -184,7 +177,25 @@ impl Search<'_> {
             return None;
         }
         let gain = (harm(&before) - harm(&after)) * candidate.scenarios.len() as f64 / chosen.len() as f64;
-        Some(Promising { candidate, files, copies, gain })
+        Some(Promising { candidate, files, jobs, folder, gain })
+    }
+
+    /// Records that no scenario can run with a change. The advice quotes the first sentence of the error `why`.
+    fn reject_as_unmeasured(&mut self, candidate: &Candidate, why: &str) {
+        let change = &candidate.advice.change;
+        let first = why.lines().next().unwrap_or_default();
+        let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
+        let logs = Sentence::folder_of_logs(why)
+            .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
+        let logs = logs.unwrap_or_default();
+        // The reader may still make a change that could not be measured.
+        let rollout = step_of(&candidate.advice, Vec::new()).rollout_in_words();
+        let rollout = rollout.map(|text| format!(" {text}")).unwrap_or_default();
+        self.advice
+            .rejected
+            .push(format!("Could not be measured: {change} With it, {first}.{logs}{rollout}"));
+        self.seen.push(change.clone());
+        self.unmeasured += 1;
     }
 
     fn reject(&mut self, candidate: &Candidate, why: &str) {
