@@ -63,12 +63,12 @@ pub struct Judging<'a> {
     /// The number of runs added so far.
     runs: usize,
     /// The number of runs that count and have a value for the metric.
-    found: usize,
+    measured_runs: usize,
     /// The number of runs that count but have no value for the metric.
-    absent: usize,
-    worst: Option<(usize, Sample)>,
-    /// The worst verdict on a single run, and the number of runs that break the expectation by themselves.
-    of_each: Option<(Verdict, usize)>,
+    unmeasured_runs: usize,
+    worst: Option<WorstRun>,
+    /// The verdicts on the single runs. It is `None` unless the expectation applies to each run and a run was measured.
+    per_run: Option<PerRunVerdicts>,
     /// The values of all runs. They are kept only if the expectation aggregates them.
     samples: Samples,
     /// For a share of runs, `met` counts the runs in which the comparison is true, and `undecided` those in
@@ -77,15 +77,55 @@ pub struct Judging<'a> {
     undecided: usize,
     /// The matching count of the probes, if the expectation forbids every occurrence of an anomaly.
     probes: Option<ProbeCount>,
-    /// The number of runs in which only the probes show the anomaly, and the largest count in such a run.
-    only_probes: (usize, u64),
+    only_in_probes: OnlyInProbes,
     /// Whether the workload shows the anomaly in any run.
     in_workload: bool,
 }
 
+/// The run that speaks most against the expectation.
+#[derive(Clone, Copy, Debug)]
+struct WorstRun {
+    /// The position among all runs that were added, including the skipped ones.
+    index: usize,
+    sample: Sample,
+}
+
+/// The result of comparing each run with the bound by itself.
+#[derive(Clone, Copy, Debug)]
+struct PerRunVerdicts {
+    worst: Verdict,
+    broken_runs: usize,
+}
+
+/// The runs in which the probes show a forbidden anomaly and the workload does not.
+#[derive(Clone, Copy, Debug, Default)]
+struct OnlyInProbes {
+    runs: usize,
+    /// The most anomalies that the probes had in one of these runs.
+    largest_count: u64,
+}
+
+/// The value of all runs together.
+#[derive(Clone, Copy)]
+struct Aggregate {
+    sample: Sample,
+    /// The number of runs, if they are too few for the percentile and `sample` is their maximum instead.
+    maximum_of: Option<usize>,
+}
+
+/// A verdict, with the reasons for which a missed bound is only inconclusive.
+#[derive(Clone, Copy)]
+struct Decision {
+    verdict: Verdict,
+    /// The number of runs that would decide, if a further run could still meet the expectation.
+    runs_needed: Option<usize>,
+    /// Whether a median misses its bound so narrowly that other seeds may meet it.
+    may_be_chance: bool,
+}
+
 /// The value given to a run in which only the probes show a forbidden anomaly. It is the smallest count that
 /// breaks the expectation.
-const SOME: Sample = Sample { value: 1.0, censored: false };
+const PROBE_PLACEHOLDER: Sample = Sample { value: 1.0, censored: false };
 
 /// A median that misses its bound by more than this share of the bound is broken, however few the runs are.
 const NEAR_MISS: f64 = 0.1;
@@ -96,127 +136,162 @@ impl<'a> Judging<'a> {
         Judging {
             expectation,
             runs: 0,
-            found: 0,
-            absent: 0,
+            measured_runs: 0,
+            unmeasured_runs: 0,
             worst: None,
-            of_each: None,
+            per_run: None,
             samples: Samples::default(),
             met: 0,
             undecided: 0,
-            probes: expectation.of_probes(),
-            only_probes: (0, 0),
+            probes: expectation.probe_counterpart(),
+            only_in_probes: OnlyInProbes::default(),
             in_workload: false,
         }
     }
 
-    /// Adds one run and returns whether it is the worst so far.
+    /// Adds one run and returns whether it is the worst so far. A run without a value for the metric is only counted.
     ///
-    /// A run in which a fault had no effect is skipped unless the expectation concerns safety, because a
-    /// safety violation counts whatever caused it.
+    /// A run in which a fault had no effect is skipped unless the expectation concerns safety, because a safety
+    /// violation counts whatever caused it.
     pub fn add(&mut self, run: &Measurement) -> bool {
         let index = self.runs;
         self.runs += 1;
         if run.inert() && self.expectation.class() != ExitClass::Safety {
             return false;
         }
-        let Some(sample) = self.read(run) else {
-            self.absent += 1;
+        let Some(sample) = self.read_and_count_anomalies(run) else {
+            self.unmeasured_runs += 1;
             return false;
         };
-        self.found += 1;
+        self.measured_runs += 1;
         if self.expectation.share().is_some() {
             let verdict = self.expectation.compare(sample);
             self.met += usize::from(verdict == Verdict::Ok);
             self.undecided += usize::from(verdict == Verdict::Inconclusive);
         } else if self.expectation.aggregation == Aggregation::EachRun {
             let verdict = self.expectation.compare(sample);
-            let (worst, broken) = self.of_each.unwrap_or((verdict, 0));
-            self.of_each = Some((worst.max(verdict), broken + usize::from(verdict == Verdict::Broken)));
+            let per_run = self.per_run.get_or_insert(PerRunVerdicts { worst: verdict, broken_runs: 0 });
+            per_run.worst = per_run.worst.max(verdict);
+            per_run.broken_runs += usize::from(verdict == Verdict::Broken);
         } else {
             self.samples.push(sample);
         }
-        let away = |sample| self.expectation.away(sample);
+        let badness = |sample| self.expectation.badness(sample);
         // If several runs are equally bad, the first one is kept.
-        let is_worst = self.worst.is_none_or(|(_, worst)| match self.expectation.share() {
-            Some(Share { at_least: false, .. }) => away(sample) < away(worst),
-            _ => away(sample) > away(worst),
+        let is_worst = self.worst.is_none_or(|worst| match self.expectation.share() {
+            Some(Share { at_least: false, .. }) => badness(sample) < badness(worst.sample),
+            _ => badness(sample) > badness(worst.sample),
         });
         if is_worst {
-            self.worst = Some((index, sample));
+            self.worst = Some(WorstRun { index, sample });
         }
         is_worst
     }
 
-    /// Returns the metric's value in a run, or [`SOME`] if only the probes show the forbidden anomaly.
-    fn read(&mut self, run: &Measurement) -> Option<Sample> {
+    /// Returns the metric's value in a run, or [`PROBE_PLACEHOLDER`] if only the probes show the forbidden anomaly. It
+    /// also records whether the workload or only the probes showed it.
+    fn read_and_count_anomalies(&mut self, run: &Measurement) -> Option<Sample> {
         let sample = self.expectation.subject.read(run);
         let in_workload = sample.is_some_and(|sample| sample.value > 0.0);
         self.in_workload |= in_workload;
         match self.probes.map(|probes| (probes.count)(run)) {
             Some(count @ 1..) if !in_workload => {
-                self.only_probes = (self.only_probes.0 + 1, self.only_probes.1.max(count));
-                Some(SOME)
+                self.only_in_probes.runs += 1;
+                self.only_in_probes.largest_count = self.only_in_probes.largest_count.max(count);
+                Some(PROBE_PLACEHOLDER)
             }
             _ => sample,
         }
     }
 
-    /// Returns the verdict over all runs added so far.
+    /// Returns the verdict over all runs added so far. It is inconclusive if no run that counts has measured the
+    /// metric.
     pub fn judged(&self) -> Judged {
         let expectation = self.expectation;
         let Some(worst) = self.worst else {
-            let text = format!("{}: not measured in any of {}", expectation.text, plural(self.absent, "run"));
-            return Judged {
-                verdict: Verdict::Inconclusive,
-                measured: None,
-                censored: false,
-                class: None,
-                worst_run: None,
-                runs_needed: None,
-                text,
-            };
+            let text = format!(
+                "{}: not measured in any of {}",
+                expectation.text,
+                plural(self.unmeasured_runs, "run")
+            );
+            return Judged { text, ..Judged::default() };
         };
         if let Some(share) = expectation.share() {
-            return self.judged_by_share(share, worst.0);
+            return self.judged_by_share(share, worst.index);
         }
-        let (mut sample, maximum_of) = self.aggregate(worst.1);
-        let mut verdict = self.of_each.map_or_else(|| expectation.compare(sample), |(verdict, _)| verdict);
-        if verdict == Verdict::Ok && self.absent > 0 && expectation.absent() == WhenMissing::Inconclusive {
-            verdict = Verdict::Inconclusive;
+        let aggregate = self.aggregate(worst.sample);
+        let decision = self.decide(aggregate);
+        Judged {
+            verdict: decision.verdict,
+            measured: Some(self.reported_value(aggregate.sample)),
+            censored: aggregate.sample.censored,
+            class: (decision.verdict == Verdict::Broken).then(|| expectation.class()),
+            worst_run: Some(worst.index),
+            runs_needed: decision.runs_needed,
+            text: self.describe(aggregate, decision),
         }
-        let needed = expectation.runs_to_decide(sample, maximum_of.is_some());
-        let runs_needed = needed.filter(|needed| verdict == Verdict::Broken && self.found < *needed);
-        let may_be_chance = verdict == Verdict::Broken && self.is_near_miss_of_median(sample);
-        if runs_needed.is_some() || may_be_chance {
-            verdict = Verdict::Inconclusive;
+    }
+
+    /// Compares the runs with the bound. A met bound is inconclusive if a run lacks a metric that every run must have.
+    /// A missed bound is inconclusive if further runs could still meet it, or if a median misses it only narrowly.
+    fn decide(&self, aggregate: Aggregate) -> Decision {
+        let expectation = self.expectation;
+        let compared = match self.per_run {
+            Some(per_run) => per_run.worst,
+            None => expectation.compare(aggregate.sample),
+        };
+        let is_missed = compared == Verdict::Broken;
+        let lacks_runs = compared == Verdict::Ok
+            && self.unmeasured_runs > 0
+            && expectation.when_missing() == WhenMissing::Inconclusive;
+        let runs_needed = expectation
+            .runs_to_decide(aggregate.sample, aggregate.maximum_of.is_some())
+            .filter(|needed| is_missed && self.measured_runs < *needed);
+        let may_be_chance = is_missed && self.is_near_miss_of_median(aggregate.sample);
+        let is_open = lacks_runs || runs_needed.is_some() || may_be_chance;
+        Decision {
+            verdict: if is_open { Verdict::Inconclusive } else { compared },
+            runs_needed,
+            may_be_chance,
         }
-        let mut text = self.words(sample, maximum_of);
-        if let (Some(probes), (runs @ 1.., most)) = (self.probes, self.only_probes) {
-            let runs = format!("{runs} of {}", plural(self.found, "run"));
-            let seen = format!("in {runs} only the probes had {}, up to {most} in a run", probes.what);
-            if self.in_workload {
-                text.push_str(&format!("; {seen}"));
-            } else {
-                text = format!("{}: {seen}", expectation.text);
-                // Only the probes saw the anomaly, so their count is reported as the measured value.
-                sample.value = if sample.value > 0.0 { most as f64 } else { 0.0 };
-            }
+    }
+
+    /// Returns the value that reports show. If the workload never had the anomaly and the probes did, a positive
+    /// aggregate consists of placeholders, so the probes' largest count replaces it.
+    fn reported_value(&self, aggregate: Sample) -> f64 {
+        if self.in_workload || self.only_in_probes.runs == 0 {
+            aggregate.value
+        } else if aggregate.value > 0.0 {
+            self.only_in_probes.largest_count as f64
+        } else {
+            0.0
         }
-        if let Some(needed) = runs_needed {
+    }
+
+    /// Returns one line with the expectation, the measured value, the anomalies that only the probes had, and the reason
+    /// why a missed bound is inconclusive.
+    fn describe(&self, aggregate: Aggregate, decision: Decision) -> String {
+        let mut text = match self.describe_probes() {
+            None => self.describe_value(aggregate),
+            Some(probes) if self.in_workload => format!("{}; {probes}", self.describe_value(aggregate)),
+            Some(probes) => format!("{}: {probes}", self.expectation.text),
+        };
+        if let Some(needed) = decision.runs_needed {
             text.push_str(&format!("; too few to rule it out, {needed} runs decide"));
         }
-        if may_be_chance {
+        if decision.may_be_chance {
             text.push_str("; so small a miss may be chance, so run more seeds");
         }
-        Judged {
-            verdict,
-            measured: Some(sample.value),
-            censored: sample.censored,
-            class: (verdict == Verdict::Broken).then(|| expectation.class()),
-            worst_run: Some(worst.0),
-            runs_needed,
-            text,
-        }
+        text
+    }
+
+    /// Describes the runs in which only the probes had the anomaly, or returns `None` if there are none.
+    fn describe_probes(&self) -> Option<String> {
+        let what = self.probes?.what;
+        let OnlyInProbes { runs, largest_count } = self.only_in_probes;
+        let all = plural(self.measured_runs, "run");
+        (runs > 0)
+            .then(|| format!("in {runs} of {all} only the probes had {what}, up to {largest_count} in a run"))
     }
 
     /// Returns whether a median misses its bound so narrowly that the true median may still meet it. The median of a few runs
@@ -236,11 +311,14 @@ impl<'a> Judging<'a> {
         best.is_none_or(|best| self.expectation.compare(best) != Verdict::Broken)
     }
 
+    /// Judges an expectation on the share of runs in which its comparison is true. A run without a value counts as
+    /// unknown if every run must have the metric, and is left out otherwise.
     fn judged_by_share(&self, share: Share, worst_run: usize) -> Judged {
         let expectation = self.expectation;
-        let absent = if expectation.absent() == WhenMissing::Inconclusive { self.absent } else { 0 };
+        let absent =
+            if expectation.when_missing() == WhenMissing::Inconclusive { self.unmeasured_runs } else { 0 };
         let unknown = self.undecided + absent;
-        let runs = self.found + absent;
+        let runs = self.measured_runs + absent;
         let verdict = share.verdict(self.met, unknown, runs);
         let mut text = format!("{}: true in {} of {}", expectation.text, self.met, plural(runs, "run"));
         if unknown > 0 {
@@ -260,11 +338,10 @@ impl<'a> Judging<'a> {
         }
     }
 
-    /// Returns the value to compare with the bound. If there are too few runs for the percentile, the value
-    /// is their maximum, and the number of runs is returned with it.
-    fn aggregate(&self, worst: Sample) -> (Sample, Option<usize>) {
+    /// Returns the value to compare with the bound. For an expectation on each run, that is the value of the worst run.
+    fn aggregate(&self, worst: Sample) -> Aggregate {
         if self.expectation.aggregation == Aggregation::EachRun {
-            return (worst, None);
+            return Aggregate { sample: worst, maximum_of: None };
         }
         let distribution = self.samples.distribution();
         let sample = match self.expectation.aggregation {
@@ -279,13 +356,17 @@ impl<'a> Judging<'a> {
             Aggregation::Percentile(per_mille) => {
                 let quantile = distribution.quantile(per_mille);
                 let sample = quantile.map(|q| Sample { value: q.value, censored: q.censored });
-                return (sample.unwrap_or(worst), quantile.and_then(|quantile| quantile.maximum_of));
+                let maximum_of = quantile.and_then(|quantile| quantile.maximum_of);
+                return Aggregate { sample: sample.unwrap_or(worst), maximum_of };
             }
         };
-        (sample.unwrap_or(worst), None)
+        Aggregate { sample: sample.unwrap_or(worst), maximum_of: None }
     }
 
-    fn words(&self, sample: Sample, maximum_of: Option<usize>) -> String {
+    /// Returns the expectation, its value and how that was aggregated, as in `rto.max <= 5s: 7.50 s, the largest of 20
+    /// runs`. Runs without a value are counted at the end.
+    fn describe_value(&self, aggregate: Aggregate) -> String {
+        let Aggregate { sample, maximum_of } = aggregate;
         let (unit, plain) = match &self.expectation.subject {
             Subject::Known(metric) => (metric.0.unit, metric.0.plain),
             Subject::Extra(_) => (Unit::Count, DefaultAggregation::EachRun),
@@ -296,11 +377,11 @@ impl<'a> Judging<'a> {
             }
             _ => figure(sample, unit),
         };
-        let runs = plural(self.found, "run");
+        let runs = plural(self.measured_runs, "run");
         let measured = match self.expectation.aggregation {
-            Aggregation::EachRun | Aggregation::Share(_) => self.words_of_each(&figure, unit),
+            Aggregation::EachRun | Aggregation::Share(_) => self.describe_per_run(&figure, unit),
             Aggregation::Min | Aggregation::Max | Aggregation::Mean | Aggregation::Percentile(_)
-                if self.found == 1 =>
+                if self.measured_runs == 1 =>
             {
                 format!("{figure} in 1 run")
             }
@@ -314,7 +395,7 @@ impl<'a> Judging<'a> {
                 None => format!("{figure}, {} of {runs}", percentile_name(per_mille)),
             },
         };
-        let absent = match self.absent {
+        let absent = match self.unmeasured_runs {
             0 => String::new(),
             absent => format!(", not measured in {}", plural(absent, "run")),
         };
@@ -322,10 +403,10 @@ impl<'a> Judging<'a> {
     }
 
     /// Describes how many runs do not meet the expectation, and the worst value.
-    fn words_of_each(&self, worst: &str, unit: Unit) -> String {
-        let runs = plural(self.found, "run");
+    fn describe_per_run(&self, worst: &str, unit: Unit) -> String {
+        let runs = plural(self.measured_runs, "run");
         let worst = if unit == Unit::Flag { String::new() } else { format!(", worst value {worst}") };
-        match self.of_each.map_or(0, |(_, broken)| broken) {
+        match self.per_run.map_or(0, |per_run| per_run.broken_runs) {
             0 => format!("not broken in {runs}{worst}"),
             broken => format!("not met in {broken} of {runs}{worst}"),
         }
@@ -352,7 +433,7 @@ impl Expectation {
         match self.aggregation {
             Aggregation::Max if at_least || (equal && sample.value < self.bound) => Some(runs_to_see(1)),
             Aggregation::Min if at_most || (equal && sample.value > self.bound) => Some(runs_to_see(1)),
-            Aggregation::Sum if at_least => Some(runs_to_see(self.times())),
+            Aggregation::Sum if at_least => Some(runs_to_see(self.occurrences_needed())),
             // With too few runs, the maximum is usually below the true percentile.
             Aggregation::Percentile(per_mille) if at_least && is_maximum => Some(samples_needed(per_mille)),
             _ => None,
@@ -360,7 +441,7 @@ impl Expectation {
     }
 
     /// Returns the number of runs that must show the event for a sum to reach its lower bound.
-    fn times(&self) -> usize {
+    fn occurrences_needed(&self) -> usize {
         let counts_runs =
             matches!(&self.subject, Subject::Known(metric) if metric.0.plain == DefaultAggregation::Sum);
         let more = usize::from(self.operator == Operator::Above);
@@ -378,7 +459,7 @@ impl Expectation {
         let alone = match self.aggregation {
             Aggregation::EachRun => true,
             // Values are never negative, so a sum is at least as large as its largest term.
-            Aggregation::Max | Aggregation::Sum => upper && self.exceeds(run),
+            Aggregation::Max | Aggregation::Sum => upper && self.reaches_bound(run),
             Aggregation::Min => lower,
             Aggregation::Mean | Aggregation::Percentile(_) | Aggregation::Share(_) => false,
         };
@@ -386,18 +467,18 @@ impl Expectation {
     }
 
     /// Returns whether the run reaches or exceeds the bound, so that no other run can make up for it.
-    fn exceeds(&self, run: &Measurement) -> bool {
+    fn reaches_bound(&self, run: &Measurement) -> bool {
         self.subject.read(run).is_some_and(|sample| sample.value >= self.bound)
-            || self.of_probes().is_some_and(|probes| (probes.count)(run) > 0)
+            || self.probe_counterpart().is_some_and(|probes| (probes.count)(run) > 0)
     }
 
     /// Returns the probes' count that matches the metric, if the probes can break this expectation.
-    fn of_probes(&self) -> Option<ProbeCount> {
+    fn probe_counterpart(&self) -> Option<ProbeCount> {
         if self.forbids_any() { counterpart(&self.subject) } else { None }
     }
 
     /// Returns a key that orders samples from best to worst for this expectation.
-    fn away(&self, sample: Sample) -> (bool, f64) {
+    fn badness(&self, sample: Sample) -> (bool, f64) {
         match self.operator {
             Operator::AtMost | Operator::Below => (sample.censored, sample.value),
             Operator::AtLeast | Operator::Above => (!sample.censored, -sample.value),
@@ -431,7 +512,7 @@ impl Expectation {
         if holds { Verdict::Ok } else { Verdict::Broken }
     }
 
-    fn absent(&self) -> WhenMissing {
+    fn when_missing(&self) -> WhenMissing {
         match &self.subject {
             Subject::Known(metric) => metric.0.absent,
             Subject::Extra(_) => WhenMissing::LeftOut,
