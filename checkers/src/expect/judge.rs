@@ -8,7 +8,10 @@ use crate::samples::Samples;
 use crate::stats::{Sample, runs_to_see, samples_needed};
 use serde::{Deserialize, Serialize};
 
-/// The outcome of evaluating an expectation.
+/// The outcome of evaluating one expectation, over one run or over all runs of a scenario.
+///
+/// Reports call this type `Judgement`, because their own `Verdict` combines all expectations of a scenario and decides
+/// the exit code. [`crate::linear::Verdict`] says only whether one key of one history is linearizable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {

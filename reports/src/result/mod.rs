@@ -118,7 +118,10 @@ pub struct RunExpectation {
 
 // ------------------------------------------------------------------------------------------------------- verdicts
 
-/// Verdict of a scenario or a campaign; each has its documented exit code.
+/// The overall result of a scenario or a campaign. Each has its documented exit code.
+///
+/// It combines all runs and expectations, and names the kind of failure. A [`Judgement`] is the verdict on one
+/// expectation, and [`firedrill_checkers::linear::Verdict`] says only whether one key of one history is linearizable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {

@@ -188,7 +188,10 @@ pub struct Evidence {
     pub window: Vec<Described>,
 }
 
-/// The verdict on one key.
+/// Whether the operations on one key of one history are linearizable.
+///
+/// This is a finding about the history, and no pass or failure. [`crate::expect::Verdict`] says whether an expectation
+/// is met, and a scenario may expect a violation. The `Verdict` of the reports combines all expectations of a scenario.
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
 pub enum Verdict {
