@@ -7,6 +7,8 @@ use crate::analysis::damage;
 use crate::result::{Judgement, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, applied_twice, capitalised, count, ms, plural};
 
+/// Answers "What was lost?" with the loss that spans the longest time, followed by sentences on lost writes, duplicates
+/// and split-brain. If no run could measure the loss, the answer is unsure whatever else failed.
 pub(super) fn answer(account: &Account<'_>) -> Answer {
     let scenarios = Vec::from_iter(account.summaries());
     let runs: u64 = scenarios.iter().map(|s| s.runs).sum();
@@ -42,20 +44,16 @@ pub(super) fn answer(account: &Account<'_>) -> Answer {
     lines.extend(account.split_brain());
     lines.extend(extent_of_split_brain(&scenarios, runs));
 
-    let mood = if !is_known {
-        Mood::Unsure
-    } else if scenarios.iter().any(|s| s.verdict == Verdict::Safety || loses_too_much(s)) {
-        Mood::Bad
-    } else if with_loss == 0 {
-        Mood::Good
-    } else {
+    let mood = if is_known { mood_of_measured_loss(&scenarios) } else { Mood::Unsure };
+    if mood == Mood::Plain {
         lines.push("All of it within what the scenarios allow.".to_owned());
-        Mood::Plain
-    };
+    }
     Answer { question: "What was lost?", short, lines, mood }
 }
 
-/// Returns the scenario with the largest loss, followed by those that lost more writes or those of a longer time.
+/// Returns up to three scenarios: the account's largest loss, which goes by time and leaves restores out, then the
+/// scenario with the most lost writes, and then the one whose lost writes span the longest time. Each of the last two
+/// is listed only if it exceeds the earlier ones in its measure.
 fn worst_losses<'a>(account: &Account<'a>, scenarios: &[&'a ScenarioSummary]) -> Vec<&'a ScenarioSummary> {
     let losses = || scenarios.iter().copied().filter(|s| s.rpo.runs_with_loss > 0);
     let writes = |s: &ScenarioSummary| (s.rpo.writes_max, s.rpo.probe_writes_max);
@@ -74,9 +72,23 @@ fn worst_losses<'a>(account: &Account<'a>, scenarios: &[&'a ScenarioSummary]) ->
     worst
 }
 
-/// Whether more was lost than an expectation allows.
-fn loses_too_much(s: &ScenarioSummary) -> bool {
-    s.expectations.iter().any(|e| e.verdict != Judgement::Ok && e.expect.trim_start().starts_with("rpo"))
+/// Returns `Bad` if safety or an expectation on `rpo` is broken, and else `Unsure` if such an expectation is inconclusive.
+/// Otherwise the mood is `Plain` if writes were lost, and `Good` if none were.
+fn mood_of_measured_loss(scenarios: &[&ScenarioSummary]) -> Mood {
+    if scenarios.iter().any(|s| s.verdict == Verdict::Safety || has_rpo_expectation(s, Judgement::Broken)) {
+        Mood::Bad
+    } else if scenarios.iter().any(|s| has_rpo_expectation(s, Judgement::Inconclusive)) {
+        Mood::Unsure
+    } else if scenarios.iter().any(|s| s.rpo.runs_with_loss > 0) {
+        Mood::Plain
+    } else {
+        Mood::Good
+    }
+}
+
+/// Returns whether the scenario has an expectation on an `rpo` metric with this verdict.
+fn has_rpo_expectation(s: &ScenarioSummary, verdict: Judgement) -> bool {
+    s.expectations.iter().any(|e| e.verdict == verdict && e.expect.trim_start().starts_with("rpo"))
 }
 
 /// The account names only the worst split-brain. These sentences count all runs, and name the machines that shared an address.
@@ -93,6 +105,8 @@ fn extent_of_split_brain(scenarios: &[&ScenarioSummary], runs: u64) -> Vec<Strin
     lines
 }
 
+/// Returns a sentence on how many runs had two writable primaries, for how long at most, and with what harm. Returns
+/// `None` if no run had two.
 fn runs_with_two_primaries(scenarios: &[&ScenarioSummary], runs: u64) -> Option<String> {
     let all =
         || scenarios.iter().map(|s| &s.split_brain).filter(|it| damage::runs_with_two_primaries(it) > 0);

@@ -165,6 +165,27 @@ fn a_loss_within_what_a_scenario_allows_is_plain_and_one_beyond_it_is_red() {
     };
     assert_eq!(lost(Judgement::Ok), (Mood::Plain, true));
     assert_eq!(lost(Judgement::Broken), (Mood::Bad, false));
+    assert_eq!(lost(Judgement::Inconclusive), (Mood::Unsure, false));
+}
+
+#[test]
+fn an_inconclusive_expectation_without_a_lost_write_is_unsure_and_not_red() {
+    let expecting = |verdict| ScenarioSummary {
+        runs: 2,
+        rpo: RpoSummary { writes_max: Some(0), ..RpoSummary::default() },
+        expectations: vec![ExpectationResult {
+            expect: "rpo.writes_max == 0".to_owned(),
+            verdict,
+            ..ExpectationResult::default()
+        }],
+        ..ScenarioSummary::default()
+    };
+    let answer = loss::answer(&Account::of(&campaign_of([expecting(Judgement::Inconclusive)])));
+    assert_eq!(answer.short, "No acknowledged write");
+    assert_eq!(answer.mood, Mood::Unsure);
+
+    let both = campaign_of([expecting(Judgement::Inconclusive), expecting(Judgement::Broken)]);
+    assert_eq!(loss::answer(&Account::of(&both)).mood, Mood::Bad, "a broken expectation outweighs it");
 }
 
 #[test]
