@@ -155,6 +155,9 @@ fn return_of(check: &Check, period: &Range<SimTime>) -> Return {
     end_of_outage(&Vec::from_iter(check.attempts.iter().map(of_attempt)), period)
 }
 
+/// Measures when the application's check passed again after the fault that begins `period`, and how long after that had
+/// become possible. `database` has the probes of the database, if there are any. The delay is `None` if the database
+/// never returned, and `doubt` says why the check may not show the true recovery.
 fn of_period(
     records: &Records,
     (check, needs_database): (&Check, bool),

@@ -35,6 +35,8 @@ impl Consequences {
         all
     }
 
+    /// Adds the time from each stop of a server to its next start. A server that exited by itself and never restarted
+    /// counts until the end of the run, but one that was killed and never restarted adds nothing.
     fn add_restarts(&mut self, records: &Records) {
         let mut down = BTreeMap::new();
         for event in records.journal.life.iter().filter(|event| is_server(records, event.node)) {
@@ -86,6 +88,9 @@ pub(crate) fn unfolding(run: &Run, latest: usize, at: SimTime) -> Option<usize> 
     run.records.journal.faults[..=latest].iter().rposition(|fault| is_unfolding(run, fault, at))
 }
 
+/// Returns whether the fault is active at `at`, or a chain of consequences leads from its heal to `at` without a pause
+/// longer than `horizon`. The deletion of a server's pod and the planned stop of a target continue the chain after any
+/// pause.
 fn is_unfolding(run: &Run, fault: &FaultRecord, at: SimTime) -> bool {
     let is_near = |last: SimTime, next: SimTime| next.0 <= last.0.saturating_add(run.options.horizon.0);
     let mut last = fault.healed.map_or(run.records.end, |healed| healed.at);

@@ -83,6 +83,7 @@ fn renewals(records: &Records) -> Option<f64> {
     (seconds > 0.0).then(|| later as f64 / seconds)
 }
 
+/// Counts one operation as successful, failed or of unknown outcome, and counts its error if it has one.
 fn count(load: &mut Load, operation: &Operation) {
     load.operations += 1;
     match (&operation.outcome, operation.completed) {

@@ -145,25 +145,27 @@ pub(crate) fn survivors(records: &Records) -> Vec<Option<NodeIndex>> {
     Run::new(records, &MeterOptions::default()).finals.survivors()
 }
 
-/// Measures one run, and also returns its [`survivors`].
+/// Measures one run, and also returns its [`survivors`]. Linearizability, session guarantees, the size of the data and
+/// the evidence are left empty for [`crate::judge::measure`].
 pub(crate) fn measure_with_survivors(
     records: &Records,
     options: &MeterOptions,
 ) -> (Measurement, Vec<Option<NodeIndex>>) {
     let run = Run::new(records, options);
-    // The probes of a long run take much memory, so this frees its own before the others are collected.
+    // This step copies the probes, which take much memory in a long run. It comes first, so that its copy is freed before the next.
     let outages = rule::outage::measure(&run);
     let probes = rto::Probes::collect(&run);
     let windows = windows::all(&run, &probes);
-    let (mut rto, headline) = rto::measure(&run, &probes, &windows);
+    // The age of lost writes and the reason for a missing failover refer to the same fault as the recovery time.
+    let (mut rto, reference_fault) = rto::measure(&run, &probes, &windows);
     rto.longest = outages.longest;
     rto.client = rule::client::longest_outage(&run);
     let (load, cost) = load::measure(&run);
-    let (under_way, given_up) = unfinished::find(&run, &rto);
-    let rpo = rpo::measure(&run, &headline);
+    let unfinished::UnfinishedWork { under_way, given_up } = unfinished::find(&run, &rto);
+    let rpo = rpo::measure(&run, &reference_fault);
     let clients = clients::measure(&run, &probes, &rpo);
-    let missing = full_recovery::missing_data_node(records).map(|name| format!("{name} is not running"));
-    let disagreement = run.finals.disagreement(&run).or(missing.clone());
+    let stopped_node = full_recovery::missing_data_node(records).map(|name| format!("{name} is not running"));
+    let disagreement = run.finals.disagreement(&run).or(stopped_node.clone());
     let measured = Measurement {
         missing_evidence: Vec::new(),
         limits_of_evidence: Vec::new(),
@@ -173,12 +175,13 @@ pub(crate) fn measure_with_survivors(
         restore: restore::measure(&run),
         runbooks_succeed: restore::runbooks_succeed(records),
         rpo,
+        // This marks the stored format: the counts of writes and reads leave the probes out, which older results did not.
         probes_apart: true,
         programs: records.programs.as_ref().map(crate::record::programs::Programs::measured),
         split_brain: split_brain::measure(&run),
         clients_reported: clients::reported(&run, &probes, &clients),
         clients,
-        failover: quality::measure(&run, &windows, &headline),
+        failover: quality::measure(&run, &windows, &reference_fault),
         reads: reads::measure(&run),
         load,
         cost,
@@ -189,7 +192,7 @@ pub(crate) fn measure_with_survivors(
         converged: run
             .finals
             .converged(&run)
-            .map(|same| same && missing.is_none() && probes.serving_at_end()),
+            .map(|same| same && stopped_node.is_none() && probes.serving_at_end()),
         whole: full_recovery::measure(&run, disagreement.as_ref()),
         disagreement,
         stuck: probes.stuck(run.last_heal()),
@@ -218,6 +221,8 @@ fn assert_unknown_loss_is_no_figure(rpo: &Rpo) {
 /// How long requests must keep failing before the system counts as not working.
 pub(crate) const IN_VAIN: SimTime = SimTime(5_000_000);
 
+/// Returns whether no request of a client ever succeeded, although one was sent at least [`IN_VAIN`] before the first
+/// fault or, without faults, before the end.
 fn never_served(run: &Run) -> bool {
     // Final reads do not count, because the harness sends them directly to the nodes and bypasses all
     // routing.

@@ -42,6 +42,9 @@ fn of_shard(records: &Records, writes: &[(&Operation, bool)]) -> (Option<SimTime
     (kept().filter_map(|it| acknowledged(it)).max(), writes.iter().filter(is_hole).count() as u64)
 }
 
+/// Measures the first restore of a run, or returns `None` if there is none. Its time runs until the first write that is
+/// acknowledged after the runbook. The age of the restored data is that of the worst shard, and stays unknown without a
+/// final state.
 pub(super) fn measure(run: &Run) -> Option<Restore> {
     let records = run.records;
     let (runbook, cycle) = records.runbooks.iter().find_map(|it| Some((it, it.cycle?)))?;

@@ -10,24 +10,31 @@ use crate::record::{Mark, Unfinished};
 /// progress.
 const RECENT_US: u64 = 60_000_000;
 
+/// Descriptions of the work that a run did not finish.
+#[derive(Default)]
+pub(crate) struct UnfinishedWork {
+    pub under_way: Vec<String>,
+    pub given_up: Vec<String>,
+}
+
 /// Returns the work in progress and the abandoned work. If several nodes report the same work, it is listed
 /// once.
-pub(crate) fn find(run: &Run, rto: &Rto) -> (Vec<String>, Vec<String>) {
+pub(crate) fn find(run: &Run, rto: &Rto) -> UnfinishedWork {
     let nodes = &run.records.topology.nodes;
     let left: &[Unfinished] = run.records.truth.as_ref().map_or(&[], |truth| &truth.unfinished);
-    let mut said: Vec<&str> = Vec::new();
-    let mut out = (Vec::new(), Vec::new());
+    let mut listed: Vec<&str> = Vec::new();
+    let mut work = UnfinishedWork::default();
     for Unfinished { node, what, given_up } in left {
-        if !said.contains(&what.as_str()) {
-            said.push(what);
+        if !listed.contains(&what.as_str()) {
+            listed.push(what);
             let text = format!("{}: {what}", nodes[usize::from(node.0)].name);
-            if *given_up { out.1.push(text) } else { out.0.push(text) }
+            if *given_up { work.given_up.push(text) } else { work.under_way.push(text) }
         }
     }
     if rto.first.is_some_and(|first| first.censored) {
-        out.0.extend(run.timeline.shards.iter().filter_map(|line| failover(run, line)));
+        work.under_way.extend(run.timeline.shards.iter().filter_map(|line| failover(run, line)));
     }
-    out
+    work
 }
 
 /// Describes a failover of the shard that began but was neither aborted nor completed.

@@ -26,7 +26,8 @@ use crate::meter::{consequences, ms};
 use crate::record::{Action, Fact, Failure, NodeClass, NodeIndex, Operation, Outcome, Purpose, SimTime};
 use std::collections::BTreeMap;
 
-/// Measures what clients noticed.
+/// Measures the figures that this module's documentation lists. `no_answer` and `unprovoked` are 0 without an outage,
+/// and `None` if no write probe was sent from outside a partition.
 pub(crate) fn measure(run: &Run, probes: &Probes, rpo: &Rpo) -> Clients {
     let mut clients = Clients {
         lost_later_ms: rpo.writes.map(|_| rpo.span_ms.unwrap_or(0.0)),
@@ -43,16 +44,16 @@ pub(crate) fn measure(run: &Run, probes: &Probes, rpo: &Rpo) -> Clients {
         let nothing = Span { ms: 0.0, censored: false };
         clients.no_answer.get_or_insert(nothing);
         clients.unprovoked.get_or_insert(nothing);
-        silences(run, shard, &asked).iter().for_each(|silence| add(&mut clients, silence));
+        no_answer_periods(run, shard, &asked).iter().for_each(|period| keep_longest(&mut clients, period));
     }
     for wait in all_waited::find(run) {
-        let silence = NoAnswerPeriod::of(run, &wait);
-        let span = silence.span();
+        let period = NoAnswerPeriod::of(run, &wait);
+        let span = period.span();
         if clients.all_waited.is_none_or(|longest| span.ms > longest.span.ms) {
             clients.all_waited = Some(AllWaited { span, clients: wait.clients, cut_off: wait.cut_off });
         }
         if clients.no_answer.is_some() {
-            add(&mut clients, &silence);
+            keep_longest(&mut clients, &period);
         }
     }
     clients
@@ -84,17 +85,18 @@ pub(crate) fn reported(run: &Run, probes: &Probes, clients: &Clients) -> Option<
     let asked =
         |shard: &Vec<Probe>| shard.iter().filter(|probe| !probe.cut_side).copied().collect::<Vec<_>>();
     let all = probes.writes.iter().map(asked).enumerate().filter(|(_, asked)| !asked.is_empty());
-    let all = all.flat_map(|(shard, asked)| silences(run, shard, &asked));
+    let all = all.flat_map(|(shard, asked)| no_answer_periods(run, shard, &asked));
     let longest = all.max_by(|a, b| a.span().ms.total_cmp(&b.span().ms))?;
     // Ignore errors from shortly before the end of the outage, because every failover causes those.
     let lasting = (WORTH_A_REASON_MS * 1_000.0) as u64;
     let until = SimTime(longest.until.0.saturating_sub(lasting));
-    first_said(run, lasting_failure(run, &longest), until).or_else(|| first_said(run, longest.from, until))
+    first_client_note(run, lasting_failure(run, &longest), until)
+        .or_else(|| first_client_note(run, longest.from, until))
 }
 
 /// Returns the first note of a client in the interval. Notes of probes are preferred, because the outage is
 /// measured by probes. A client of the workload may have hit an error that was over before any probe saw it.
-fn first_said(run: &Run, from: SimTime, until: SimTime) -> Option<String> {
+fn first_client_note(run: &Run, from: SimTime, until: SimTime) -> Option<String> {
     let said = run.records.observations.iter().filter_map(|seen| match &seen.fact {
         Fact::Note(text) if (from..=until).contains(&seen.instant.at) => {
             let class = run.records.topology.nodes[seen.node.0 as usize].class;
@@ -106,11 +108,9 @@ fn first_said(run: &Run, from: SimTime, until: SimTime) -> Option<String> {
 }
 
 /// Returns the start of the longest series of write probes that failed with the same error.
-fn lasting_failure(run: &Run, silence: &NoAnswerPeriod) -> SimTime {
+fn lasting_failure(run: &Run, period: &NoAnswerPeriod) -> SimTime {
     let is_probe = |op: &&Operation| {
-        op.purpose == Purpose::Probe
-            && op.is_write()
-            && (silence.from..=silence.until).contains(&op.invoked.at)
+        op.purpose == Purpose::Probe && op.is_write() && (period.from..=period.until).contains(&op.invoked.at)
     };
     let failed = run.records.history.operations.iter().filter(is_probe).filter_map(|op| match op.outcome {
         Outcome::Fail(failure) | Outcome::Info(failure) => Some((op.invoked.at, failure)),
@@ -118,16 +118,16 @@ fn lasting_failure(run: &Run, silence: &NoAnswerPeriod) -> SimTime {
     });
     let failed: Vec<_> = failed.collect();
     let longest = failed.chunk_by(|a, b| a.1 == b.1).rev().max_by_key(|row| row.len());
-    longest.map_or(silence.from, |row| row[0].0)
+    longest.map_or(period.from, |row| row[0].0)
 }
 
-fn add(clients: &mut Clients, silence: &NoAnswerPeriod) {
-    clients.no_answer = longer(clients.no_answer, silence.span());
-    if !silence.provoked {
-        if clients.unprovoked.is_none_or(|longest| silence.span().ms > longest.ms) {
-            clients.unprovoked_from_ms = Some(silence.from.as_ms());
+fn keep_longest(clients: &mut Clients, period: &NoAnswerPeriod) {
+    clients.no_answer = longer(clients.no_answer, period.span());
+    if !period.provoked {
+        if clients.unprovoked.is_none_or(|longest| period.span().ms > longest.ms) {
+            clients.unprovoked_from_ms = Some(period.from.as_ms());
         }
-        clients.unprovoked = longer(clients.unprovoked, silence.span());
+        clients.unprovoked = longer(clients.unprovoked, period.span());
     }
 }
 
@@ -159,7 +159,9 @@ fn longer(known: Option<Span>, new: Span) -> Option<Span> {
     Some(known.map_or(new, |known| known.longer(new)))
 }
 
-fn silences(run: &Run, shard: usize, asked: &[Probe]) -> Vec<NoAnswerPeriod> {
+/// Returns the periods in which none of a shard's probes was acknowledged in time, from the first acknowledged probe
+/// on. A period is provoked if a fault explains it or began while its first probe was in flight.
+fn no_answer_periods(run: &Run, shard: usize, asked: &[Probe]) -> Vec<NoAnswerPeriod> {
     // If no probe ever succeeded, the outage covers the whole run.
     let start = asked.iter().position(|probe| probe.acked).unwrap_or(0);
     // Attribute the outage to a fault by acknowledgements alone, because a write that is lost later was still
@@ -198,7 +200,7 @@ fn longest_call(run: &Run) -> Option<Span> {
 /// The scope in which an answer ends a wait: the client, the shard, and whether the operation is a write.
 type WaitScope = (NodeIndex, usize, bool);
 
-/// A series of consecutive unanswered attempts for the same `Errand`.
+/// A series of consecutive unanswered attempts for the same [`WaitScope`].
 #[derive(Clone, Copy)]
 struct Waiting {
     since: SimTime,
@@ -212,6 +214,9 @@ impl Waiting {
     }
 }
 
+/// Returns the longest time for which a client of the workload got no answer in one [`WaitScope`], over consecutive
+/// attempts. Time before the first answer of the run, or before the end of the client's partition, does not count. A
+/// wait that was never answered is a lower bound, and a run without a workload gives `None`.
 fn longest_wait(run: &Run) -> Option<Span> {
     let operations = || run.records.history.operations.iter().filter(|op| op.purpose == Purpose::Workload);
     let first = operations().filter(|op| op.outcome.is_ok()).filter_map(|op| op.completed).min();
@@ -219,11 +224,11 @@ fn longest_wait(run: &Run) -> Option<Span> {
     let mut waiting: BTreeMap<WaitScope, Waiting> = BTreeMap::new();
     let mut longest = operations().next().map(|_| 0);
     for operation in operations() {
-        let errand = || (operation.client, run.shard_of(operation), operation.is_write());
+        let scope = || (operation.client, run.shard_of(operation), operation.is_write());
         let ended = operation.completed.map_or(run.records.end, |completed| completed.at);
         let served_from = start.max(cut_until(run, operation.client, ended));
         let asked = operation.invoked.at.max(served_from);
-        let before = if waiting.is_empty() { None } else { waiting.remove(&errand()) };
+        let before = if waiting.is_empty() { None } else { waiting.remove(&scope()) };
         let before = before.filter(|before| before.since >= served_from);
         if ended <= asked {
             continue;
@@ -242,7 +247,7 @@ fn longest_wait(run: &Run) -> Option<Span> {
         };
         if !answered {
             let since = before.map_or(asked, |before| before.since);
-            waiting.insert(errand(), Waiting { since, until: ended });
+            waiting.insert(scope(), Waiting { since, until: ended });
         }
         longest = longest.max(Some(waited));
     }

@@ -39,7 +39,10 @@ pub(crate) fn of_outage(timeline: &Timeline, shard: usize, fault_at: SimTime, go
         return split;
     }
     let only_redirect = Phases { redirect: split.phases.redirect, ..Phases::default() };
-    Split { phases: elsewhere(timeline, shard, fault_at, good, &split).unwrap_or(only_redirect), ..split }
+    Split {
+        phases: phases_of_other_shard(timeline, shard, fault_at, good, &split).unwrap_or(only_redirect),
+        ..split
+    }
 }
 
 fn last_promotion(line: &ShardLine, after: SimTime, until: SimTime) -> Option<&Promotion> {
@@ -48,7 +51,7 @@ fn last_promotion(line: &ShardLine, after: SimTime, until: SimTime) -> Option<&P
 
 /// Returns the phases of the last failover in another shard. This applies only if this shard's primary kept
 /// running, was not cut off, and merely rejected writes until that failover.
-fn elsewhere(
+fn phases_of_other_shard(
     timeline: &Timeline,
     shard: usize,
     fault_at: SimTime,
@@ -64,7 +67,8 @@ fn elsewhere(
     Some(split(line, fault_at, good.completed, Some(promotion.node)).phases)
 }
 
-/// Splits the time from `fault_at` to `good_at`, when `primary` gave the first good answer.
+/// Splits the time from `fault_at` to `good_at`, when `primary` gave the first good answer. Without `primary`, the node
+/// that was promoted last is assumed. No phase is known unless that node became writable in this time.
 fn split(line: &ShardLine, fault_at: SimTime, good_at: SimTime, primary: Option<NodeIndex>) -> Split {
     let marks = Marks { line, after: fault_at };
     let Some(primary) = primary.or_else(|| marks.last_promoted(good_at)) else { return Split::default() };

@@ -61,9 +61,11 @@ pub(crate) struct Probes {
     traffic: Vec<u64>,
 }
 
-/// The fault and the outage behind the reported recovery time. Other measurements refer to the same fault.
+/// The fault from which the reported recovery time is measured, and its outage. Other measurements refer to the same
+/// fault.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Headline {
+pub(crate) struct ReferenceFault {
+    /// When the fault with the worst outage began. Without an outage this is the first fault, and without faults `None`.
     pub fault_at: Option<SimTime>,
     /// When the surviving primary became writable.
     pub writable_at: Option<SimTime>,
@@ -104,6 +106,8 @@ impl Outage {
 }
 
 impl Probes {
+    /// Classifies the probes of a run and sorts them by shard. With [`Basis::Workload`], the operations of the workload
+    /// take the place of the probes.
     pub fn collect(run: &Run) -> Self {
         let purpose = match run.options.basis {
             Basis::Probes => Purpose::Probe,
@@ -127,7 +131,7 @@ impl Probes {
             probes.traffic[shard] +=
                 u64::from(operation.is_write() && operation.purpose == Purpose::Workload);
             if operation.purpose == purpose {
-                let probe = judge(run, index, operation);
+                let probe = classify(run, index, operation);
                 let side = if operation.is_write() { &mut probes.writes } else { &mut probes.reads };
                 side[shard].push(probe);
             }
@@ -175,7 +179,9 @@ impl Probes {
     }
 }
 
-fn judge(run: &Run, index: usize, operation: &Operation) -> Probe {
+/// Classifies the operation at `index` of the history as a probe. An operation without a result counts as completed at
+/// its deadline, or at the end of the run if that is earlier. A write whose fate is unknown counts as not lost.
+fn classify(run: &Run, index: usize, operation: &Operation) -> Probe {
     let deadline = SimTime(operation.invoked.at.0 + run.options.deadline.0);
     let done = operation.completed.map(|completed| completed.at);
     let took_effect =
@@ -200,34 +206,37 @@ fn judge(run: &Run, index: usize, operation: &Operation) -> Probe {
     probe
 }
 
-/// Measures the recovery, and returns the fault from which it is measured.
-pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, Headline) {
+/// Measures the worst recovery over all shards and faults, and returns the fault from which it is measured.
+///
+/// A run without faults gets only a write gap. If no client outside a partition tried to write after the first fault,
+/// the recovery is marked as not observable.
+pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, ReferenceFault) {
     let Some(first_fault) = run.fault_times().next() else {
         // Even without a fault, routine work such as a rolling restart shows up as a write gap.
         let write_gap = write_gap(run, probes, SimTime(0));
         let resolution_ms = resolution(run, probes, None);
         let mut rto = Rto { write_gap, resolution_ms, ..Rto::default() };
         rto.outage = rto.outage_in_gap().is_some_and(|out| out.ms > 0.0);
-        return (rto, Headline::default());
+        return (rto, ReferenceFault::default());
     };
     let seen_from = |side: fn(&Probe) -> bool| {
         probes.writes.iter().flatten().any(|probe| probe.invoked >= first_fault && side(probe))
     };
     let mut rto = Rto {
-        read: worst_of(run, &probes.reads, |probe| !probe.cut_side).figure,
+        read: worst_recovery(run, &probes.reads, |probe| !probe.cut_side).figure,
         cut_side: cut_side(run, probes),
         fault: Some(0),
         ..Rto::default()
     };
-    let mut headline = Headline { fault_at: Some(first_fault), ..Headline::default() };
+    let mut reference_fault = ReferenceFault { fault_at: Some(first_fault), ..ReferenceFault::default() };
     if !seen_from(|probe| !probe.cut_side) {
         let idle = !seen_from(|_| true);
         let why =
             if idle { "no write was tried after the fault" } else { "every client was on the cut side" };
         rto.not_observable = Some(why.to_owned());
-        return (rto, headline);
+        return (rto, reference_fault);
     }
-    let found = worst_of(run, &probes.writes, |probe| !probe.cut_side);
+    let found = worst_recovery(run, &probes.writes, |probe| !probe.cut_side);
     rto.redundancy = redundancy::measure(run, found.outage.map_or(first_fault, |outage| outage.fault_at));
     rto.first = found.figure;
     rto.stable = windows.stable(run).map(|stable| no_shorter_than(stable, rto.first));
@@ -244,15 +253,15 @@ pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, He
         rto.overlapping_faults = began_inside.count() as u32;
         rto.after_heal = after_heal(run, &outage, end);
         rto.stabilise = outage.ended_by.map(|good| stabilise(&outage, good.completed, windows));
-        headline.fault_at = Some(outage.fault_at);
-        headline.outage = Some(outage);
+        reference_fault.fault_at = Some(outage.fault_at);
+        reference_fault.outage = Some(outage);
         if let Some(good) = outage.ended_by {
             let split = phases::of_outage(&run.timeline, outage.shard, outage.fault_at, &good);
             rto.phases = split.phases;
-            headline.writable_at = split.writable_at;
+            reference_fault.writable_at = split.writable_at;
         }
     }
-    (rto, headline)
+    (rto, reference_fault)
 }
 
 /// Returns the time from the heal of the fault to the end of the outage, or `None` if service returned before
@@ -284,19 +293,22 @@ fn no_shorter_than(stable: Span, first: Option<Span>) -> Span {
 }
 
 /// The outages of all shards, and the worst of them.
-struct Found {
+struct WorstRecovery {
     figure: Option<Span>,
     outage: Option<Outage>,
     /// The worst recovery time of each probed shard. It is 0 for a shard without an outage.
     by_shard: Vec<Option<Span>>,
 }
 
-fn worst_of(run: &Run, shards: &[Vec<Probe>], counts: fn(&Probe) -> bool) -> Found {
+/// Finds the worst outage among the probes that `counts` accepts. An outage that never ended is worse than any other,
+/// and the first of equal ones wins. The figure is 0 without an outage, and `None` if no such probe was sent after the
+/// first fault.
+fn worst_recovery(run: &Run, shards: &[Vec<Probe>], counts: fn(&Probe) -> bool) -> WorstRecovery {
     let faults: Vec<SimTime> = run.fault_times().collect();
-    let mut found = Found { figure: None, outage: None, by_shard: Vec::new() };
+    let mut found = WorstRecovery { figure: None, outage: None, by_shard: Vec::new() };
     for (shard, probes) in shards.iter().enumerate() {
-        let probes = judged(run, probes, counts);
-        let outages = outages(run, &faults, shard, &probes);
+        let probes = counted_probes(run, probes, counts);
+        let outages = outage_per_fault(run, &faults, shard, &probes);
         let observed = faults.first().is_some_and(|first| probes.iter().any(|probe| probe.invoked >= *first));
         let worst = outages.into_iter().reduce(|a, b| if b.badness() > a.badness() { b } else { a });
         let nothing = Span { ms: 0.0, censored: false };
@@ -310,8 +322,9 @@ fn worst_of(run: &Run, shards: &[Vec<Probe>], counts: fn(&Probe) -> bool) -> Fou
     found
 }
 
-/// The outage that counts for each fault. It is the first one, unless a later one [replaces] it.
-fn outages(run: &Run, faults: &[SimTime], shard: usize, probes: &[Probe]) -> Vec<Outage> {
+/// Returns at most one outage of the shard for each fault: the first one, unless a later one [replaces] it.
+/// Interruptions that no fault explains are left out.
+fn outage_per_fault(run: &Run, faults: &[SimTime], shard: usize, probes: &[Probe]) -> Vec<Outage> {
     let mut found: Vec<(Outage, Interruption)> = Vec::new();
     let Some(first_fault) = faults.first() else { return Vec::new() };
     let seen_until = probes.iter().map(|probe| probe.completed).max().unwrap_or_default();
@@ -353,8 +366,12 @@ fn is_caused_by(run: &Run, shard: usize, fault: usize, wait: &Interruption) -> b
 
 /// Returns the probes that `counts` accepts, with background errors marked as good. The probes are copied
 /// only if that changes something, because a day-long run has millions of them.
-pub(crate) fn judged<'p>(run: &Run, probes: &'p [Probe], counts: fn(&Probe) -> bool) -> Cow<'p, [Probe]> {
-    if probes.iter().all(counts) && background(run, probes) == 0 {
+pub(crate) fn counted_probes<'p>(
+    run: &Run,
+    probes: &'p [Probe],
+    counts: fn(&Probe) -> bool,
+) -> Cow<'p, [Probe]> {
+    if probes.iter().all(counts) && longest_calm_failure_series(run, probes) == 0 {
         return Cow::Borrowed(probes);
     }
     let mut counted: Vec<Probe> = probes.iter().filter(|probe| counts(probe)).copied().collect();
@@ -365,7 +382,7 @@ pub(crate) fn judged<'p>(run: &Run, probes: &'p [Probe], counts: fn(&Probe) -> b
 /// Marks background errors as good. A series of bad probes after the first fault is background if it is no
 /// longer than the longest series in the calm window.
 fn excuse_background(run: &Run, probes: &mut [Probe]) {
-    let background = background(run, probes);
+    let background = longest_calm_failure_series(run, probes);
     if background == 0 {
         return;
     }
@@ -380,7 +397,7 @@ fn excuse_background(run: &Run, probes: &mut [Probe]) {
 
 /// Returns the length of the longest series of unacknowledged probes in the calm window. Probes before the
 /// first acknowledged one are ignored.
-fn background(run: &Run, probes: &[Probe]) -> usize {
+fn longest_calm_failure_series(run: &Run, probes: &[Probe]) -> usize {
     let Some(fault) = run.fault_times().next() else { return 0 };
     let from = SimTime(fault.0.saturating_sub(run.options.calm.0));
     let answered = probes.iter().skip_while(|probe| !probe.acked);
@@ -402,7 +419,7 @@ fn cut_side(run: &Run, probes: &Probes) -> Option<Span> {
         .iter()
         .map(|shard| shard.iter().filter(|probe| is_cut(probe)).copied().collect())
         .collect();
-    worst_of(run, &theirs, |_| true).figure
+    worst_recovery(run, &theirs, |_| true).figure
 }
 
 /// Returns the longest time between two consecutive good writes, of which the second completed after `fault`.
@@ -411,6 +428,9 @@ fn write_gap(run: &Run, probes: &Probes, fault: SimTime) -> Option<Span> {
     gaps.reduce(Span::longer)
 }
 
+/// Returns the longest time between two good writes of one shard, of which the second completed at or after `fault`. If
+/// the shard is not served at the end, the time since its last good write counts too, as a lower bound. Clients that
+/// were cut off are ignored.
 fn shard_gap(run: &Run, probes: &[Probe], fault: SimTime) -> Option<Span> {
     let counted = || probes.iter().filter(|probe| !probe.cut_side);
     let mut good: Vec<SimTime> = counted().filter(|probe| probe.good).map(|probe| probe.completed).collect();

@@ -8,7 +8,7 @@
 //! A window is attributed to the latest fault that was active or still unfolding when it began (see
 //! `consequences`).
 
-use super::rto::{Probe, Probes, judged};
+use super::rto::{Probe, Probes, counted_probes};
 use crate::measure::Span;
 use crate::meter::index::Run;
 use crate::meter::{consequences, ms};
@@ -53,11 +53,11 @@ pub(crate) fn all(run: &Run, probes: &Probes) -> Windows {
     let Some(first_fault) = run.fault_times().next() else { return Windows::default() };
     let mut list = Vec::new();
     for (shard, probes) in probes.writes.iter().enumerate() {
-        let probes = judged(run, probes, |probe| !probe.cut_side);
+        let probes = counted_probes(run, probes, |probe| !probe.cut_side);
         let calm = calm_share(run, probes.iter(), first_fault);
         let bins = bins(&probes, first_fault, run.options.bin);
         let blame = |bin: &Bin| bin.first_bad.and_then(|first| attribute(run, shard, &probes, first));
-        list.extend(merge(run, shard, first_fault, &bins, calm, &blame));
+        list.extend(merge_bad_bins(run, shard, first_fault, &bins, calm, &blame));
     }
     Windows { list }
 }
@@ -77,6 +77,8 @@ struct Bin {
     first_bad: Option<usize>,
 }
 
+/// Returns the share of acknowledged probes in the calm window before `fault`. Probes before the first acknowledged one
+/// are ignored.
 fn calm_share<'p>(run: &Run, probes: impl Iterator<Item = &'p Probe>, fault: SimTime) -> Share {
     let from = SimTime(fault.0.saturating_sub(run.options.calm.0));
     let mut calm = Share::default();
@@ -90,6 +92,7 @@ fn calm_share<'p>(run: &Run, probes: impl Iterator<Item = &'p Probe>, fault: Sim
     if calm.all == 0 { Share { good: 1, all: 1 } } else { calm }
 }
 
+/// Sorts the probes sent from `origin` on into bins of the given width. Bins without probes are left out.
 fn bins(probes: &[Probe], origin: SimTime, width: SimTime) -> Vec<Bin> {
     let mut bins: Vec<Bin> = Vec::new();
     for (at, probe) in probes.iter().enumerate().filter(|(_, probe)| probe.invoked >= origin) {
@@ -107,7 +110,9 @@ fn bins(probes: &[Probe], origin: SimTime, width: SimTime) -> Vec<Bin> {
     bins
 }
 
-fn merge(
+/// Joins the bad bins into windows. A bin is bad if its share of good probes is below theta times the `calm` share.
+/// `blame` names the fault of a window from its first bin, and a window that includes the last bin is open.
+fn merge_bad_bins(
     run: &Run,
     shard: usize,
     origin: SimTime,

@@ -78,6 +78,8 @@ pub(crate) struct Authority {
 }
 
 impl Finals {
+    /// Collects the final reads and chooses the authoritative node of each shard. Also returns whether each operation
+    /// survived, by its index in the history.
     pub fn new(records: &Records, shards: usize, timeline: &Timeline) -> (Finals, Vec<Survival>) {
         let keys = records.history.keys.len();
         let mut finals = Finals {
@@ -261,6 +263,9 @@ impl Finals {
         alone.then_some(place..place + 1)
     }
 
+    /// Decides for each append to the list `key` whether it survived, and records its position and any duplicate.
+    /// `read` is the index of the authoritative final read. An append that it lacks has vanished only if the read came
+    /// late enough to show it, and without a read no fate changes.
     fn list_fates(&mut self, records: &Records, key: usize, read: Option<u32>, fates: &mut [Survival]) {
         let spine = &records.history.keys[key].spine;
         let (shared, tail): (usize, &[Value]) = match read.map(|read| returned(records, read)) {

@@ -11,7 +11,7 @@
 
 use super::final_state::{Survival, WriteRef};
 use crate::measure::{LossCauses, Rpo, RpoChoice};
-use crate::meter::availability::rto::Headline;
+use crate::meter::availability::rto::ReferenceFault;
 use crate::meter::failover::timeline::{Promotion, ShardLine};
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::{ms, rule};
@@ -25,8 +25,10 @@ struct Lost<'a> {
     acknowledged: SimTime,
 }
 
-/// Measures the loss.
-pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
+/// Measures the acknowledged writes that are missing at the end, separately for the workload and the probes. If the
+/// final state of any shard is unknown, the counts of lost writes stay `None` and `unknown_because` gives the reason.
+/// The times of the loss include the probes and are relative to `reference_fault`.
+pub(crate) fn measure(run: &Run, reference_fault: &ReferenceFault) -> Rpo {
     let operations = &run.records.history.operations;
     let (probe_duplicates, duplicates): (Vec<u32>, Vec<u32>) =
         run.finals.duplicates.iter().partition(|index| is_probe(&operations[**index as usize]));
@@ -53,7 +55,7 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
     rpo.longest = Some(rule::loss::measure(run, &Vec::from_iter(lost.iter().map(|lost| lost.operation))));
     for lost in &lost {
         let causes = if is_probe(lost.operation) { &mut rpo.probe_causes } else { &mut rpo.causes };
-        *cause(run, lost, causes) += 1;
+        *counter_of_cause(run, lost, causes) += 1;
     }
     assert_eq!(Some(total(rpo.causes)), rpo.writes, "each lost write of the workload has one cause");
     assert_eq!(Some(total(rpo.probe_causes)), rpo.probe_writes, "each lost probe has one cause");
@@ -61,9 +63,9 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
     let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return rpo };
     let first = first.acknowledged;
     let last = last.acknowledged;
-    if let Some(fault) = headline.fault_at {
+    if let Some(fault) = reference_fault.fault_at {
         rpo.time_ms = Some(ms(fault.0.saturating_sub(first.0)));
-        rpo.age_ms = headline.writable_at.map(|writable| ms(writable.0.saturating_sub(first.0)));
+        rpo.age_ms = reference_fault.writable_at.map(|writable| ms(writable.0.saturating_sub(first.0)));
         rpo.post_ms = (last > fault).then(|| ms(last.0 - fault.0));
     }
     let periods = lost.chunk_by(|earlier, later| !loss_paused(run, earlier, later));
@@ -192,7 +194,7 @@ fn failed(operation: &Operation) -> bool {
 /// - With any other promotion, the old primary had not replicated the write.
 /// - Without a promotion, the surviving primary itself lost the write. The cause is storage if that node
 ///   restarted afterwards, and otherwise something else, such as a merge or a restore.
-fn cause<'c>(run: &Run, lost: &Lost, causes: &'c mut LossCauses) -> &'c mut u64 {
+fn counter_of_cause<'c>(run: &Run, lost: &Lost, causes: &'c mut LossCauses) -> &'c mut u64 {
     let line = &run.timeline.shards[lost.shard];
     if lost.operation.answered_by.is_some_and(|node| replaced_before(line, node, lost.operation.invoked.at)) {
         return &mut causes.stale_primary;

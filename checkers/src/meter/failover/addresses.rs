@@ -55,6 +55,8 @@ pub fn address_conflicts(records: &Records) -> Vec<AddressConflict<'_>> {
     ended
 }
 
+/// Returns the events that decide which addresses a machine holds, in order of time and each with the machine's name. A
+/// loss of power may be listed more than once.
 fn changes(records: &Records) -> Vec<(Instant, &str, Change)> {
     let machine = |node: NodeIndex| records.topology.nodes[usize::from(node.0)].host.as_str();
     let journal = &records.journal;

@@ -19,7 +19,7 @@ use super::blocker as hindrance;
 use super::logged_reasons;
 use super::timeline::{PrimaryTerm, Promotion, ShardLine};
 use crate::measure::FailoverQuality;
-use crate::meter::availability::rto::{Headline, Outage};
+use crate::meter::availability::rto::{Outage, ReferenceFault};
 use crate::meter::availability::windows::{BadWindow, Windows};
 use crate::meter::consequences::is_being_stopped;
 use crate::meter::data::final_state::Survival;
@@ -27,8 +27,9 @@ use crate::meter::index::{Run, acknowledged_write, by_clients};
 use crate::record::{Choice, FaultRecord, Mark, NodeClass, NodeIndex, Operation, SimTime};
 use std::collections::BTreeMap;
 
-/// Counts the failovers and what was wrong with them.
-pub(crate) fn measure(run: &Run, windows: &Windows, headline: &Headline) -> FailoverQuality {
+/// Counts the promotions since the first request of a client, and those that were false, needless or flapping. If there
+/// was no promotion at all, it looks for the reason in the outage of `reference_fault`.
+pub(crate) fn measure(run: &Run, windows: &Windows, reference_fault: &ReferenceFault) -> FailoverQuality {
     let begin = run.records.history.operations.iter().find(|operation| by_clients(operation));
     let begin = begin.map_or(SimTime(0), |operation| operation.invoked.at);
     let mut quality = FailoverQuality::default();
@@ -50,10 +51,11 @@ pub(crate) fn measure(run: &Run, windows: &Windows, headline: &Headline) -> Fail
     }
     quality.unwanted = Some(unwanted);
     quality.wrong_candidates = wrong_candidates(run, begin);
-    let without = if quality.count == 0 { headline.outage } else { None };
-    quality.incomplete = without.is_some_and(|outage| took_over_in_vain(run, &outage));
-    quality.hindrance = without.and_then(|outage| hindrance::find(run, &outage));
-    quality.logged_reasons = without.map(|outage| logged_reasons::find(run, &outage)).unwrap_or_default();
+    let outage_without_failover = if quality.count == 0 { reference_fault.outage } else { None };
+    quality.incomplete = outage_without_failover.is_some_and(|outage| took_over_in_vain(run, &outage));
+    quality.hindrance = outage_without_failover.and_then(|outage| hindrance::find(run, &outage));
+    quality.logged_reasons =
+        outage_without_failover.map(|outage| logged_reasons::find(run, &outage)).unwrap_or_default();
     quality.missed = windows.list.iter().filter(|window| is_missed(run, window)).count() as u32;
     quality
 }
@@ -246,6 +248,9 @@ struct Served {
     within: Option<bool>,
 }
 
+/// Returns whether a bad window lacks a failover that was possible. The window must last longer than `missed_after`,
+/// and a data node other than the primary must have run throughout. No node may have been promoted between the window's
+/// fault and the first fault after the window.
 fn is_missed(run: &Run, window: &BadWindow) -> bool {
     let line = &run.timeline.shards[window.shard as usize];
     // A promotion can lie outside the window. Clients may find the new primary before the promotion is announced, and a fault

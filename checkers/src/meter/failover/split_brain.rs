@@ -65,6 +65,8 @@ fn length(periods: &[Period]) -> u64 {
     periods.iter().map(|(from, until)| until.0 - from.0).sum()
 }
 
+/// Measures the split-brain between primaries over all shards. The grade and the duration are the largest of any shard,
+/// and the divergent writes are added up. Shared addresses are not considered here.
 fn of_primaries(run: &Run) -> SplitBrain {
     let mut worst = SplitBrain::default();
     if run.timeline.shards.iter().all(|line| contenders(line) < 2) {
@@ -73,7 +75,7 @@ fn of_primaries(run: &Run) -> SplitBrain {
     let acks = Acks::collect(run);
     for (shard, line) in run.timeline.shards.iter().enumerate() {
         let line = &ShardLine { writable: without_hangs(run, shard, line, &acks), ..line.clone() };
-        let found = judge(shard, line, &acks);
+        let found = grade_shard(shard, line, &acks);
         worst.grade = worst.grade.max(found.grade);
         worst.both_written |= both_written(run, shard, line) || lost_in_overlap(shard, line, &acks);
         if found.ms > worst.ms {
@@ -180,6 +182,8 @@ struct Ack {
 }
 
 impl Acks {
+    /// Sorts the acknowledged writes by shard and by the node that answered. A write whose answering node is unknown
+    /// counts as relayed.
     fn collect(run: &Run) -> Self {
         let nodes = run.records.topology.nodes.len();
         let mut by_node = vec![vec![Vec::new(); nodes]; run.shards];
@@ -214,7 +218,9 @@ fn invoked_within(acks: &[Ack], from: SimTime, until: SimTime) -> &[Ack] {
     &acks[begin..end.max(begin)]
 }
 
-fn judge(shard: usize, line: &ShardLine, acks: &Acks) -> SplitBrain {
+/// Grades the split-brain of one shard: 1 if two nodes had the role of primary at once, 2 if both were writable, 3 if
+/// both acknowledged writes, and 4 if writes diverged. The highest grade that applies counts, and 0 means none.
+fn grade_shard(shard: usize, line: &ShardLine, acks: &Acks) -> SplitBrain {
     let reigns: Vec<WritablePeriod> =
         line.reigns.iter().map(|r| WritablePeriod { node: r.node, from: r.from, until: r.until }).collect();
     let roles = overlaps(&reigns);

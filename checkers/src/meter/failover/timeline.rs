@@ -99,6 +99,8 @@ pub(crate) struct Timeline {
 }
 
 impl Timeline {
+    /// Builds the timeline by replaying the nodes' announcements and the starts, stops and pauses of their processes in
+    /// order of time. At the same instant, the announcement comes first.
     pub fn new(records: &Records, shards: usize) -> Self {
         let mut sweep = Sweep::new(records, shards);
         let mut observations: Vec<&Observation> = records.observations.iter().collect();
@@ -117,9 +119,12 @@ impl Timeline {
                 (Some(_), None) => false,
             };
             if life_first {
-                lived.next().into_iter().for_each(|event| sweep.live(event.node, event.instant, event.life));
+                lived
+                    .next()
+                    .into_iter()
+                    .for_each(|event| sweep.apply_life_event(event.node, event.instant, event.life));
             } else if let Some(said) = seen.next() {
-                sweep.hear(said.node, said.shard, said.instant.at, &said.fact);
+                sweep.apply_announcement(said.node, said.shard, said.instant.at, &said.fact);
             }
         }
         sweep.finish()
@@ -271,17 +276,18 @@ struct Sweep<'a> {
     /// The announced state, indexed by shard and then by node.
     beliefs: Vec<Vec<AnnouncedState>>,
     /// For each shard, whether any data node announces whether it is writable.
-    tells_writable: Vec<bool>,
+    announces_writability: Vec<bool>,
     paused: Vec<bool>,
     life: Vec<Vec<(Instant, Life)>>,
 }
 
 impl<'a> Sweep<'a> {
+    /// Starts with no known roles, and notes for each shard whether any of its data nodes ever announces writability.
     fn new(records: &'a Records, shards: usize) -> Self {
         let nodes = records.topology.nodes.len();
-        let mut tells_writable = vec![false; shards];
+        let mut announces_writability = vec![false; shards];
         for said in &records.observations {
-            tells_writable[said.shard.0 as usize] |=
+            announces_writability[said.shard.0 as usize] |=
                 matches!(said.fact, Fact::Writable(_)) && holds_data(records, said.node);
         }
         Sweep {
@@ -289,13 +295,15 @@ impl<'a> Sweep<'a> {
             end: records.end,
             shards: vec![ShardLine::default(); shards],
             beliefs: vec![vec![AnnouncedState::default(); nodes]; shards],
-            tells_writable,
+            announces_writability,
             paused: vec![false; nodes],
             life: vec![Vec::new(); nodes],
         }
     }
 
-    fn live(&mut self, node: NodeIndex, instant: Instant, life: Life) {
+    /// Records a change of a process. A stop ends the node's terms as primary and its writable periods, and clears its
+    /// announcements. A pause only interrupts the writable periods, and a partition changes neither.
+    fn apply_life_event(&mut self, node: NodeIndex, instant: Instant, life: Life) {
         self.life[node.0 as usize].push((instant, life));
         match life {
             Life::Up => self.paused[node.0 as usize] = false,
@@ -303,23 +311,25 @@ impl<'a> Sweep<'a> {
                 self.paused[node.0 as usize] = false;
                 for shard in 0..self.shards.len() {
                     self.end_reign(shard, node, instant.at, false);
-                    self.end_hold(shard, node, instant.at);
+                    self.end_writable_period(shard, node, instant.at);
                     self.beliefs[shard][node.0 as usize] = AnnouncedState::default();
                 }
             }
             Life::Paused => {
                 self.paused[node.0 as usize] = true;
-                (0..self.shards.len()).for_each(|shard| self.end_hold(shard, node, instant.at));
+                (0..self.shards.len()).for_each(|shard| self.end_writable_period(shard, node, instant.at));
             }
             Life::Resumed => {
                 self.paused[node.0 as usize] = false;
-                (0..self.shards.len()).for_each(|shard| self.begin_hold(shard, node, instant.at));
+                (0..self.shards.len()).for_each(|shard| self.begin_writable_period(shard, node, instant.at));
             }
             Life::Isolated | Life::Rejoined => {}
         }
     }
 
-    fn hear(&mut self, node: NodeIndex, shard: Shard, at: SimTime, fact: &Fact) {
+    /// Applies a node's announcement of its role, epoch, writability or failover step. In a shard where no node
+    /// announces writability, a primary counts as writable. Roles and writability of nodes without data are ignored.
+    fn apply_announcement(&mut self, node: NodeIndex, shard: Shard, at: SimTime, fact: &Fact) {
         let s = shard.0 as usize;
         let n = node.0 as usize;
         match fact {
@@ -330,14 +340,14 @@ impl<'a> Sweep<'a> {
                     self.beliefs[s][n].primary_from = Some(at);
                     self.shards[s].primary_since.push((at, node));
                 }
-                if !self.tells_writable[s] {
+                if !self.announces_writability[s] {
                     self.beliefs[s][n].announced_writable = true;
-                    self.begin_hold(s, node, at);
+                    self.begin_writable_period(s, node, at);
                 }
             }
             Fact::Role(_) => {
                 self.end_reign(s, node, at, false);
-                self.end_hold(s, node, at);
+                self.end_writable_period(s, node, at);
                 self.beliefs[s][n].announced_writable = false;
             }
             Fact::Epoch(epoch) => self.beliefs[s][n].epoch = Some(*epoch),
@@ -346,10 +356,10 @@ impl<'a> Sweep<'a> {
                     self.shards[s].writable_since.push((at, node));
                 }
                 self.beliefs[s][n].announced_writable = true;
-                self.begin_hold(s, node, at);
+                self.begin_writable_period(s, node, at);
             }
             Fact::Writable(false) => {
-                self.end_hold(s, node, at);
+                self.end_writable_period(s, node, at);
                 self.beliefs[s][n].announced_writable = false;
             }
             Fact::Mark { mark, about } => {
@@ -359,14 +369,14 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    fn begin_hold(&mut self, shard: usize, node: NodeIndex, at: SimTime) {
+    fn begin_writable_period(&mut self, shard: usize, node: NodeIndex, at: SimTime) {
         let belief = &mut self.beliefs[shard][node.0 as usize];
         if belief.announced_writable && !self.paused[node.0 as usize] && belief.writable_from.is_none() {
             belief.writable_from = Some(at);
         }
     }
 
-    fn end_hold(&mut self, shard: usize, node: NodeIndex, until: SimTime) {
+    fn end_writable_period(&mut self, shard: usize, node: NodeIndex, until: SimTime) {
         if let Some(from) = self.beliefs[shard][node.0 as usize].writable_from.take() {
             self.shards[shard].writable.push(WritablePeriod { node, from, until });
         }
@@ -384,7 +394,7 @@ impl<'a> Sweep<'a> {
             for node in 0..self.records.topology.nodes.len() {
                 let node = NodeIndex(node as u16);
                 self.end_reign(shard, node, self.end, true);
-                self.end_hold(shard, node, self.end);
+                self.end_writable_period(shard, node, self.end);
             }
             let is_closed =
                 |state: &AnnouncedState| state.primary_from.is_none() && state.writable_from.is_none();

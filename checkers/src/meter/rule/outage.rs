@@ -49,6 +49,8 @@ struct Gap {
     is_open: bool,
 }
 
+/// Returns the longest outage of any shard, without the time that is excused by overlapping failures or in which probes
+/// were withheld. There is none if no write probe was sent from [`start`] on.
 pub(crate) fn measure(run: &Run) -> Outages {
     let records = run.records;
     let Some(start) = start(records) else { return Outages::default() };
@@ -113,6 +115,8 @@ pub(super) fn start(records: &Records) -> Option<SimTime> {
     acknowledgements.min().or(probes().next().map(|it| it.invoked)).map(|instant| instant.at)
 }
 
+/// Sorts the writes of the probes and of the workload by shard. A write does not count if its client was cut off at any
+/// time while it was in flight.
 fn collect(run: &Run) -> Vec<ShardWrites> {
     let records = run.records;
     let mut shards = vec![ShardWrites::default(); run.shards];

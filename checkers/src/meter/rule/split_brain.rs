@@ -35,6 +35,8 @@ pub(crate) fn lost_writes(run: &Run) -> u64 {
     lost.len() as u64
 }
 
+/// Returns the writes to the shard that were both sent and acknowledged between `from` and `until`. A write names its
+/// primary only if one of `primaries` is known to have answered it.
 fn acknowledged(
     run: &Run,
     shard: usize,
