@@ -209,6 +209,8 @@ impl Expectation {
         self.demands() == Some(Demand::Some)
     }
 
+    /// Returns whether the expectation limits the harm that its metric measures, or requires some of it. A limit on the
+    /// share of runs reverses that. Returns `None` if it does neither, as with `>= 0` or `!= 3`.
     fn demands(&self) -> Option<Demand> {
         let is_flag = matches!(&self.subject, Subject::Known(metric) if metric.0.unit == Unit::Flag);
         let less = match self.operator {

@@ -9,7 +9,7 @@ use crate::record::{
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds the figures that the scenario's expectations name.
-pub(super) fn measure(terms: &Terms, records: &Records, figures: &mut BTreeMap<String, f64>) {
+pub(super) fn add_named_figures(terms: &Terms, records: &Records, figures: &mut BTreeMap<String, f64>) {
     let mut add = |name: &str, figure: &dyn Fn() -> Option<f64>| {
         if terms.mentions(name) {
             figures.extend(figure().map(|value| (name.to_owned(), value)));
@@ -48,6 +48,8 @@ fn last_fault(records: &Records) -> Option<(&FaultRecord, SimTime)> {
     (fault.effects > 0).then_some((fault, end))
 }
 
+/// Returns the longest time without an acknowledged write probe in any shard, in milliseconds, while the last fault and
+/// the load both lasted. Returns `None` if that fault had no effect or there is no such time to measure.
 fn write_gap(records: &Records, load_ends: SimTime) -> Option<f64> {
     let (fault, end) = last_fault(records)?;
     let during = fault.began.at..end.min(load_ends).max(fault.began.at);
@@ -64,7 +66,8 @@ fn write_gap(records: &Records, load_ends: SimTime) -> Option<f64> {
     neighbours.map(|(earlier, later)| SimTime(later.0 - earlier.0)).max().map(SimTime::as_ms)
 }
 
-/// A promotion counts only if the node has then acknowledged a write, because one that was undone before is no failover.
+/// Counts the promotions during the last fault, or returns `None` if that fault had no effect. A promotion counts only
+/// if the node has then acknowledged a write, because one that was undone before is no failover.
 fn failovers(records: &Records) -> Option<f64> {
     let (fault, end) = last_fault(records)?;
     let mut roles = BTreeMap::new();
@@ -85,12 +88,16 @@ fn failovers(records: &Records) -> Option<f64> {
     Some(count)
 }
 
+/// Returns how many milliseconds before the first fault the oldest lost write was acknowledged. It is 0 if no earlier
+/// write was lost, and `None` if the final state is unknown.
 fn loss_before_faults(terms: &Terms, records: &Records) -> Option<f64> {
     let first = records.journal.faults.first().map_or(records.end, |fault| fault.began.at);
     let oldest = lost_writes(records, &terms.meter)?.iter().filter_map(|write| write.completed).min();
     Some(oldest.map_or(0.0, |oldest| SimTime(first.0.saturating_sub(oldest.at.0)).as_ms()))
 }
 
+/// Counts the lost writes after which a later write to the same shard survived, before any process stopped. Returns
+/// `None` unless the workload appends and the final state is known.
 fn holes(terms: &Terms, records: &Records) -> Option<f64> {
     // An overwritten register does not show whether its earlier values have survived.
     if !terms.appends {
@@ -131,6 +138,7 @@ fn nodes_down(records: &Records) -> usize {
     servers.filter(|(at, _)| is_down(records, NodeIndex(*at))).count()
 }
 
+/// Counts the running primaries at the end whose epoch another one has too, without the first of each epoch.
 fn shared_epochs(records: &Records) -> usize {
     let mut roles = BTreeMap::new();
     let mut epochs = BTreeMap::new();

@@ -14,7 +14,10 @@ const ABSENCES: [FaultKind; 5] =
 const UNSEEN_COPY: &str = "the data returned to an empty volume, but the sample for `--data-size` was not seen on its way, so that took no time. \
     Switch off the compression or the encryption of the data for this drill, and let a restore use a backup that the run has made";
 
-pub(super) fn measure(records: &Records, measured: &mut Measurement) {
+/// Sets `measured.data` to the size that was tested and the limits that the declared size would exceed. A memory limit
+/// that was hit, or a copy of the data that was not seen, is added as missing evidence, which keeps the run from
+/// passing. A run without a record of its data is left unchanged.
+pub(super) fn add_figures_and_limits(records: &Records, measured: &mut Measurement) {
     let Some(used) = records.programs.as_ref().and_then(|it| it.data.as_ref()) else { return };
     let mut data = TestedData {
         held: used.held,

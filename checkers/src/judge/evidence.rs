@@ -28,7 +28,10 @@ const NO_FAILOVER: &str =
 const OVERWRITTEN_LOSS: &str = "reads have missed acknowledged writes that were overwritten later, so the run cannot show whether \
     those writes were lost. Use the workload `append`";
 
-pub(super) fn check(required: &[Evidence], records: &Records, measured: &mut Measurement) {
+/// Adds a sentence to `missing_evidence` for each required fact that the run has not shown, which keeps the run from
+/// passing. A fact that this backend cannot show, or shows only in part, goes to `limits_of_evidence` instead, which
+/// does not.
+pub(super) fn note_missing(required: &[Evidence], records: &Records, measured: &mut Measurement) {
     let witnessed = records.programs.as_ref().and_then(|it| it.witnessed.as_ref());
     let inside = witnessed.filter(|it| it.sees_inside);
     for evidence in required {
@@ -43,8 +46,8 @@ pub(super) fn check(required: &[Evidence], records: &Records, measured: &mut Mea
                 (None, why.map(|why| format!("your own data was not compared: {why}")))
             }
             (Evidence::Writer, Some(seen)) => (lack_of_writer(records, seen), unproven_writer(records, seen)),
-            (Evidence::DataGone, Some(seen)) => (kept_data(records, seen), kept_volumes(seen)),
-            (Evidence::OtherRelease, Some(seen)) => (same_release(records, seen), None),
+            (Evidence::DataGone, Some(seen)) => (lack_of_data_loss(records, seen), kept_volumes(seen)),
+            (Evidence::OtherRelease, Some(seen)) => (lack_of_other_release(records, seen), None),
             (other, _) => (
                 None,
                 Some(format!(
@@ -59,7 +62,7 @@ pub(super) fn check(required: &[Evidence], records: &Records, measured: &mut Mea
 }
 
 /// The final state of a register shows only its last write. A stale read may be the only trace of an earlier write that was lost.
-pub(super) fn check_overwritten_losses(records: &Records, measured: &mut Measurement) {
+pub(super) fn note_overwritten_losses(records: &Records, measured: &mut Measurement) {
     let overwrites =
         |operation: &Operation| matches!(operation.action, Action::Write(_) | Action::Cas { .. });
     if measured.reads.stale > 0 && records.history.operations.iter().any(overwrites) {
@@ -93,6 +96,8 @@ fn isolated(records: &Records, cut: &FaultRecord) -> Vec<NodeIndex> {
     if primaries.is_empty() { others } else { primaries }
 }
 
+/// Returns why the run does not show that a writer reached an isolated data node during every partition, or `None` if
+/// it does. A run without a partition lacks this evidence, but a partition that isolates no data node is ignored.
 fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
     if cuts(records).next().is_none() {
         return Some("no cut took place".to_owned());
@@ -132,7 +137,9 @@ fn lack_of_lag(records: &Records) -> Option<String> {
     (!has_lagged).then(|| "the primary got no write while replication stalled, so no replica lagged. Raise the rate of the workload".to_owned())
 }
 
-fn kept_data(records: &Records, seen: &Witnessed) -> Option<String> {
+/// Returns why the run does not show that data was destroyed: no fault could destroy a volume, or the data of a target
+/// survived in a shared path. Returns `None` if the data is gone.
+fn lack_of_data_loss(records: &Records, seen: &Witnessed) -> Option<String> {
     // Kubernetes loses a volume by a planned command.
     let destroys = |fault: &&FaultRecord| {
         matches!(fault.fault_kind(), FaultKind::Crash | FaultKind::Restore) || fault.planned
@@ -154,8 +161,9 @@ fn kept_volumes(seen: &Witnessed) -> Option<String> {
         .then(|| format!("the restore assumes that these shared volumes survive the data nodes: {paths}"))
 }
 
-/// The other members may run another program of the same image, so they count only if no data node was upgraded.
-fn same_release(records: &Records, seen: &Witnessed) -> Option<String> {
+/// Returns why an upgrade has not run another release. Returns `None` if it has, or if no upgrade was recorded. The
+/// other members may run another program of the same image, so they count only if no data node was upgraded.
+fn lack_of_other_release(records: &Records, seen: &Witnessed) -> Option<String> {
     let (data, others): (Vec<_>, Vec<_>) =
         seen.upgraded.as_ref()?.iter().partition(|(at, _)| node(records, *at).class == NodeClass::Data);
     if data.is_empty() && others.is_empty() {

@@ -11,6 +11,9 @@ pub fn columns_of_run(records: &Records) -> linear::columns::Columns {
 }
 
 /// Checks the operations of the workload and of the probes, and the final reads of each shard's node in `survivors`.
+///
+/// A budget of 0 skips the check. The result is unknown if the budget runs out before any key is found violated. A
+/// violation names one key, and grades the weaker consistency levels only if the history is small enough.
 pub fn linearizability(
     records: &Records,
     survivors: &[Option<NodeIndex>],

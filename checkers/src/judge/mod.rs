@@ -37,17 +37,21 @@ impl Terms {
         self.expectations.iter().any(|expectation| expectation.contains(text))
     }
 
-    fn uses_the_rule(&self) -> bool {
-        OF_THE_RULE.iter().any(|metric| self.mentions(metric))
+    fn uses_verdict_rule(&self) -> bool {
+        VERDICT_RULE_METRICS.iter().any(|metric| self.mentions(metric))
     }
 }
 
-/// The metrics of the verdict rule.
-const OF_THE_RULE: [&str; 4] =
+/// The metrics of the verdict rule, which judges a run by its longest outage and its longest loss instead of those of
+/// one fault.
+const VERDICT_RULE_METRICS: [&str; 4] =
     ["rto.longest", "rpo.longest", "split_brain.lost_writes", "application.outage"];
 
-/// Measures a run. The caller runs `check`, which gets the node of each shard whose final state counts and should call
-/// [`linearizability`], so that it can interrupt a long search.
+/// Measures a run. If its real programs could not be simulated, the result has no figures and counts as a run whose
+/// fault had no effect.
+///
+/// `check` gets the node of each shard whose final state counts, and should call [`linearizability`]. The caller
+/// supplies it so that it can interrupt a long search. It is not called for a queue.
 pub fn measure(
     records: &Records,
     terms: &Terms,
@@ -63,12 +67,12 @@ pub fn measure(
         measured.linearizable = check(survivors);
         measured.sessions = terms.mentions("sessions.").then(|| sessions::measure(&records.history));
     }
-    choose_figures(terms, &mut measured);
-    aftermath::measure(terms, records, &mut measured.extra);
-    data_size::measure(records, &mut measured);
-    evidence::check(&terms.evidence, records, &mut measured);
-    if terms.uses_the_rule() && terms.mentions("rpo.") {
-        evidence::check_overwritten_losses(records, &mut measured);
+    choose_shown_figures(terms, &mut measured);
+    aftermath::add_named_figures(terms, records, &mut measured.extra);
+    data_size::add_figures_and_limits(records, &mut measured);
+    evidence::note_missing(&terms.evidence, records, &mut measured);
+    if terms.uses_verdict_rule() && terms.mentions("rpo.") {
+        evidence::note_overwritten_losses(records, &mut measured);
     }
     measured
 }
@@ -88,8 +92,8 @@ fn without_figures(mut programs: Programs) -> Measurement {
 }
 
 /// Results show the figure that the scenario limits. A scenario that limits none shows those of the rule if it uses the rule at all.
-fn choose_figures(terms: &Terms, measured: &mut Measurement) {
-    if !terms.uses_the_rule() {
+fn choose_shown_figures(terms: &Terms, measured: &mut Measurement) {
+    if !terms.uses_verdict_rule() {
         return;
     }
     let expectations = Vec::from_iter(terms.expectations.iter().filter_map(|text| parse(text).ok()));

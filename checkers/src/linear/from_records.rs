@@ -123,6 +123,9 @@ fn asked(operation: &Operation, values: &mut Interner) -> ParsedOperation {
     ParsedOperation { kind: Some(kind), a, b, returns: false }
 }
 
+/// Converts a successful operation for the checker. A compare-and-set that found another value becomes a read of that
+/// value, and a read that returned no value constrains nothing. The part of a list that differs from the key's shared
+/// prefix is stored in `builder`.
 fn answered(
     operation: &Operation,
     returned: &Returned,

@@ -110,7 +110,8 @@ pub fn columns_of(history: &History) -> Columns {
     columns_with(history, &Reads::that_agree(history))
 }
 
-/// Judges columns; `source` tells what the operations were, should some of them be evidence.
+/// Decides for each key whether its operations are linearizable, and explains each violation with the operations that
+/// `source` describes. A key that exceeds the budget, or is given up after another key's violation, is unknown.
 pub fn check_columns(columns: &Columns, source: &dyn Source, options: &Options) -> Report {
     let outcomes = decide(columns, options);
     let keys =
@@ -194,6 +195,8 @@ impl Outcome {
         Outcome { state, method, steps: 0 }
     }
 
+    /// Turns the outcome for the key `k` into its report. If a search has only proved that no order exists, the
+    /// operations that explain this are worked out here.
     fn report(self, columns: &Columns, k: usize, source: &dyn Source) -> KeyReport {
         let row = |i: usize| columns.row(k, i);
         let verdict = match self.state {
@@ -236,6 +239,8 @@ fn in_words(columns: &Columns, k: usize, found: impl FnOnce() -> Finding) -> Fin
 /// Why a write may have taken effect twice.
 const SENT_AGAIN: &str = ": the client library sent it again";
 
+/// Describes a violation on the key `k` by the operations that prove it and those nearby. It adds the age of a stale
+/// read if the times are known, and marks the operations that a client library sent again.
 fn evidence(columns: &Columns, k: usize, finding: Finding, source: &dyn Source) -> Evidence {
     let finding = finding.spelled(&columns.values);
     let nearby = nearby(&columns.lane(k), &finding);
