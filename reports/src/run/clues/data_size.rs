@@ -10,6 +10,8 @@ use firedrill_checkers::record::{FaultKind, NodeIndex};
 
 const ALL_BUT_LOSS: &[Symptom] = &[Symptom::Outage, Symptom::Redundancy, Symptom::Application];
 
+/// Returns the clues that follow from the size of the data: exceeded limits, repeated work, work during the outage, and
+/// an unfinished save. A run without a record of its data has none.
 pub(super) fn clues(scene: &Scene, outage: Option<&Outage>) -> Vec<Clue> {
     let Some(used) = scene.records.programs.as_ref().and_then(|it| it.data.as_ref()) else {
         return Vec::new();
@@ -84,6 +86,8 @@ fn within(scene: &Scene, all: &[Work], outage: &Outage, size: u64) -> Option<Clu
     Some(clue(kind, &name, work.from, text, &[Symptom::Outage, Symptom::Application]))
 }
 
+/// Explains lost writes by the first save that was interrupted after the first fault. It applies only to a run with a
+/// fault that asks a process to stop.
 fn unsaved(scene: &Scene, all: &[Work], size: u64) -> Option<Clue> {
     let work = all
         .iter()

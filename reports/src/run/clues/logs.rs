@@ -110,6 +110,8 @@ fn occurrences(first: SimTime, times: usize) -> String {
 }
 
 impl<'a> Log<'a> {
+    /// Splits the logged lines into those of clients and those of all other nodes, and leaves out the events of
+    /// Kubernetes. The log of a model is empty.
     pub fn of(scene: &Scene<'a>) -> Log<'a> {
         let records = scene.records;
         let line = |seen: &'a Observation| {
@@ -140,7 +142,9 @@ impl<'a> Log<'a> {
             .unwrap_or_default()
     }
 
-    /// Returns a clue for each sign that the servers logged after the first fault, and one for a reason not to fail over.
+    /// Returns a clue for each sign, which is a known log line of the server profile, that was logged after the first
+    /// fault. A sign explains the outage only if it was logged during it. One more clue quotes the first reason against
+    /// a failover in the outage that no promotion followed within 2 s.
     pub fn signs(&self, scene: &Scene, outage: Option<&Outage>) -> Vec<Clue> {
         let in_outage = |line: &&Line| outage.is_some_and(|it| it.includes(line.at));
         let mut clues = Vec::new();
@@ -195,7 +199,9 @@ impl<'a> Log<'a> {
         clues
     }
 
-    /// Returns the most telling error that began with a fault, and was still repeated when the faults had long ended.
+    /// Returns at most one clue, for an error that was new after the first fault and was logged at least three times
+    /// near the end, long after the faults. The members in `explained` are skipped. Errors that are not about the
+    /// network are preferred, then fatal ones, and then the earliest.
     pub fn lasting_errors(&self, scene: &Scene, explained: &[String]) -> Vec<Clue> {
         const TIMES_MIN: usize = 3;
         let Some(healed) =
@@ -282,7 +288,9 @@ impl<'a> Log<'a> {
             .copied()
     }
 
-    /// The line that best explains why a program exited.
+    /// Returns the line that best explains why a program exited, from its last second or else from the lines stored
+    /// with the crash. Failed assertions are preferred, then fatal lines, errors and the last line. The text is empty
+    /// if there are no lines.
     pub fn last_words(&self, node: Option<NodeIndex>, crash: &Crash) -> String {
         let is_last =
             |line: &&Line| Some(line.node) == node && line.at <= crash.at && line.at.0 + SECOND > crash.at.0;

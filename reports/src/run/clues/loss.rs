@@ -17,6 +17,9 @@ struct Lost {
     last: SimTime,
 }
 
+/// Explains the largest series of lost writes in the shard that lost the earliest one. The first explanation that fits
+/// wins: the application, an old primary that leads again, and then a failover or a restart, whichever lost more
+/// writes. Returns `None` if nothing was lost or nothing fits.
 pub(super) fn clue(scene: &Scene) -> Option<Clue> {
     let records = scene.records;
     let rpo = &scene.measured.rpo;
@@ -32,11 +35,13 @@ pub(super) fn clue(scene: &Scene) -> Option<Clue> {
     if let Some(clue) = lost.in_application(scene, series).or_else(|| lost.to_old_primary(scene)) {
         return Some(clue);
     }
-    let by_failover =
-        [rpo.causes, rpo.probe_causes].map(|it| (it.stale_primary + it.unreplicated, it.storage + it.other));
-    match by_failover[0].0 + by_failover[1].0 > by_failover[0].1 + by_failover[1].1 {
-        true => lost.in_failover(scene).or_else(|| lost.in_restart(scene)),
-        false => lost.in_restart(scene).or_else(|| lost.in_failover(scene)),
+    let causes = [rpo.causes, rpo.probe_causes];
+    let by_failover: u64 = causes.iter().map(|it| it.stale_primary + it.unreplicated).sum();
+    let by_other_causes: u64 = causes.iter().map(|it| it.storage + it.other).sum();
+    if by_failover > by_other_causes {
+        lost.in_failover(scene).or_else(|| lost.in_restart(scene))
+    } else {
+        lost.in_restart(scene).or_else(|| lost.in_failover(scene))
     }
 }
 
@@ -62,7 +67,7 @@ impl Lost {
 
     /// Finds a replaced primary that has outlasted its successor, without having followed it in between.
     fn to_old_primary(&self, scene: &Scene) -> Option<Clue> {
-        if scene.has_equals(self.shard) {
+        if scene.has_no_single_primary(self.shard) {
             return None;
         }
         let new = scene.primary(self.shard, self.last)?;
@@ -85,6 +90,9 @@ impl Lost {
         Some(super::clue(kind, &old.name, self.first, text, &[Loss]))
     }
 
+    /// Explains the loss by a successor that took over without the writes. The old primary counts as stale if it
+    /// acknowledged writes while cut off or after the promotion, and otherwise the writes were not yet replicated.
+    /// Returns `None` if the shard had no such pair of primaries.
     fn in_failover(&self, scene: &Scene) -> Option<Clue> {
         let latest = scene.primary(self.shard, self.first)?;
         let (old, (new, promoted)) = match self.superseded(scene, latest) {
@@ -117,7 +125,7 @@ impl Lost {
             let mut own = lane.roles.iter().filter(|role| role.what == Role::Primary);
             own.find(|role| (role.from..role.until).contains(&self.first)).map(|role| (role.from, role.until))
         };
-        if scene.has_equals(self.shard) {
+        if scene.has_no_single_primary(self.shard) {
             return None;
         }
         let (promoted, until) = term(latest)?;
@@ -125,6 +133,10 @@ impl Lost {
         Some((scene.copies(self.shard).into_iter().find(gave_way)?, promoted))
     }
 
+    /// Explains the loss by the restart of a data node: a primary returned empty, a kill came before the writes were
+    /// stored, or they were merely gone afterwards. After a kill, the primary's own restart is preferred to the one
+    /// nearest to the last lost write. Returns `None` if no data node of the shard started after the first fault and
+    /// the first lost write.
     fn in_restart(&self, scene: &Scene) -> Option<Clue> {
         let primary = scene.primary(self.shard, self.last);
         let is_copy = |node| scene.copies(self.shard).iter().any(|lane| lane.node == node);
@@ -137,7 +149,7 @@ impl Lost {
             event.instant.at >= self.last && primary.is_some_and(|lane| lane.node == event.node)
         });
         let nearest = starts.min_by_key(|event| event.instant.at.0.abs_diff(self.last.0));
-        let start = if self.is_interrupted(scene) { own.or(nearest)? } else { nearest? };
+        let start = if self.ends_with_a_kill(scene) { own.or(nearest)? } else { nearest? };
         let name = scene.name(start.node);
         let at = start.instant.at;
         let is_wiped = scene.is_wiped(start.node, at);
@@ -160,7 +172,7 @@ impl Lost {
                     time(at)
                 ),
             )
-        } else if self.is_interrupted(scene) && !is_wiped {
+        } else if self.ends_with_a_kill(scene) && !is_wiped {
             let period = self.period();
             (
                 ClueKind::NotStored,
@@ -183,7 +195,7 @@ impl Lost {
     }
 
     /// Whether a kill or a power loss of a data node ended the period of the lost writes.
-    fn is_interrupted(&self, scene: &Scene) -> bool {
+    fn ends_with_a_kill(&self, scene: &Scene) -> bool {
         // An acknowledgement can still be on its way when its server ends.
         const NEAR_US: u64 = 1_000_000;
         let is_data = |node| scene.of_class(NodeClass::Data).any(|lane: &Lane| lane.node == node);

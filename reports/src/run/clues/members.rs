@@ -28,7 +28,8 @@ fn symptoms(scene: &Scene, member: &str, at: SimTime, outage: Option<&Outage>) -
     all.into_iter().filter_map(|(applies, symptom)| applies.then_some(symptom)).collect()
 }
 
-/// Returns a clue for each program that exited by itself, in the order of their first exits. A program with a sign is quoted there.
+/// Returns a clue for each of the first two programs that exited by themselves, which says whether it was in a crash
+/// loop or stayed down. The clue quotes the program's last words, unless one of `signs` quotes that program already.
 pub(super) fn exits(scene: &Scene, log: &Log, outage: Option<&Outage>, signs: &[Clue]) -> Vec<Clue> {
     let crashes: &[Crash] = scene.records.programs.as_ref().map_or(&[], |programs| &programs.crashes);
     let firsts = crashes
@@ -101,7 +102,9 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
     clues
 }
 
-/// Returns the first problem at the end, and a new address if the deployment had a problem. The `explained` members are not quoted again.
+/// Returns a clue for the first problem of the final recovery check, and another if a data node got a new address.
+/// Without such a problem, it only reports copies that disagree. The last error of the affected member is quoted unless
+/// that member is in `explained`.
 pub(super) fn problems_at_end(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue> {
     const ABOUT: &[Symptom] = &[Symptom::Redundancy];
     let measured = scene.measured;

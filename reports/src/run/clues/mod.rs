@@ -22,15 +22,18 @@ pub use firedrill_checkers::symptoms::KnownBug;
 #[doc(inline)]
 pub use firedrill_checkers::symptoms::{Knowledge, Sign};
 
-/// A run keeps only this many clues, and the first one for each symptom, because each is stored in its line of results.
+/// Beyond this many clues, a run keeps only the first one for each symptom, because each is stored in its line of
+/// results.
 const CLUES_MAX: usize = 8;
 
-/// Returns the clues of a run, with the most telling ones first.
+/// Returns the clues of a run, with the most specific ones first. A clue is a sentence about something in the records
+/// that may explain a symptom, such as an outage or lost writes. The list is cut after eight clues, except for those
+/// that are the first to explain a symptom.
 pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Vec<Clue> {
     let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min().unwrap_or_default();
     let scene = Scene { records, measured, known, lanes: lanes(records), first_fault };
     let log = logs::Log::of(&scene);
-    let (loss, outage) = loss_and_outage(&scene);
+    let (loss, outage) = loss_clue_and_outage(&scene);
     let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
         outage.iter().flat_map(|outage| find(outage, &scene, &log)).collect()
     };
@@ -43,23 +46,23 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         restore::clues(&scene, &log),
         application::clues(&scene, &log),
         Vec::from_iter(loss),
-        of_outage(outage::Outage::absences),
+        of_outage(outage::Outage::missing_copy_or_majority),
         signs,
         exits,
         Vec::from_iter(roles::two_primaries(&scene)),
         of_outage(outage::Outage::under_fault),
         members::hooks(&scene, &log, outage.as_ref()),
-        of_outage(outage::Outage::course),
+        of_outage(outage::Outage::failover_progress),
         members::problems_at_end(&scene, &log, &explained),
         log.lasting_errors(&scene, &explained),
-        of_outage(outage::Outage::complaints),
+        of_outage(outage::Outage::client_errors),
         roles::clues(&scene),
     ];
-    most_telling(&scene, all.into_iter().flatten())
+    keep_first_clues(&scene, all.into_iter().flatten())
 }
 
 /// Returns the clue for lost writes, and the longest outage unless that loss explains most of the recovery time.
-fn loss_and_outage(scene: &Scene) -> (Option<Clue>, Option<outage::Outage>) {
+fn loss_clue_and_outage(scene: &Scene) -> (Option<Clue>, Option<outage::Outage>) {
     let measured = scene.measured;
     let mut outage = outage::Outage::longest(scene);
     // The loss of a restore is intended, and has its own clue.
@@ -79,17 +82,20 @@ fn loss_and_outage(scene: &Scene) -> (Option<Clue>, Option<outage::Outage>) {
     (Some(loss), outage)
 }
 
-fn most_telling(scene: &Scene, all: impl Iterator<Item = Clue>) -> Vec<Clue> {
+/// Keeps the first [`CLUES_MAX`] clues and every later one that explains a new symptom, and adds the known bugs that
+/// fit them.
+fn keep_first_clues(scene: &Scene, all: impl Iterator<Item = Clue>) -> Vec<Clue> {
     let mut kept: Vec<Clue> = Vec::new();
     for clue in all {
         let is_first = |symptom: &Symptom| kept.iter().all(|other| !other.explains.contains(symptom));
         if kept.len() < CLUES_MAX || clue.explains.iter().any(is_first) {
-            kept.push(scene.with_known_bug(clue));
+            kept.push(scene.with_matching_known_bugs(clue));
         }
     }
     kept
 }
 
+/// Everything that the search for clues reads about one run.
 struct Scene<'a> {
     records: &'a Records,
     measured: &'a Measurement,
@@ -99,7 +105,9 @@ struct Scene<'a> {
 }
 
 impl Scene<'_> {
-    fn with_known_bug(&self, mut clue: Clue) -> Clue {
+    /// Appends a remark for each known bug that has this kind of clue and affects the software of the run. A release
+    /// matches only if no further digit follows it, so `7.2.1` does not match `7.2.10`.
+    fn with_matching_known_bugs(&self, mut clue: Clue) -> Clue {
         let software =
             self.records.programs.as_ref().map(|it| it.software.to_lowercase()).unwrap_or_default();
         let runs = |release: &&String| {
@@ -149,7 +157,7 @@ impl Scene<'_> {
     }
 
     /// Whether the data nodes of a shard are equals, of which none or several call themselves the primary.
-    fn has_equals(&self, shard: u16) -> bool {
+    fn has_no_single_primary(&self, shard: u16) -> bool {
         let leads = |lane: &&Lane| {
             let mut own = lane.roles.iter().filter(|role| role.what == Role::Primary);
             own.any(|role| (role.from..=role.until).contains(&self.first_fault))

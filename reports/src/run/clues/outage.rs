@@ -21,7 +21,9 @@ pub(super) struct Outage {
 }
 
 impl Outage {
-    /// Clients that a fault has cut off do not count, as in the recovery time.
+    /// Returns the longest gap between acknowledged writes after the first fault. Among shards whose gap is at least
+    /// three quarters of the longest, one that lost its primary is preferred. Clients that a fault has cut off do not
+    /// count, as in the recovery time.
     pub fn longest(scene: &Scene) -> Option<Outage> {
         let records = scene.records;
         let mut acknowledged = BTreeMap::<u16, Vec<SimTime>>::new();
@@ -93,7 +95,7 @@ impl Outage {
 
     /// Returns the primary if it went away when the outage began, with the time and the way in which it did.
     fn lost_primary<'a>(&self, scene: &'a Scene) -> Option<LostPrimary<'a>> {
-        if scene.has_equals(self.shard) {
+        if scene.has_no_single_primary(self.shard) {
             return None;
         }
         let lane = scene.primary(self.shard, self.from)?;
@@ -101,11 +103,13 @@ impl Outage {
             .absences
             .iter()
             .find(|it| self.includes(it.from) && 2 * it.from.0 < self.from.0 + self.until.0)?;
-        Some((lane, absence.from, absence.what))
+        Some(LostPrimary { lane, at: absence.from, how: absence.what })
     }
 
-    /// Finds a shard without any copy, and a group without a majority.
-    pub fn absences(&self, scene: &Scene, _: &Log) -> Vec<Clue> {
+    /// Returns a clue if all data nodes of the shard were away, and one if at least half of the voters were. The voters
+    /// are the arbiters. Without arbiters, the data nodes vote if the system needs a majority or has no single primary,
+    /// and their clue is given only if a copy was left.
+    pub fn missing_copy_or_majority(&self, scene: &Scene, _: &Log) -> Vec<Clue> {
         let of_shard = match scene.records.topology.shards {
             0 | 1 => String::new(),
             _ => format!(" of shard {}", self.shard),
@@ -113,7 +117,7 @@ impl Outage {
         let copies = scene.copies(self.shard);
         let arbiters = Vec::from_iter(scene.of_class(NodeClass::Arbiter));
         let mut clues = Vec::new();
-        if let Some(mut away) = self.away(scene, &copies, copies.len(), ClueKind::NoCopy) {
+        if let Some(mut away) = self.clue_if_away(scene, &copies, copies.len(), ClueKind::NoCopy) {
             away.text = match copies.len() {
                 1 => format!(
                     "{}, and it was the only data node{of_shard}, so no replica could take over",
@@ -124,14 +128,17 @@ impl Outage {
             clues.push(away);
         }
         let voters = match arbiters.is_empty() {
-            true if clues.is_empty() && (scene.known.needs_majority || scene.has_equals(self.shard)) => {
+            true if clues.is_empty()
+                && (scene.known.needs_majority || scene.has_no_single_primary(self.shard)) =>
+            {
                 Some((copies, "data node"))
             }
             true => None,
             false => Some((arbiters, "arbiter")),
         };
         if let Some((group, noun)) = voters
-            && let Some(away) = self.away(scene, &group, group.len().div_ceil(2), ClueKind::NoMajority)
+            && let Some(away) =
+                self.clue_if_away(scene, &group, group.len().div_ceil(2), ClueKind::NoMajority)
         {
             let left = group.iter().filter(|lane| self.absence(lane).is_none()).count();
             let text = match group.len() {
@@ -144,7 +151,7 @@ impl Outage {
     }
 
     /// Begins a clue if at least so many of these members were away. It has the given kind, unless they shared a machine.
-    fn away(&self, scene: &Scene, group: &[&Lane], least: usize, kind: ClueKind) -> Option<Clue> {
+    fn clue_if_away(&self, scene: &Scene, group: &[&Lane], least: usize, kind: ClueKind) -> Option<Clue> {
         let away: Vec<_> = group.iter().filter_map(|lane| Some((lane, self.absence(lane)?))).collect();
         if away.len() < least {
             return None;
@@ -168,7 +175,8 @@ impl Outage {
         Some(clue(if is_shared { ClueKind::SharedMachine } else { kind }, "", at, text, ABOUT))
     }
 
-    /// Names a fault that took no member away, but lasted for most of the outage.
+    /// Names the first disk, clock, hang or partition fault that had an effect and lasted for more than half of the
+    /// outage. Returns nothing if the outage began with the loss of the primary.
     pub fn under_fault(&self, scene: &Scene, _: &Log) -> Vec<Clue> {
         if self.lost_primary(scene).is_some() {
             return Vec::new();
@@ -181,7 +189,7 @@ impl Outage {
         Vec::from_iter(partial.next().map(|(fault, kind)| {
             let is_kept = scene.measured.failover.count == 0
                 && scene.copies(self.shard).len() > 1
-                && !scene.has_equals(self.shard);
+                && !scene.has_no_single_primary(self.shard);
             let text = format!(
                 "Clients could not write from {} until {}, during the fault \u{201c}{}\u{201d}{}",
                 time(self.from),
@@ -193,8 +201,9 @@ impl Outage {
         }))
     }
 
-    /// Tells how far the failover got, and in which part of it most of the time passed.
-    pub fn course(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
+    /// Returns at most one clue on how far the failover got, and in which part of it most of the time passed. For real
+    /// programs there is none unless the outage began with the loss of the primary.
+    pub fn failover_progress(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
         let measured = scene.measured;
         // The models announce their reasons, so the meter knows more about them than the steps show.
         if scene.records.programs.is_none()
@@ -206,43 +215,43 @@ impl Outage {
         }
         let lost = self.lost_primary(scene);
         Vec::from_iter(lost.and_then(|lost| {
-            self.after_return(scene, log, lost).or_else(|| self.last_step(scene, log, lost))
+            self.after_return(scene, log, lost).or_else(|| self.slowest_failover_step(scene, log, lost))
         }))
     }
 
-    fn is_late(&self, at: SimTime) -> bool {
+    fn is_in_second_half(&self, at: SimTime) -> bool {
         2 * at.0.saturating_sub(self.from.0) > self.length()
     }
 
-    fn successor<'a>(
-        &self,
-        scene: &'a Scene,
-        (old, lost_at, _): LostPrimary<'_>,
-    ) -> Option<(&'a Lane, SimTime)> {
-        scene.successor(self.shard, old.node, lost_at).filter(|(_, at)| *at <= self.until)
+    fn successor<'a>(&self, scene: &'a Scene, lost: LostPrimary<'_>) -> Option<(&'a Lane, SimTime)> {
+        scene.successor(self.shard, lost.lane.node, lost.at).filter(|(_, at)| *at <= self.until)
     }
 
-    /// Explains an outage that went on long after its primary had returned without a failover.
+    /// Explains an outage whose primary was back in the first half of it, without a failover. Returns `None` for any
+    /// other outage.
     fn after_return(&self, scene: &Scene, log: &Log, lost: LostPrimary<'_>) -> Option<Clue> {
-        let back =
-            return_of(lost).filter(|at| !self.is_late(*at) && self.successor(scene, lost).is_none())?;
+        let back = return_of(lost)
+            .filter(|at| !self.is_in_second_half(*at) && self.successor(scene, lost).is_none())?;
         let text = format!(
             "{}. It was back at {}, but clients could not write until {}",
-            loss_of(lost),
+            describe_loss(lost),
             time(back),
             self.end()
         );
-        Some(self.with_complaint(
+        Some(self.with_client_error(
             scene,
             log,
-            clue(ClueKind::AfterReturn, &lost.0.name, back, text, ABOUT),
+            clue(ClueKind::AfterReturn, &lost.lane.name, back, text, ABOUT),
             back,
         ))
     }
 
-    fn last_step(&self, scene: &Scene, log: &Log, primary: LostPrimary<'_>) -> Option<Clue> {
-        let (old, lost_at, _) = primary;
-        let lost = loss_of(primary);
+    /// Names the step that held the failover up. With a successor, that is the time after its promotion, the detection
+    /// or the promotion itself. Without one, it is the missing agreement or the missing takeover, and `None` if no
+    /// replica was left to take over.
+    fn slowest_failover_step(&self, scene: &Scene, log: &Log, primary: LostPrimary<'_>) -> Option<Clue> {
+        let LostPrimary { lane: old, at: lost_at, .. } = primary;
+        let lost = describe_loss(primary);
         let step =
             |wanted: Mark| {
                 let is_about_old = |mark: &MarkAt| mark.about.is_none_or(|about| about == old.node);
@@ -253,16 +262,21 @@ impl Outage {
         let after = |at: SimTime| seconds(at.0.saturating_sub(lost_at.0) as f64 / 1e3);
         let quoting = |mark: &MarkAt, clue: Clue| Clue { line: log.line_at(mark.by, mark.at), ..clue };
         Some(match (self.successor(scene, primary), step(Mark::Suspected), step(Mark::Declared)) {
-            (Some((new, at)), ..) if !self.is_late(at) => {
+            (Some((new, at)), ..) if !self.is_in_second_half(at) => {
                 let text = format!(
                     "{} took over at {}, but clients could not write until {}",
                     new.name,
                     time(at),
                     self.end()
                 );
-                self.with_complaint(scene, log, clue(ClueKind::AfterFailover, &new.name, at, text, ABOUT), at)
+                self.with_client_error(
+                    scene,
+                    log,
+                    clue(ClueKind::AfterFailover, &new.name, at, text, ABOUT),
+                    at,
+                )
             }
-            (Some(_), Some(first), _) | (Some(_), None, Some(first)) if self.is_late(first.at) => {
+            (Some(_), Some(first), _) | (Some(_), None, Some(first)) if self.is_in_second_half(first.at) => {
                 let text = match return_of(primary).filter(|back| *back < first.at) {
                     Some(back) => format!(
                         "{} was back at {} but took no writes, and {} suspected it only at {}",
@@ -299,18 +313,18 @@ impl Outage {
         let ready = scene
             .copies(self.shard)
             .into_iter()
-            .filter(|lane| lane.node != lost.0.node && self.absence(lane).is_none());
+            .filter(|lane| lane.node != lost.lane.node && self.absence(lane).is_none());
         let ready = Vec::from_iter(ready.map(|lane| &lane.name));
         let declared =
             declared.map(|it| format!(" and was declared down at {}", time(it.at))).unwrap_or_default();
-        let text = format!("{}{declared}, but {} did not take over", loss_of(lost), listed(&ready));
-        (!ready.is_empty()).then(|| clue(ClueKind::NoFailover, &lost.0.name, lost.1, text, ABOUT))
+        let text = format!("{}{declared}, but {} did not take over", describe_loss(lost), listed(&ready));
+        (!ready.is_empty()).then(|| clue(ClueKind::NoFailover, &lost.lane.name, lost.at, text, ABOUT))
     }
 
-    /// Names the connection on which the clients waited, or the error that they got.
-    pub fn complaints(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
+    /// Returns a clue that quotes the clients' main error during the outage, or nothing if they reported none.
+    pub fn client_errors(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
         let text = format!("Clients could not write from {} until {}", time(self.from), self.end());
-        let found = self.with_complaint(
+        let found = self.with_client_error(
             scene,
             log,
             clue(ClueKind::ClientError, "", self.from, text, ABOUT),
@@ -319,7 +333,7 @@ impl Outage {
         Vec::from_iter((!found.line.is_empty()).then_some(found))
     }
 
-    fn with_complaint(&self, scene: &Scene, log: &Log, mut clue: Clue, from: SimTime) -> Clue {
+    fn with_client_error(&self, scene: &Scene, log: &Log, mut clue: Clue, from: SimTime) -> Clue {
         if let Some((client, line)) = log.complaint(from, self.until) {
             clue.text = format!("{}, and {} reported", clue.text, scene.name(client));
             clue.line = line;
@@ -339,13 +353,18 @@ fn during(fault: FaultKind) -> Option<ClueKind> {
     }
 }
 
-/// A primary with the time and the kind of its loss.
-type LostPrimary<'a> = (&'a Lane, SimTime, Absence);
-
-fn loss_of((old, lost_at, how): LostPrimary<'_>) -> String {
-    format!("{} was {} from {} on", old.name, how.word(), time(lost_at))
+/// A primary that went away, with the time and the way in which it did.
+#[derive(Clone, Copy)]
+struct LostPrimary<'a> {
+    lane: &'a Lane,
+    at: SimTime,
+    how: Absence,
 }
 
-fn return_of((old, lost_at, _): LostPrimary<'_>) -> Option<SimTime> {
-    old.absences.iter().find(|it| it.from == lost_at).map(|it| it.until)
+fn describe_loss(lost: LostPrimary<'_>) -> String {
+    format!("{} was {} from {} on", lost.lane.name, lost.how.word(), time(lost.at))
+}
+
+fn return_of(lost: LostPrimary<'_>) -> Option<SimTime> {
+    lost.lane.absences.iter().find(|it| it.from == lost.at).map(|it| it.until)
 }

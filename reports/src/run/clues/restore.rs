@@ -7,6 +7,8 @@ use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::plural;
 use firedrill_checkers::record::SimTime;
 
+/// Returns the clues about runbooks and restores. The first failed command comes first, then the reason for a restore's
+/// loss, its calculated duration, and missing fencing.
 pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     const ALL: &[Symptom] = &[Symptom::Loss, Symptom::Outage, Symptom::Redundancy];
     let failed = scene.records.runbooks.iter().find_map(|it| {
@@ -41,6 +43,9 @@ fn unfenced(scene: &Scene) -> Option<Clue> {
     })
 }
 
+/// Explains which writes a restore lacks: it missed its point in time, the backup was torn, empty or stale, or the
+/// writes simply came after the last backup. In all but the last case, the first error logged since the newest restored
+/// write is quoted. Returns `None` if there was no restore, it failed, or the age of its data is unknown.
 fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
     let restore = scene.measured.restore.as_ref()?;
     let began = scene.records.runbooks.iter().find(|it| it.cycle.is_some())?.began;
