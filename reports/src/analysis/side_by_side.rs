@@ -55,6 +55,8 @@ fn metrics(scenario: &ScenarioResult) -> impl Iterator<Item = &'static Metric> {
     scenario.summary.tags.iter().filter_map(|tag| registry::find(tag.strip_prefix(TAG)?))
 }
 
+/// Returns the smallest, median and largest value of a metric in one scenario, or `None` if no run measured it. A value
+/// that is only a lower bound is marked with `>`.
 fn row(scenario: &ScenarioResult, metric: &Metric) -> Option<Row> {
     let gathered = scenario.gathered();
     let (_, figure) = gathered.figures.iter().find(|(known, _)| known.0.name == metric.name)?;

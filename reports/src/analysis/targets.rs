@@ -51,6 +51,8 @@ pub fn rows(campaign: &Campaign) -> Vec<Row> {
     campaign.scenarios.iter().filter_map(row).collect()
 }
 
+/// Compares a scenario's p99 recovery time and its largest loss in bytes with their targets. Returns `None` unless it
+/// has a loss target and the loss was measured. A recovery target is optional.
 fn row(result: &ScenarioResult) -> Option<Row> {
     let s = &result.summary;
     let asked = s.loss_target?;

@@ -57,6 +57,8 @@ pub(crate) struct Conclusion<'a> {
 }
 
 impl<'a> Conclusion<'a> {
+    /// Collects the facts about the scenarios that ran. A failure that the user has accepted is counted, but does not
+    /// worsen the verdict.
     pub fn of(campaign: &'a Campaign) -> Conclusion<'a> {
         let scenarios = those_that_ran(campaign);
         let open = scenarios.iter().filter(|s| !s.is_accepted());
@@ -150,6 +152,9 @@ impl<'a> Conclusion<'a> {
         }
     }
 
+    /// Returns the colour of the verdict. If no scenario failed, a regression or a failing seed of the comparison is
+    /// still bad, and a campaign that was stopped, only measured or compared inconclusively is unsure. Intended damage
+    /// and accepted risks are plain instead of good.
     pub fn mood(&self) -> Mood {
         let is_open =
             self.campaign.partial || self.may_have_regressed || self.change == Some(Change::Unpaired);
@@ -221,6 +226,8 @@ impl<'a> Conclusion<'a> {
         }
     }
 
+    /// Counts the scenarios for the last line, as in `12 scenarios passed`. If any failed or is accepted, it lists the
+    /// number for each verdict, with the worst first.
     fn counts(&self) -> String {
         let total = self.total();
         if self.scenarios.is_empty() {

@@ -18,6 +18,8 @@ pub(crate) const SCENARIOS_MAX: usize = 20;
 /// The drills of one deployment all get a line, although they need more room.
 const DRILLS_MAX: usize = 64;
 
+/// The source of the claims about a campaign, such as its longest recovery and its largest loss. The claims leave out
+/// controls, which are scenarios that are meant to show damage, unless there are no others.
 pub(crate) struct Account<'a> {
     campaign: &'a Campaign,
     /// The scenarios that say something about the deployment.

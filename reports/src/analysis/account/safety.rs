@@ -25,6 +25,9 @@ impl<'a> Account<'a> {
         losses.max_by(|a, b| time(a).total_cmp(&time(b)).then(a.rpo.writes_max.cmp(&b.rpo.writes_max)))
     }
 
+    /// Returns the sentences on data loss: the largest loss or that there was none, and the scenarios in which it could
+    /// not always be measured. If no operation ever succeeded, it says only that. Restores are left out, so the result
+    /// is `None` if nothing else ran.
     pub fn loss(&self) -> Option<String> {
         let mut all = self.without_restores();
         all.clone().next()?;
@@ -66,6 +69,9 @@ impl<'a> Account<'a> {
         Some(format!("All of a primary's data was{also} lost in {}.", some_scenarios(&names)))
     }
 
+    /// Returns a sentence on the worst split-brain, or says that there was none or that none could be observed. One
+    /// that lost writes is the worst, then one in which the second primary was used, and then the longest. Returns
+    /// `None` if no run had either effective faults or a split-brain.
     pub fn split_brain(&self) -> Option<String> {
         let ran = || self.summaries().filter(|s| s.runs > s.inert || s.split_brain.runs > 0);
         ran().next()?;

@@ -56,6 +56,9 @@ fn changes(campaign: &Campaign) -> Vec<(&AdvisedChange, Vec<&String>)> {
 }
 
 impl<'a> Findings<'a> {
+    /// Turns the causes of the scenarios that did not pass into findings, with the most harmful first. The first
+    /// [`FINDINGS_MAX`] are given in full, the next [`BRIEF_MAX`] briefly, and the rest are only counted. An advised
+    /// change appears under the first full finding that it helps, and later ones refer to its number.
     pub fn of(campaign: &'a Campaign) -> Findings<'a> {
         let account = Account::of(campaign);
         let changes = changes(campaign);
@@ -89,6 +92,8 @@ impl<'a> Findings<'a> {
     }
 }
 
+/// Returns the sentences on what a scenario missed: its limit on data loss, its limit on recovery time, and any other
+/// reason. An accepted risk is named first. If there is nothing to say, the verdict alone is returned.
 fn harm_of(row: &Row<'_>) -> String {
     let figure = |name: &str, it: &Measured| match &it.broken_default {
         Some(limit) => Some(format!("{name}: {}, against a default limit of {limit}.", it.value)),

@@ -337,6 +337,9 @@ pub(crate) fn outage_of(result: &ScenarioResult) -> String {
     }
 }
 
+/// Returns the longest outage of a scenario, or its write gap where that is shown instead, beside its objective. The
+/// objective is the recovery target if that is missed, else the expectation on recovery, and else the target. An
+/// inconclusive expectation does not count as missed.
 fn recovery(result: &ScenarioResult) -> Measured {
     let s = &result.summary;
     let gap = shown_gap(result);
@@ -437,6 +440,9 @@ pub(crate) fn loss_in_words(s: &ScenarioSummary) -> String {
     }
 }
 
+/// Returns the largest loss of a scenario beside its objective. The objective is the loss target if that is missed,
+/// else the expectation on loss, and else the target. An inconclusive expectation does not count as missed, and
+/// `bound_ms` is set only for a limit that is a time or forbids any loss.
 fn loss(s: &ScenarioSummary) -> Measured {
     let worst = s
         .restore

@@ -102,6 +102,8 @@ fn unknown_release(campaign: &Campaign) -> &'static str {
     }
 }
 
+/// Returns a paragraph on how the runs were made, with a sentence for each kind of backend, and on how much confidence
+/// they give.
 fn method(campaign: &Campaign) -> String {
     let ran_on = |backends: &[&str]| summaries(campaign).any(|s| backends.contains(&s.backend.as_str()));
     let mut sentences = Vec::new();

@@ -60,6 +60,9 @@ pub(crate) fn verdict(campaign: &Campaign, account: &Account<'_>) -> Answer {
     Answer { question: "Did it pass?", short: conclusion.answer(), lines, mood }
 }
 
+/// Answers "How sure are we?" with the number of runs and the limits of their evidence. The answer is never good or
+/// bad. It is unsure if nothing ran, a fault had no effect, a linearizability check was undecided, or a scenario has no
+/// conclusive run.
 fn certainty(campaign: &Campaign) -> Answer {
     let scenarios = those_that_ran(campaign);
     let sum = |figure: fn(&ScenarioSummary) -> u64| scenarios.iter().map(|s| figure(s)).sum::<u64>();

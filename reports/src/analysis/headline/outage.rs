@@ -15,6 +15,9 @@ use crate::text::{Mood, NOT_MEASURED, capitalised, count, percent, percentile, p
 /// The answer names this many missed expectations.
 const OUTAGES_NAMED_MAX: usize = 3;
 
+/// Answers "How long was the outage?" with the longest recovery, and adds the longest time in which all clients hung.
+/// Objectives decide the mood only if a recovery was measured. With only a write gap the answer is plain, and with
+/// neither it is unsure.
 pub(super) fn answer(account: &Account<'_>) -> Answer {
     let scenarios = Vec::from_iter(account.summaries());
     let (mut short, mut lines) = longest_recovery(account, &scenarios);
@@ -84,7 +87,8 @@ fn distribution(s: &ScenarioSummary) -> Vec<String> {
     lines
 }
 
-/// Says which objectives the outages miss, and how that colours the answer.
+/// Returns the sentences on recovery targets and missed expectations, and the mood. It is bad if any is missed. It is
+/// good only if there is a target, every run recovered, and no limit is a default of Firedrill.
 fn against_objectives(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> (Vec<String>, Mood) {
     let over = scenarios.iter().filter(|s| over_target(s.recovery())).count() as u64;
     let has_target = |s: &&&ScenarioSummary| s.recovery().target.is_some() && s.recovery().samples > 0;

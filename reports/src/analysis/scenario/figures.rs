@@ -22,6 +22,8 @@ pub(crate) enum Detail {
 /// A label, and the figure that stands beside it.
 type Labelled = (&'static str, String);
 
+/// Returns the labelled figures of one scenario: its programs, the application, the recovery, the clients and the data.
+/// In brief, an application on a managed database gets only the first two, unless an expectation concerns lost writes.
 pub(crate) fn figures(result: &ScenarioResult, row: &Row<'_>, detail: Detail) -> Vec<Labelled> {
     let s = &result.summary;
     let mut all = of_programs(s);
@@ -38,6 +40,8 @@ pub(crate) fn figures(result: &ScenarioResult, row: &Row<'_>, detail: Detail) ->
     all
 }
 
+/// Returns the lines on which real programs ran and where, their disk mode, and how the simulation differed from Linux.
+/// A model has none.
 fn of_programs(s: &ScenarioSummary) -> Vec<Labelled> {
     let Some(programs) = s.programs.as_ref().filter(|programs| !programs.software.is_empty()) else {
         return Vec::new();
@@ -56,6 +60,8 @@ fn of_programs(s: &ScenarioSummary) -> Vec<Labelled> {
     all
 }
 
+/// Returns the lines on the recovery, each only if it applies. In brief, the outcome of a restore replaces the recovery
+/// time. The p99 appears only in full, and only with enough samples.
 fn of_recovery(result: &ScenarioResult, row: &Row<'_>, detail: Detail) -> Vec<Labelled> {
     let s = &result.summary;
     let mut all = Vec::new();
@@ -81,6 +87,8 @@ fn of_recovery(result: &ScenarioResult, row: &Row<'_>, detail: Detail) -> Vec<La
     all
 }
 
+/// Returns the lines on how long clients waited. A time of 0 without an answer is left out if the recovery time or a
+/// long wait contradicts it.
 fn of_clients(s: &ScenarioSummary, detail: Detail) -> Vec<Labelled> {
     let mut all = Vec::new();
     if let Some(client) = s.outage_of_one_client() {
@@ -102,6 +110,8 @@ fn of_clients(s: &ScenarioSummary, detail: Detail) -> Vec<Labelled> {
     all
 }
 
+/// Returns the lines on the safety of the data. Lost writes, two primaries and consistency always have a line, and the
+/// others only if there is something to report.
 fn of_data(s: &ScenarioSummary) -> Vec<Labelled> {
     let mut all = vec![("lost writes", loss(s))];
     if let Some(twice) = applied_twice(&s.rpo) {

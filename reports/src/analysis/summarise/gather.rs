@@ -53,7 +53,7 @@ pub struct Gatherer {
     drawn: Option<(bool, f64)>,
 }
 
-fn add_application(earlier: Option<Application>, run: Option<&Application>) -> Option<Application> {
+fn worst_application(earlier: Option<Application>, run: Option<&Application>) -> Option<Application> {
     let (Some(earlier), Some(run)) = (&earlier, run) else { return earlier.or(run.cloned()) };
     let mut worst = if run.is_worse_than(earlier) { run } else { earlier }.clone();
     worst.outage = earlier.outage.into_iter().chain(run.outage).reduce(Outage::worse);
@@ -63,7 +63,7 @@ fn add_application(earlier: Option<Application>, run: Option<&Application>) -> O
     Some(worst)
 }
 
-fn add_restore(earlier: Option<Restore>, run: Option<&Restore>) -> Option<Restore> {
+fn worst_restore(earlier: Option<Restore>, run: Option<&Restore>) -> Option<Restore> {
     let (Some(earlier), Some(run)) = (&earlier, run) else { return earlier.or(run.cloned()) };
     let harm = |it: &Restore| (it.has_failed, it.holes > Some(0), it.age.map(|age| (age.censored, age.ms)));
     let length = |it: &Restore| it.took.map(|span| (span.censored, span.ms));
@@ -73,7 +73,8 @@ fn add_restore(earlier: Option<Restore>, run: Option<&Restore>) -> Option<Restor
 }
 
 impl Gatherer {
-    /// Adds one run.
+    /// Adds one run. Its loss, split-brain, consistency and failovers always count. Its times, application and restore
+    /// count only if all its faults had an effect.
     pub fn add(&mut self, line: &RunLine) {
         let m = &line.measurement;
         let s = &mut self.summary;
@@ -105,8 +106,8 @@ impl Gatherer {
         s.stuck += u64::from(m.stuck);
         s.not_converged += u64::from(m.converged == Some(false));
         if !line.inert {
-            s.application = add_application(s.application.take(), m.application.as_ref());
-            s.restore = add_restore(s.restore.take(), m.restore.as_ref());
+            s.application = worst_application(s.application.take(), m.application.as_ref());
+            s.restore = worst_restore(s.restore.take(), m.restore.as_ref());
         }
         // The redundancy of a managed database is not under test.
         if let Some(whole) = m.whole.as_ref()
@@ -141,12 +142,12 @@ impl Gatherer {
             self.gathered.drawn = Some(line.seed);
         }
         if !line.inert {
-            self.add_counted(line);
+            self.add_effective_run(line);
         }
     }
 
     /// Adds the figures that count only for runs whose faults all had an effect.
-    fn add_counted(&mut self, line: &RunLine) {
+    fn add_effective_run(&mut self, line: &RunLine) {
         let m = &line.measurement;
         self.columns.resize_with(METRICS.len(), Samples::default);
         for (metric, column) in METRICS.iter().zip(&mut self.columns) {
@@ -218,11 +219,12 @@ impl Gatherer {
         for (kind, moment) in met {
             gathered.strikes.entry((kind.to_owned(), moment)).or_default().add(&hit);
         }
-        self.add_recovery(line);
+        self.keep_if_among_slowest(line);
     }
 
-    /// Keeps the run if it is among the slowest.
-    fn add_recovery(&mut self, line: &RunLine) {
+    /// Updates the run that reports draw, the longest finished recovery, and the list of the [`SLOWEST_SHOWN`] slowest
+    /// runs. A run that never recovered counts as the slowest, and one without a recovery time is ignored.
+    fn keep_if_among_slowest(&mut self, line: &RunLine) {
         let Some(span) = line.measurement.rto.judged() else { return };
         let gathered = &mut self.gathered;
         // If several runs are equally slow, the last one is drawn.

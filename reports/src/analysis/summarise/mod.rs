@@ -41,6 +41,8 @@ pub fn recovery_times<'a>(measured: impl Iterator<Item = &'a Measurement>) -> Di
     spans.map(|span| Sample { value: span.ms, censored: span.censored }).collect()
 }
 
+/// Summarises recovery times as percentiles, or returns an empty summary if there are none. An end of the p99's
+/// confidence interval is `None` if it is unknown or only a lower bound. The caller sets the target.
 pub(crate) fn rto(times: &Distribution) -> RtoSummary {
     let Some(p) = Percentiles::of(times) else { return RtoSummary::default() };
     let known = |sample: Option<Sample>| sample.filter(|s| !s.censored).map(|s| s.value);
@@ -91,6 +93,8 @@ pub(crate) fn add_causes(sum: &mut LossCauses, more: &LossCauses) {
     sum.other += more.other;
 }
 
+/// Adds the data loss of one run to the maxima and totals in `sum`. A run whose loss is unknown adds no lost writes and
+/// is counted in `runs_unknown`. A run in which only probes were lost counts as a run with loss.
 pub(crate) fn add_loss(mut sum: RpoSummary, m: &Measurement) -> RpoSummary {
     let writes = m.rpo.writes.unwrap_or(0);
     sum.writes_max = sum.writes_max.max(m.rpo.writes);
@@ -127,6 +131,8 @@ fn larger(a: Option<f64>, b: Option<f64>) -> Option<f64> {
     }
 }
 
+/// Adds the split-brain of one run to `sum`. Every run is counted under its grade, but `runs` counts only those from
+/// grade 2 on, which means two writable primaries or a shared address.
 pub(crate) fn add_split_brain(mut sum: SplitBrainSummary, m: &Measurement) -> SplitBrainSummary {
     let grade = m.split_brain.grade.min(4);
     sum.grade_max = sum.grade_max.max(grade);
@@ -160,6 +166,7 @@ pub(crate) fn add_linearizable(mut sum: LinearizableSummary, m: &Measurement) ->
     sum
 }
 
+/// Adds the failovers of one run to `sum`. The count of wrong candidates stays `None` until a run has measured it.
 pub(crate) fn add_failovers(mut sum: FailoverSummary, m: &Measurement) -> FailoverSummary {
     let count = u64::from(m.failover.count);
     sum.min = Some(sum.min.map_or(count, |min| min.min(count)));
@@ -215,6 +222,7 @@ pub(crate) struct Backups {
 }
 
 impl Backups {
+    /// Adds the backups and restores of one run. A run without backups changes nothing.
     pub(crate) fn add(&mut self, of_a_run: Option<&firedrill_checkers::backup::Backups>) {
         let Some(b) = of_a_run else { return };
         let sum = self.sum.get_or_insert_default();

@@ -84,6 +84,9 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
     html! { div.picture { (table(&headings, all)) } }
 }
 
+/// Draws a figure as a bar on its column's scale, with a line at its objective and an arrow if it is only a lower
+/// bound. A figure without any time or harm gets no bar. The objective is written out only if it differs from the
+/// column's.
 fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {
     let percent = |ms: f64| format!("{:.1}%", FULL_PERCENT * ms / longest);
     let look = if figure.is_missed || figure.broken_default.is_some() {

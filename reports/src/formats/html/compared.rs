@@ -41,6 +41,8 @@ pub fn compared(comparison: &Comparison) -> Markup {
     }
 }
 
+/// Returns a row for each shown metric of the scenario in which at least one seed is better or worse than in the
+/// baseline.
 fn rows(scenario: &ScenarioComparison) -> Vec<[Cell; 9]> {
     let row = |m: &crate::result::comparison::MetricComparison| {
         let interval =

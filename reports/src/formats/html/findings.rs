@@ -15,6 +15,8 @@ use maud::{Markup, html};
 /// Returns the address to which the scenario at a position leads.
 type Link<'a> = &'a dyn Fn(usize, &ScenarioSummary) -> String;
 
+/// Renders the findings with the most harmful first, and a timeline under the first one. The advised changes that
+/// belong to no finding follow, and then how the advice was tested, or why there is none.
 pub(super) fn findings(campaign: &Campaign, link: Link<'_>) -> Markup {
     let Findings { all, brief, more, other_changes } = Findings::of(campaign);
     let advice = campaign.cover.advice.as_ref();
@@ -66,6 +68,8 @@ fn timeline(campaign: &Campaign, one: &Finding<'_>) -> Markup {
     html! { div.timeline { (figure("wide", &svg, "")) (legend(&svg)) } }
 }
 
+/// Renders an advised change with its cost, and with its rollout and diff if it has them. Findings refer to a change by
+/// its `number`.
 fn change(number: Option<usize>, step: &AdvisedChange) -> Markup {
     let class = |line: &str| match line.chars().next() {
         Some('-') => "bad",

@@ -37,6 +37,8 @@ fn alert(m: &Measurement) -> Stage {
     ("alert", service.burn_rate_after_ms, words)
 }
 
+/// Returns the stage that sums up a run's harm: split-brain, lost data, both, or an outage without loss. Two writable
+/// primaries (grade 2) are named beside a loss only if an address was shared too.
 fn grade(m: &Measurement) -> Stage {
     let lost = damage::loss(&m.rpo);
     let shared = m.split_brain.shared_address.as_ref();

@@ -107,6 +107,7 @@ pub fn badge(s: &ScenarioSummary) -> Markup {
     html! { span class={ "badge " (class(mood)) } { (sign(mood)) " " (outcome) } }
 }
 
+/// Renders the table with a row for each scenario, and its legend. All recovery times are drawn on one axis.
 fn scenarios(campaign: &Campaign, details: Details) -> Markup {
     let end = axis_end(campaign.scenarios.iter().map(|s| s.summary.recovery()));
     let headings = [
@@ -131,6 +132,8 @@ fn scenarios(campaign: &Campaign, details: Details) -> Markup {
     html! { (table(&headings, rows)) (note(legend)) }
 }
 
+/// Returns the cells of one scenario in the overview. `end` is the end of the shared axis in milliseconds. With too few
+/// samples for a p99, that cell shows the maximum and says so.
 fn row(index: usize, result: &ScenarioResult, end: f64, details: Details) -> [Cell; 11] {
     let s = &result.summary;
     let rto = s.recovery();

@@ -77,6 +77,8 @@ fn about(s: &ScenarioSummary) -> Markup {
 
 // --------------------------------------------------------------------------------------------------- expectations
 
+/// Renders the table of expectations, or a note if there are none. A met expectation that requires damage is shown as
+/// plain instead of good.
 fn expectations(s: &ScenarioSummary) -> Markup {
     if s.expectations.is_empty() {
         return html! { p.soft { "The scenario states no expectation." } "\n" };
@@ -127,6 +129,8 @@ fn margin(e: &ExpectationResult) -> String {
 
 // ------------------------------------------------------------------------------------------------------- recovery
 
+/// Renders the distribution and the phases of the recovery time, what clients noticed, and the slowest runs. If no run
+/// measured a recovery, it says only that. `index` makes the ids of the drawings unique in the page.
 fn recovery(index: usize, result: &ScenarioResult) -> Markup {
     let s = &result.summary;
     let rto = s.recovery();
@@ -197,6 +201,8 @@ fn noticed(s: &ScenarioSummary) -> Markup {
     table(&["clients' view", "#median", "#largest", "meaning"], std::iter::once(first).chain(others))
 }
 
+/// Draws the phases of the recovery. A note replaces the drawing if no phase was measured, or if the phases belong to
+/// another outage than the reported one.
 fn phase_bars(index: usize, s: &ScenarioSummary) -> Markup {
     if s.phases_ms.named().iter().all(|(_, _, phase)| phase.is_none()) {
         return html! { p.soft { "No phases were measured." } "\n" };
@@ -245,6 +251,8 @@ fn slowest(runs: &[RunLine]) -> Markup {
 
 // ----------------------------------------------------------------------------------------------------------- loss
 
+/// Renders the largest loss and the share of runs with loss, or a note if no run measured it. The causes are drawn only
+/// if the workload lost writes, and not for lost probes alone.
 fn loss(index: usize, s: &ScenarioSummary) -> Markup {
     let heading = html! { h3 { "What was lost" } "\n" };
     let Some(writes) = s.rpo.writes_max else {
@@ -282,6 +290,8 @@ fn loss(index: usize, s: &ScenarioSummary) -> Markup {
     }
 }
 
+/// Renders the longest split-brain and the number of runs for each grade that occurred, or says that there never were
+/// two primaries.
 fn split_brain(s: &ScenarioSummary) -> Markup {
     let split = &s.split_brain;
     let shared = damage::longest_shared_address(s);
@@ -320,6 +330,8 @@ fn split_brain(s: &ScenarioSummary) -> Markup {
     }
 }
 
+/// Renders in how many runs the history was linearizable, and the first violation. A violation that the scenario
+/// expects is not shown as bad. Renders nothing if no run was checked.
 fn consistency(result: &ScenarioResult) -> Markup {
     let l = &result.summary.linearizable;
     if l.holds + l.violated + l.unknown == 0 {
@@ -361,6 +373,8 @@ fn consistency(result: &ScenarioResult) -> Markup {
 
 // ------------------------------------------------------------------------------------------------------- failures
 
+/// Renders the first [`FAILURES_SHOWN`] failing seeds with their replay commands, and counts the others. The list is
+/// collapsed if more than ten failed, and nothing is rendered if none did.
 fn failures(s: &ScenarioSummary) -> Markup {
     if s.failures.is_empty() {
         return Markup::default();
@@ -394,6 +408,8 @@ fn drawn(index: usize, result: &ScenarioResult, drawn_max: usize) -> Markup {
     }
 }
 
+/// Renders one recorded run: its drawings, the stages of the incident, the replay command and the timeline. `id` makes
+/// the ids of the drawings unique in the page.
 fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
     let pictures = html! {
         @for picture in swimlanes::swimlanes(id, scenario, run) { (figure("wide", &picture.svg, &picture.caption)) }
@@ -418,6 +434,8 @@ fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
 
 // ------------------------------------------------------------------------------------------------------- evidence
 
+/// Renders the facts on which a scenario's results rest, such as its runs and effective faults. A cross-check and runs
+/// without faults are included if they were made, and empty values are left out.
 fn evidence(s: &ScenarioSummary) -> Markup {
     let failovers = match (s.failovers.min, s.failovers.max) {
         (Some(min), Some(max)) if min == max => count(min),

@@ -17,6 +17,7 @@ pub(super) fn names(campaign: &Campaign) -> Vec<&str> {
     names
 }
 
+/// Renders a table with a row for each system, in alphabetical order.
 pub(super) fn systems(campaign: &Campaign) -> Markup {
     let mut by_system: BTreeMap<&str, Vec<&ScenarioSummary>> = BTreeMap::new();
     for result in &campaign.scenarios {
@@ -34,6 +35,8 @@ pub(super) fn systems(campaign: &Campaign) -> Markup {
     html! { h2 { "Systems" } "\n" (table(&headings, rows)) }
 }
 
+/// Returns the cells of one system: the scenarios that passed, the runs, and its slowest recovery, largest loss and
+/// longest split-brain, each with its scenario.
 fn row(system: &str, all: &[&ScenarioSummary]) -> [Cell; 6] {
     let passed = all.iter().filter(|s| s.verdict == Verdict::Ok).count();
     let runs = all.iter().map(|s| s.runs).sum();

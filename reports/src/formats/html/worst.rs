@@ -11,6 +11,8 @@ use maud::{Markup, html};
 /// Runs that are drawn.
 const WORST: usize = 10;
 
+/// Draws the [`WORST`] recorded runs with the longest recoveries of the campaign. Runs that never recovered come first,
+/// and runs without an outage are left out.
 pub(super) fn worst(campaign: &Campaign) -> Markup {
     let mut runs: Vec<(f64, usize, &StoredRun)> = Vec::new();
     for (index, result) in campaign.scenarios.iter().enumerate() {

@@ -1,6 +1,6 @@
 //! Lists the scenarios that did not pass, with the worst first and with each cause only once.
 
-use super::{COMPLAINTS, FAILURES, Terminal};
+use super::{COMPLAINTS_MAX, FAILURES_MAX, Terminal};
 use crate::analysis::clients::{given_up, lost_by_failover, not_promoted, nothing_left, reported};
 use crate::analysis::damage;
 use crate::analysis::scenario::figures::two_primaries;
@@ -13,9 +13,12 @@ use firedrill_checkers::record::Sentence;
 use std::io;
 
 impl Terminal<'_> {
+    /// Writes the scenarios that did not pass and are not accepted, with the worst first, each with its reasons and a
+    /// replay command. Scenarios with the same cause share an entry. Those beyond [`FAILURES_MAX`] entries are only
+    /// counted.
     pub(super) fn failures(&self, out: &mut dyn io::Write) -> io::Result<()> {
         let groups = by_cause(self.campaign, worst_first(self.begun.iter().map(|result| &result.summary)));
-        for (s, others) in groups.iter().take(FAILURES) {
+        for (s, others) in groups.iter().take(FAILURES_MAX) {
             let result = self.style.of(mood(s.verdict), s.phrase());
             writeln!(out, "{result}  {}", self.style.bold(&printable(&s.name)))?;
             let mut table = reasons(s);
@@ -28,7 +31,7 @@ impl Terminal<'_> {
                 writeln!(out, "      replay: {}", printable(&first.replay))?;
             }
         }
-        let more: u64 = groups.iter().skip(FAILURES).map(|(_, others)| 1 + others.len() as u64).sum();
+        let more: u64 = groups.iter().skip(FAILURES_MAX).map(|(_, others)| 1 + others.len() as u64).sum();
         if more > 0 {
             writeln!(out, "{} did not pass; --full shows all", plural(more, "more scenario"))?;
         }
@@ -36,7 +39,7 @@ impl Terminal<'_> {
     }
 }
 
-/// Returns the scenarios that did not pass.
+/// Returns the scenarios that did not pass and are not accepted, with the worst verdict first.
 pub(super) fn worst_first<'a>(
     scenarios: impl Iterator<Item = &'a ScenarioSummary>,
 ) -> Vec<&'a ScenarioSummary> {
@@ -74,7 +77,7 @@ fn by_cause<'a>(
 
 /// Says in a few lines why a scenario did not pass. A known cause gets the labels that a single scenario has.
 fn reasons(s: &ScenarioSummary) -> Table {
-    let complaints = complaints(s).into_iter().take(COMPLAINTS);
+    let complaints = complaints(s).into_iter().take(COMPLAINTS_MAX);
     if let Some(cause) = s.cause.as_ref().filter(|cause| !cause.clues.is_empty() && s.programs.is_some()) {
         let mut table = Table::new(&["", ""]);
         // The cause quotes the line of the log that matters.

@@ -18,13 +18,17 @@ use crate::text::{Style, count, plural, printable};
 use std::io;
 
 /// One screen describes up to this many scenarios one by one.
-const HANDFUL: usize = 4;
-/// It names this many scenarios with what went wrong, and counts the others.
-const FAILURES: usize = 6;
-/// It has this many complaints about each of them.
-const COMPLAINTS: usize = 3;
-/// It names this many differences from a baseline.
-const DIFFERENCES: usize = 8;
+const DESCRIBED_MAX: usize = 4;
+/// One screen explains this many failures, and counts the others.
+const FAILURES_MAX: usize = 6;
+/// One screen has this many complaints about each failure.
+const COMPLAINTS_MAX: usize = 3;
+/// One screen names this many differences from a baseline.
+const DIFFERENCES_MAX: usize = 8;
+/// One screen names this many scenarios whose faults were cut short, and counts the others.
+const SHORTENED_MAX: usize = 6;
+/// One screen has this many notes on trouble that no cause states.
+const TROUBLE_NOTES_MAX: usize = 3;
 
 pub(super) struct Terminal<'a> {
     campaign: &'a Campaign,
@@ -41,12 +45,14 @@ impl<'a> Terminal<'a> {
         Terminal { campaign, account: Account::of(campaign), begun, style, width }
     }
 
-    /// Writes one screen. `next` is the command to suggest if no run has failed, with what it shows.
+    /// Writes one screen. Up to [`DESCRIBED_MAX`] scenarios are described one by one. More get a list of the failures
+    /// and a table, with a line for each scenario or, if they are too many, for each system. `next` is the command to
+    /// suggest if no run has failed, with what it shows.
     pub fn screen(&self, next: Option<&(String, String)>, out: &mut dyn io::Write) -> io::Result<()> {
         self.heading(out)?;
-        let is_handful = self.begun.len() <= HANDFUL;
+        let describes_each = self.begun.len() <= DESCRIBED_MAX;
         let lists_each = self.begun.len() <= SCENARIOS_MAX || self.account.lists_each();
-        if is_handful {
+        if describes_each {
             self.describe_each(Detail::Brief, out)?;
         } else {
             self.failures(out)?;
@@ -59,11 +65,11 @@ impl<'a> Terminal<'a> {
             }
         }
         self.comparisons(Detail::Brief, out)?;
-        self.baseline(DIFFERENCES, out)?;
-        self.summary(!is_handful && lists_each, out)?;
+        self.baseline(DIFFERENCES_MAX, out)?;
+        self.summary(!describes_each && lists_each, out)?;
         self.advice(out)?;
         self.verdict(out)?;
-        self.next(next, out)
+        self.next_command(next, out)
     }
 
     /// Writes every figure of every scenario, and the command that replays each failure.
@@ -148,10 +154,10 @@ impl<'a> Terminal<'a> {
     fn shortened(&self, out: &mut dyn io::Write) -> io::Result<()> {
         let all = self.begun.iter().map(|scenario| &scenario.summary).filter(|s| !s.shortened.is_empty());
         let mut table = Table::default();
-        for s in all.clone().take(FAILURES) {
+        for s in all.clone().take(SHORTENED_MAX) {
             table.note(format!("{}: {}", s.name, s.shortened));
         }
-        let more = all.skip(FAILURES).count() as u64;
+        let more = all.skip(SHORTENED_MAX).count() as u64;
         if more > 0 {
             table
                 .note(format!("faults are cut short in {}; --full shows all", plural(more, "more scenario")));
@@ -175,6 +181,8 @@ impl<'a> Terminal<'a> {
         Ok(())
     }
 
+    /// Writes the comparison with the baseline, if there is one: its result, up to `differences_max` differences, and
+    /// the next step.
     fn baseline(&self, differences_max: usize, out: &mut dyn io::Write) -> io::Result<()> {
         let Some(comparison) = &self.campaign.comparison else { return Ok(()) };
         writeln!(out, "against the baseline: {}", comparison.phrase())?;
@@ -197,7 +205,7 @@ impl<'a> Terminal<'a> {
     fn summary(&self, has_table: bool, out: &mut dyn io::Write) -> io::Result<()> {
         let account = &self.account;
         if has_table {
-            for trouble in account.trouble().iter().take(COMPLAINTS) {
+            for trouble in account.trouble().iter().take(TROUBLE_NOTES_MAX) {
                 self.paragraph("note", &format!("{}: {}", trouble.summary.name, trouble.text()), out)?;
             }
         }
@@ -247,7 +255,10 @@ impl<'a> Terminal<'a> {
         writeln!(out, "{}", conclusion.last_line(self.style))
     }
 
-    fn next(&self, otherwise: Option<&(String, String)>, out: &mut dyn io::Write) -> io::Result<()> {
+    /// Suggests replaying the first failing run of the worst scenario that has one, and shrinking it where that is
+    /// possible. Without such a run it suggests `otherwise`, which is a command and what it shows, or nothing. The
+    /// explanation is dropped if the line would be too long.
+    fn next_command(&self, otherwise: Option<&(String, String)>, out: &mut dyn io::Write) -> io::Result<()> {
         let failed = failures::worst_first(self.campaign.scenarios.iter().map(|result| &result.summary));
         let failure = failed.into_iter().find_map(|s| s.failures.first());
         let (command, shows) = match (failure, otherwise) {

@@ -70,6 +70,8 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
     table
 }
 
+/// Returns a table with a line for each scenario: its result, median and slowest recovery, loss, split-brain and
+/// anomaly. The number of runs is in the heading if all scenarios have the same, and else after each name.
 pub(super) fn of_databases(scenarios: &[&ScenarioResult]) -> Table {
     // With a column for the runs, the names of drills would not fit into 100 characters.
     let runs_of_first = scenarios.first().map(|it| it.summary.runs);
