@@ -389,6 +389,8 @@ impl<'a> Sweep<'a> {
         }
     }
 
+    /// Ends all open terms and writable periods at the end of the run, sorts them, and derives the promotions from
+    /// them.
     fn finish(mut self) -> Timeline {
         for shard in 0..self.shards.len() {
             for node in 0..self.records.topology.nodes.len() {

@@ -156,7 +156,8 @@ impl Scene<'_> {
         self.copies(shard).into_iter().filter(|lane| term(lane).is_some()).max_by_key(|lane| term(lane))
     }
 
-    /// Whether the data nodes of a shard are equals, of which none or several call themselves the primary.
+    /// Whether none or several data nodes of a shard called themselves the primary when the first fault began, as in a
+    /// system of equal peers.
     fn has_no_single_primary(&self, shard: u16) -> bool {
         let leads = |lane: &&Lane| {
             let mut own = lane.roles.iter().filter(|role| role.what == Role::Primary);
