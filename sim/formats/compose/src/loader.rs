@@ -250,7 +250,7 @@ impl<'a> Loader<'a> {
         let Some(services) = services_of(document) else { return Ok(()) };
         services.values_mut().try_for_each(|service| normalize(service, ""))?;
         let names: Vec<String> = services.keys().cloned().collect();
-        names.iter().try_for_each(|name| self.extend(services, name, scope, depth))
+        names.iter().try_for_each(|name| self.extend(services, name, &[], scope, depth))
     }
 
     fn interpolate(&self, node: &mut Node, scope: &Scope) -> Result<(), Error> {
@@ -317,11 +317,14 @@ impl<'a> Loader<'a> {
         Ok(documents.pop().map(|(_, document)| document))
     }
 
-    /// Applies the `extends` of a service, and first that of its base.
+    /// Applies the `extends` of a service, after that of its base, and removes the key so that a second call does
+    /// nothing. `extending` lists the services of this file that wait for this one. An unknown base or a cycle is an
+    /// error, but a cycle through several files is reported only as too deep a nesting.
     fn extend(
         &mut self,
         services: &mut BTreeMap<String, Node>,
         name: &str,
+        extending: &[&str],
         scope: &Rc<Scope>,
         depth: usize,
     ) -> Result<(), Error> {
@@ -344,7 +347,15 @@ impl<'a> Loader<'a> {
             }
             Some(file) => self.document_with_base(&file, scope, depth + 1)?,
             None => {
-                self.extend(services, base_name, scope, depth + 1)?;
+                let chain = [extending, &[name]].concat();
+                if let Some(start) = extending.iter().position(|other| *other == base_name) {
+                    let cycle = chain[start..].join(" -> ");
+                    return Err(extends.error(
+                        &format!("these services extend each other in a cycle: {cycle} -> {base_name}"),
+                        "remove one `extends`; Compose refuses it too",
+                    ));
+                }
+                self.extend(services, base_name, &chain, scope, depth + 1)?;
                 None
             }
         };

@@ -208,6 +208,24 @@ fn what_compose_refuses_is_an_error_with_its_line() {
 }
 
 #[test]
+fn a_cycle_of_extends_is_refused() {
+    let text = "services:
+  a: {image: db, extends: b}
+  b: {image: db, extends: c}
+  c: {image: db, extends: {file: compose.yaml, service: b}}
+";
+    let error = with_files(text, &[]).expect_err("Compose refuses a circular reference");
+    assert!(error.contains("compose.yaml:4: ") && error.contains("in a cycle: b -> c -> b"), "{error}");
+}
+
+#[test]
+fn two_services_may_extend_the_same_base() {
+    let text = "services: {a: {extends: b}, b: {extends: d}, c: {extends: d}, d: {image: db}}";
+    let project = honoured(text, &[]);
+    assert_eq!(Vec::from_iter(project.services.iter().map(|service| &*service.image)), ["db"; 4]);
+}
+
+#[test]
 fn the_name_of_a_service_or_a_network_does_not_change_how_it_is_merged() {
     let text = "services:
   base: {image: db, environment: {BASE: kept}, depends_on: {other: {condition: service_healthy}}}
