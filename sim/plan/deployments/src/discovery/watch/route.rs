@@ -15,6 +15,7 @@ use firedrill_servers::{Product, Purpose};
 use std::ops::Range;
 use std::time::Duration;
 
+/// How the clients reach the data.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Route {
     /// The clients know all data nodes.
@@ -78,12 +79,14 @@ impl Watch<'_> {
         servers.iter().map(|server| self.address(server)).collect()
     }
 
+    /// Writes the test key once, from the machine of the first client.
     pub(crate) fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
         let request = Request::Perform(on_test_key(Action::Write("1".to_owned())));
         self.world.request_exactly(self.clients.start, settings.clone(), request).map(drop)
     }
 
-    /// Writes with the first login that may, and remembers it for this server. The function gives the client for a login.
+    /// Writes with the server's known login. If that is denied, it tries the candidates, and remembers the first that
+    /// works for this server. If none does, it returns the first failure. `client` builds the settings for a login.
     pub(super) fn write_at(
         &mut self,
         server: &Server,
@@ -105,7 +108,8 @@ impl Watch<'_> {
         Ok(account)
     }
 
-    /// Without this warning, a floating address that never moves would pass every drill unnoticed.
+    /// Returns a warning if a container runs a program that moves a floating address. Without this warning, a floating
+    /// address that never moves would pass every drill unnoticed.
     fn bypassed_address(&mut self) -> Option<String> {
         let movers = self.subject.catalog.with_purpose(Purpose::FloatingAddress).collect::<Vec<_>>();
         let moves_addresses = |process: &Running| movers.iter().any(|it| it.has_program(&process.program));
@@ -122,60 +126,93 @@ impl Watch<'_> {
         })
     }
 
+    /// Decides how the clients reach the data, and stores the client, its login and the route in `formation`. A client that the hints
+    /// or the server's profile describe takes precedence over the route that the discovery would choose. It fails while a trial write
+    /// does, and finally if no client knows the server's protocol.
     pub(super) fn find_route(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let data = formation.with_role(NodeRole::Data);
-        let first = data.iter().find(|server| Some(server.node) == formation.primary).unwrap_or(&data[0]);
+        let target = data.iter().find(|server| Some(server.node) == formation.primary).unwrap_or(&data[0]);
+        self.make_trial_write(target, &data, formation)?;
+        let is_protocol_known = formation.client.is_some();
+
+        match &described_client(self.subject, Some(&target.product)).map_err(Obstacle::in_folder)? {
+            Some(ClientProgram::BuiltIn(client)) => self.use_described_client(client, target, formation),
+            // A client library that names no servers takes the same route as the built-in client.
+            Some(program) if is_protocol_known && library_without_servers(program).is_some() => {
+                self.choose_route(target, formation)
+            }
+            Some(_) => {
+                self.leave_route_to_program(formation);
+                Ok(())
+            }
+            None if is_protocol_known => self.choose_route(target, formation),
+            None => Err(self.unknown_protocol(target)),
+        }
+    }
+
+    /// Writes directly at the primary, or through all data servers if none is known as the primary, and stores a direct client with
+    /// the login that worked. It does nothing if no built-in client speaks the protocol of `target`.
+    fn make_trial_write(
+        &mut self,
+        target: &Server,
+        data: &[Server],
+        formation: &mut Formation,
+    ) -> Result<(), Obstacle> {
         let protocol =
-            if formation.shards.is_empty() { first.protocol() } else { Some(Protocol::RedisCluster) };
-        if let Some(protocol) = protocol {
-            let servers = self.addresses(&data);
-            let first_only = vec![self.address(first)];
-            let tried = if formation.primary.is_some() { &first_only } else { &servers };
-            let client =
-                |account: &Account| Settings { servers: tried.clone(), ..account.settings(protocol.clone()) };
-            let written = self.write_at(first, &formation.servers, &client);
-            let account =
-                written.map_err(|it| self.obstacle(first.node, &format!("takes no write: {}", it.reason)))?;
-            formation.client = Some(Settings { servers: servers.clone(), ..client(&account) });
-            formation.login = Some(account.in_words());
-            self.prefer_application_login(first, formation);
-        }
-        match &described_client(self.subject, Some(&first.product)).map_err(Obstacle::in_folder)? {
-            Some(ClientProgram::BuiltIn(client)) => {
-                if client.database.is_none() && client.protocol.of_one_server().is_some() {
-                    self.prefer_application_database(first, formation);
-                }
-                return self.follow_hint(client, formation);
-            }
-            Some(program) if formation.client.is_none() || library_without_servers(program).is_none() => {
-                // The program only learns about the sentinels, so they need not work for the built-in client.
-                _ = self.prefer_sentinels(formation);
-                formation.route = Route::Hinted;
-                formation.login = None;
-            }
-            None if formation.client.is_none() => {
-                let what = &format!(
-                    "runs a server that no built-in client knows. Give {} {}",
-                    self.subject.wording().whole(),
-                    self.subject.wording().hint("client: ...")
-                );
-                return Err(Obstacle { node: None, is_final: true, ..self.obstacle(first.node, what) });
-            }
-            _ => {
-                self.prefer_proxies(first, formation)?;
-                if formation.route == Route::Proxies {
-                    self.prefer_application_login(first, formation);
-                }
-                self.prefer_application_database(first, formation);
-                self.prefer_sentinels(formation)?;
-                self.prefer_routers(formation)?;
-                formation.bypassed.extend(self.bypassed_address());
-            }
-        }
+            if formation.shards.is_empty() { target.protocol() } else { Some(Protocol::RedisCluster) };
+        let Some(protocol) = protocol else { return Ok(()) };
+        let servers = self.addresses(data);
+        let tried = if formation.primary.is_some() { vec![self.address(target)] } else { servers.clone() };
+        let client =
+            |account: &Account| Settings { servers: tried.clone(), ..account.settings(protocol.clone()) };
+        let written = self.write_at(target, &formation.servers, &client);
+        let account =
+            written.map_err(|it| self.obstacle(target.node, &format!("takes no write: {}", it.reason)))?;
+        formation.client = Some(Settings { servers, ..client(&account) });
+        formation.login = Some(account.in_words());
+        self.prefer_application_login(target, formation);
         Ok(())
     }
 
-    /// MySQL's `read_only` does not stop `root`, so a demoted primary would take writes that it refuses an application.
+    /// Takes the first route that the deployment offers: proxies, then sentinels, then routers. Without any, the route stays direct.
+    /// If a write along the offered route fails, that is an obstacle, and the later routes are not tried.
+    fn choose_route(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
+        self.route_through_proxies(primary, formation)?;
+        // A proxy may accept other logins than the database behind it.
+        if formation.route == Route::Proxies {
+            self.prefer_application_login(primary, formation);
+        }
+        self.prefer_application_database(primary, formation);
+        if formation.route == Route::Direct {
+            self.route_through_sentinels(formation)?;
+        }
+        if formation.route == Route::Direct {
+            self.route_through_routers(formation)?;
+        }
+        formation.bypassed.extend(self.bypassed_address());
+        Ok(())
+    }
+
+    /// Prepares for a client program that finds the data itself.
+    fn leave_route_to_program(&mut self, formation: &mut Formation) {
+        // The program only learns about the sentinels, so they need not work for the built-in client.
+        _ = self.route_through_sentinels(formation);
+        formation.route = Route::Hinted;
+        formation.login = None;
+    }
+
+    fn unknown_protocol(&self, server: &Server) -> Obstacle {
+        let what = format!(
+            "runs a server that no built-in client knows. Give {} {}",
+            self.subject.wording().whole(),
+            self.subject.wording().hint("client: ...")
+        );
+        Obstacle { node: None, is_final: true, ..self.obstacle(server.node, &what) }
+    }
+
+    /// Replaces MySQL's `root` by the first login of the application that can write, and read at every data node.
+    /// Without one, the client stays as it is. MySQL's `read_only` does not stop `root`, so a demoted primary would
+    /// take writes that it refuses an application.
     fn prefer_application_login(&mut self, primary: &Server, formation: &mut Formation) {
         let is_root =
             |it: &Settings| matches!(it.protocol, Protocol::Mysql) && ["", "root"].contains(&&*it.login.user);
@@ -200,7 +237,17 @@ impl Watch<'_> {
         }
     }
 
-    fn follow_hint(&mut self, client: &BuiltInClient, formation: &mut Formation) -> Result<(), Obstacle> {
+    /// Stores the built-in client that the hints or the server's profile describe, and fails if it cannot write. The
+    /// discovery fills in the servers, the login and TLS where the description names none.
+    fn use_described_client(
+        &mut self,
+        client: &BuiltInClient,
+        primary: &Server,
+        formation: &mut Formation,
+    ) -> Result<(), Obstacle> {
+        if client.database.is_none() && client.protocol.of_one_server().is_some() {
+            self.prefer_application_database(primary, formation);
+        }
         let mut settings =
             client.settings(&Default::default()).map_err(|mistake| Obstacle::new(mistake.into()))?;
         let is_http = matches!(settings.protocol, Protocol::Http(_));
@@ -256,7 +303,8 @@ impl Watch<'_> {
         })
     }
 
-    /// A proxy may speak TLS although its database does not, or the reverse.
+    /// Remembers for a proxy the first choice of TLS with which a write works, and keeps the known one if none does. A
+    /// proxy may speak TLS although its database does not, or the reverse.
     fn choose_encryption(&mut self, proxy: &Server, all: &[Server], client: &dyn Fn(&Account) -> Settings) {
         let known = self.account(proxy);
         let place = (proxy.node, proxy.port);
@@ -273,7 +321,9 @@ impl Watch<'_> {
         self.memory.accounts.insert(place, known);
     }
 
-    /// Finds the port of a proxy that leads to the primary. A port that also leads to replicas fails within one write for each node.
+    /// Returns the proxy with its first port that passes one write for each data node, and a client for that port. A
+    /// port that also leads to replicas fails one of these writes. Only a hinted or stored port is tried if the proxy
+    /// listens there. The error joins the reasons of all ports.
     fn port_for_writes(
         &mut self,
         proxy: &Server,
@@ -304,7 +354,9 @@ impl Watch<'_> {
         Err(failures.join("; "))
     }
 
-    fn prefer_proxies(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
+    /// Sends the clients to the proxies that they would meet first, if there are any. A proxy without a port for writes
+    /// is an obstacle, except a web proxy without a given role, which becomes a service and causes a warning.
+    fn route_through_proxies(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
         self.choose_proxies(formation);
         for (at, proxy) in
             formation.servers.clone().iter().enumerate().filter(|(_, it)| it.role == NodeRole::Proxy)
@@ -344,11 +396,11 @@ impl Watch<'_> {
         Ok(())
     }
 
-    fn prefer_sentinels(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
+    /// Makes the client ask the sentinels for the primary, if they monitor one. The client and the route stay changed
+    /// even if the trial write then fails.
+    fn route_through_sentinels(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let sentinels = sentinels_in(formation);
-        let (Route::Direct, Some(group), Some(client)) =
-            (formation.route, formation.group.clone(), &mut formation.client)
-        else {
+        let (Some(group), Some(client)) = (formation.group.clone(), &mut formation.client) else {
             return Ok(());
         };
         client.protocol = Protocol::RedisSentinel { group, login: self.account(&sentinels[0]).login() };
@@ -366,10 +418,12 @@ impl Watch<'_> {
         })
     }
 
-    fn prefer_routers(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
+    /// Makes a Bolt client follow the routing table of the arbiters, and fails if it then cannot write. It does nothing
+    /// for other protocols, or without arbiters.
+    fn route_through_routers(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let routers = formation.with_role(NodeRole::Arbiter);
         let client = formation.client.as_mut().filter(|it| matches!(it.protocol, Protocol::Bolt));
-        let (Route::Direct, Some(client), Some(first)) = (formation.route, client, routers.first()) else {
+        let (Some(client), Some(first)) = (client, routers.first()) else {
             return Ok(());
         };
         client.protocol = Protocol::BoltRouting;
@@ -415,7 +469,8 @@ impl Watch<'_> {
         ends.into_iter().min()
     }
 
-    /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` kills.
+    /// Hands the chosen client and route to the workload, or to a client program as variables. Each client begins with
+    /// another server. With proxies, all begin with the first, which the drill `proxy-lost` kills.
     pub(crate) fn direct_clients(&mut self, formation: &Formation) {
         let product = &formation.with_role(NodeRole::Data)[0].product;
         let described = described_client(self.subject, Some(product)).unwrap_or_default();
