@@ -14,8 +14,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub(super) const ROUND: Duration = Duration::from_secs(1);
-/// The start is given up if nothing new has happened for the first time, and in any case after the second.
-const PATIENCE: Duration = Duration::from_secs(180);
+/// The wait ends if an obstacle remains and no new one has appeared for this long.
+const STALLED_AFTER: Duration = Duration::from_secs(180);
+/// The wait ends at any obstacle after this time, even if the start still makes progress.
 const START_WITHIN: Duration = Duration::from_secs(1_800);
 /// No further pod is expected when all have been ready for this long.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
@@ -38,6 +39,8 @@ struct Obstacle {
     is_only_unready: bool,
 }
 
+/// Returns what the start still waits for: the control plane, else a pod that is not ready, else a workload that lacks
+/// pods.
 fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
     if !cluster.has_applied_manifests() {
         return Some(Obstacle {
@@ -71,7 +74,9 @@ fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
         })
 }
 
-/// Some charts keep their standbys from being ready. So if all containers run, a pod that is not ready only gives its reason.
+/// Waits until all pods have been ready for a while, and then returns `None`. If the wait ends at a pod that only fails
+/// its readiness probe, it returns the reason as a warning, because some charts keep their standbys unready. That is an
+/// error, like any other obstacle, in a run whose discovery found a healthy cluster.
 pub(super) fn await_pods(
     world: &mut dyn Startup,
     manifests: &Manifests,
@@ -98,7 +103,7 @@ pub(super) fn await_pods(
         let is_new = seen.insert(format!("{what} {}", why.split('(').next().unwrap_or_default()));
         progress_at = if is_new { now } else { progress_at };
         waited_at = now;
-        if now > START_WITHIN.min(progress_at + PATIENCE) {
+        if now > START_WITHIN.min(progress_at + STALLED_AFTER) {
             let details =
                 if let Some(node) = node { world.explanation(node) } else { failed_creation(world) };
             let advice = if why.contains("node affinity/selector") { node_labels::ADVICE } else { "" };

@@ -38,10 +38,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+/// The simulated time between two examinations of the containers.
 const ROUND: Duration = Duration::from_secs(1);
-/// The start is given up if nothing new has happened for the first time, and in any case after the second.
-const PATIENCE: Duration = Duration::from_secs(240);
+/// The start fails if an obstacle remains and nothing has made progress for this long.
+const STALLED_AFTER: Duration = Duration::from_secs(240);
+/// The start fails at any obstacle after this time, even if it still makes progress.
 const START_WITHIN: Duration = Duration::from_secs(900);
+/// A cluster that forms just before [`START_WITHIN`] gets this much more time to settle.
+const EXTRA_TIME_TO_SETTLE: Duration = Duration::from_secs(240);
 /// A cluster that takes writes but is incomplete is tested as it is, once it has not changed for this long.
 const INCOMPLETE_FOR: Duration = Duration::from_secs(70);
 
@@ -68,9 +72,9 @@ impl Obstacle {
 /// What the earlier rounds of one wait for a cluster have shown.
 #[derive(Default)]
 struct Waiting {
-    deadline: Duration,
     /// The texts of all obstacles so far.
     obstacles: BTreeSet<String>,
+    /// The time of the last new obstacle, or of the last activity of an awaited job.
     progress_at: Duration,
     /// The cluster of the last round, if there was one, and the time since which it has been like that.
     unchanged: Option<(ClusterState, Duration)>,
@@ -172,13 +176,16 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Examines the containers in rounds, until their cluster has stayed the same for a while.
+    /// Examines the containers once in each [`ROUND`], and returns their cluster when it has settled. It fails at a
+    /// final obstacle, after [`STALLED_AFTER`] without progress, at any obstacle after [`START_WITHIN`], or if the
+    /// cluster never settles.
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
         self.check_form_of_checks()?;
-        let mut waiting = Waiting { deadline: self.world.now() + START_WITHIN, ..Waiting::default() };
+        let deadline = self.world.now() + START_WITHIN;
+        let mut waiting = Waiting::default();
         show_awaited(vec!["the containers".to_owned()]);
-        // A cluster that forms just before the deadline still gets the time to settle.
-        while self.world.wait(ROUND) && self.world.now() < waiting.deadline + PATIENCE {
+        // `wait` returns false if the world has met a problem, which it reports itself.
+        while self.world.wait(ROUND) && self.world.now() < deadline + EXTRA_TIME_TO_SETTLE {
             match self.examine_round() {
                 Ok(formation) => {
                     if self.has_settled(&formation, &mut waiting) {
@@ -189,7 +196,10 @@ impl Watch<'_> {
                 Err(obstacle) => {
                     waiting.unchanged = None;
                     show_awaited(obstacle.node.iter().map(|node| self.name(*node).to_owned()).collect());
-                    if self.is_hopeless(&obstacle, &mut waiting) {
+                    self.note_progress(&obstacle, &mut waiting);
+                    let now = self.world.now();
+                    let has_stalled = now > waiting.progress_at + STALLED_AFTER;
+                    if obstacle.is_final || has_stalled || now > deadline {
                         return Err(self.failed_start(obstacle));
                     }
                 }
@@ -220,8 +230,9 @@ impl Watch<'_> {
         now >= unchanged_since.max(active_until) + needed
     }
 
-    /// Whether the start must be given up. A new obstacle counts as progress, and so does the activity of an awaited job.
-    fn is_hopeless(&mut self, obstacle: &Obstacle, waiting: &mut Waiting) -> bool {
+    /// Advances the time of the last progress. An obstacle that has not occurred before counts as progress, and so does
+    /// the activity of an awaited job.
+    fn note_progress(&mut self, obstacle: &Obstacle, waiting: &mut Waiting) {
         let now = self.world.now();
         if waiting.obstacles.insert(obstacle.what.clone()) {
             waiting.progress_at = now;
@@ -231,7 +242,6 @@ impl Watch<'_> {
         {
             waiting.progress_at = waiting.progress_at.max(self.last_activity(node));
         }
-        obstacle.is_final || now > waiting.deadline.min(waiting.progress_at + PATIENCE)
     }
 
     fn completed(&mut self, formation: Formation) -> Formation {

@@ -6,7 +6,7 @@ use crate::programs::application::on_test_key;
 use firedrill_clients::{Action, Failure, Request, Settings};
 use std::time::Duration;
 
-/// The wait for further members must end before the watch loses its patience.
+/// The wait for further members must be shorter than [`super::STALLED_AFTER`], or the start would fail first.
 const MEMBERS_WITHIN: Duration = Duration::from_secs(210);
 
 #[derive(Default)]
