@@ -135,7 +135,7 @@ impl<'a> Loader<'a> {
     }
 
     /// Reports that a file which `include` or `extends` names is missing. A project cannot run without it.
-    fn missing(&self, at: Cursor<'_>, why: &str) -> Result<(), Error> {
+    fn report_missing(&self, at: Cursor<'_>, why: &str) -> Result<(), Error> {
         at.reject(why);
         if self.ledger.is_exact() { Err(at.error(why, "add the file, or correct the path")) } else { Ok(()) }
     }
@@ -281,7 +281,7 @@ impl<'a> Loader<'a> {
             let files = paths(if item.is_map() { item.get("path") } else { item });
             let env_files = paths(item.get("env_file"));
             if let Some(missing) = files.iter().chain(&env_files).find(|path| !path.is_file()) {
-                self.missing(
+                self.report_missing(
                     item,
                     &format!("{} is not here, so its services are missing", missing.display()),
                 )?;
@@ -340,7 +340,7 @@ impl<'a> Loader<'a> {
         let file = file.filter(|file| *file != normalized(Path::new(&*extends.place().file)));
         let other = match file {
             Some(file) if !file.is_file() => {
-                return self.missing(
+                return self.report_missing(
                     extends,
                     &format!("{} is not here, so what the service takes from it is missing", file.display()),
                 );

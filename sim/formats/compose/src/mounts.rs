@@ -48,8 +48,8 @@ pub(crate) fn read(
         for item in service.get(key).items() {
             let mount = match key {
                 "tmpfs" => Some(tmpfs(item)?),
-                "volumes" if item.is_map() => reader.long(item)?,
-                "volumes" => Some(reader.short(item)?),
+                "volumes" if item.is_map() => reader.long_syntax(item)?,
+                "volumes" => Some(reader.short_syntax(item)?),
                 "configs" => Some(reader.file(Section::Configs, item)?),
                 _ => Some(reader.file(Section::Secrets, item)?),
             };
@@ -90,7 +90,7 @@ fn tmpfs(item: Cursor<'_>) -> Result<Mount, Error> {
 }
 
 impl<'a> Reader<'a> {
-    fn short(&self, item: Cursor<'_>) -> Result<Mount, Error> {
+    fn short_syntax(&self, item: Cursor<'_>) -> Result<Mount, Error> {
         let parts: Vec<&str> = item.text().unwrap_or_default().split(':').collect();
         let (source, target) = match parts[..] {
             [target] => ("", target),
@@ -111,7 +111,7 @@ impl<'a> Reader<'a> {
         mount(item, target, source, has("ro"))
     }
 
-    fn long(&self, item: Cursor<'_>) -> Result<Option<Mount>, Error> {
+    fn long_syntax(&self, item: Cursor<'_>) -> Result<Option<Mount>, Error> {
         let source = item.get("source").text().unwrap_or_default();
         let source = match item.get("type").text() {
             Some("volume") => self.volume(item, source, flag(item.at("volume/nocopy"), false)?)?,

@@ -108,7 +108,7 @@ impl<'a> Search<'a> {
         let mut best = None::<(Found, Parts)>;
         let mut problem = None;
         for one in found.into_iter().filter(|one| Some(one.fit) == fit) {
-            match (self.usable(&one.images, &one.path.to_string_lossy()), &best) {
+            match (self.choose_platform(&one.images, &one.path.to_string_lossy()), &best) {
                 (Err(error), _) => problem = Some(error),
                 (Ok(parts), None) => best = Some((one, parts)),
                 (Ok(parts), Some((_, same))) if parts.id == same.id => {}
@@ -130,7 +130,7 @@ impl<'a> Search<'a> {
     }
 
     /// Chooses the host's platform among those of one image.
-    pub(crate) fn usable(&self, images: &[Listed], source: &str) -> Result<Parts, Error> {
+    pub(crate) fn choose_platform(&self, images: &[Listed], source: &str) -> Result<Parts, Error> {
         let wanted = self.wanted;
         let mut platforms = Vec::new();
         let mut problem = None;
@@ -164,7 +164,7 @@ impl<'a> Search<'a> {
 
     /// Returns the name under which the image may be downloaded. If an engine has it already, its tag may mean another image in
     /// the registry, and a pull would move that tag. With the containerd store, the engine's id is the registry's digest.
-    pub(crate) fn download(&self) -> Option<Reference> {
+    pub(crate) fn name_to_download(&self) -> Option<Reference> {
         match &self.unusable {
             Some((id, _)) => Reference::parse(&format!("{}@{id}", self.wanted.repository())),
             None => Some(self.wanted.clone()),

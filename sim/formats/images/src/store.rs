@@ -94,7 +94,8 @@ impl Store {
             return Ok(memory.images[id].clone());
         }
         let mut search = Search::new(&key.1, reference::is_short(reference), cache, self.progress);
-        let mut sources = [Store::in_paths, Store::installed, Store::pulled].into_iter();
+        let mut sources =
+            [Store::load_from_paths, Store::load_from_cache_or_engine, Store::download].into_iter();
         let found = sources.find_map(|source| source(self, &mut search, &mut memory).transpose());
         let (id, engine_id) = found.ok_or_else(|| search.failure(self.pulls))??;
         let named = Named { name: key.1.to_string(), id: id.clone(), engine_id };
@@ -124,7 +125,7 @@ impl Store {
         names.iter().filter_map(|name| Tool::find(name, &self.search_path, cache, self.progress)).collect()
     }
 
-    fn in_paths(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    fn load_from_paths(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         let found = self.paths.iter().find_map(|path| search.in_path(path).transpose());
         let Some((found, parts)) = found.transpose()? else { return Ok(None) };
         if !memory.load(search.cache, &parts.id) {
@@ -139,7 +140,11 @@ impl Store {
         Ok(Some((parts.id, None)))
     }
 
-    fn installed(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    fn load_from_cache_or_engine(
+        &self,
+        search: &mut Search,
+        memory: &mut Memory,
+    ) -> Result<Option<Ids>, Error> {
         let cached = match &search.wanted.version {
             Version::Id(id) => Some((id.clone(), None)),
             _ => search.cache.named(&search.wanted.to_string()).map(|named| (named.id, named.engine_id)),
@@ -169,13 +174,13 @@ impl Store {
         Ok(cached)
     }
 
-    fn pulled(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    fn download(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         if !self.pulls || matches!(search.wanted.version, Version::Id(_)) {
             return Ok(None);
         }
         search.answers.clear();
         for engine in self.tools(&ENGINES, search.cache) {
-            let Some(source) = search.download() else { return Ok(None) };
+            let Some(source) = search.name_to_download() else { return Ok(None) };
             match engine.pull(&source).and_then(|()| engine.look_up(&source, false)) {
                 Ok(stored) => match memory.export(search, &engine, &stored) {
                     Ok(exported) => return Ok(Some((exported, search.unusable_id().or(Some(stored.id))))),
@@ -185,7 +190,7 @@ impl Store {
             }
         }
         for skopeo in self.tools(&["skopeo"], search.cache) {
-            let Some(source) = search.download() else { return Ok(None) };
+            let Some(source) = search.name_to_download() else { return Ok(None) };
             let folder = search.cache.scratch_folder().map_err(|error| search.cache.unusable(&error))?;
             match skopeo.copy(&source, folder.path()) {
                 Ok(bundle) => {
@@ -232,7 +237,7 @@ impl Memory {
         if images.iter().any(|image| !image.names.is_empty()) {
             images.retain(|image| !image.names.is_empty());
         }
-        let parts = search.usable(&images, program)?;
+        let parts = search.choose_platform(&images, program)?;
         if !self.load(search.cache, &parts.id) {
             self.unpack(search, bundle, &parts).map_err(unreadable)?;
         }

@@ -14,7 +14,7 @@ use firedrill_simulator::world::Layout;
 use std::path::PathBuf;
 
 /// The state that a run needs to continue from the discovery.
-pub(crate) struct Seen {
+pub(crate) struct DiscoveryState {
     formation: Formation,
     memory: Memory,
     findings: Findings,
@@ -22,11 +22,11 @@ pub(crate) struct Seen {
     masked: Vec<String>,
 }
 
-impl Seen {
-    pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> Seen {
+impl DiscoveryState {
+    pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> DiscoveryState {
         let mut masked = Vec::new();
         run::with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
-        Seen { formation, memory, findings: findings.clone(), masked }
+        DiscoveryState { formation, memory, findings: findings.clone(), masked }
     }
 
     /// Hands the discovery's findings and passwords to the run of this thread.
@@ -37,8 +37,8 @@ impl Seen {
     }
 }
 
-impl From<firedrill_binary::Seen> for Seen {
-    fn from(seen: firedrill_binary::Seen) -> Seen {
+impl From<firedrill_binary::Seen> for DiscoveryState {
+    fn from(seen: firedrill_binary::Seen) -> DiscoveryState {
         *seen.downcast().expect("the first of the two watchers has made it")
     }
 }

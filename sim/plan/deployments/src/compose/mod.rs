@@ -62,7 +62,7 @@ impl Config {
         Ok(real)
     }
 
-    fn has_roles(&self) -> bool {
+    fn has_stored_roles(&self) -> bool {
         self.containers.iter().any(|node| node.role == NodeRole::Data)
     }
 
@@ -161,7 +161,7 @@ impl RealSystem for Config {
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |node: &Node| usize::from(node.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
-            || !self.has_roles()
+            || !self.has_stored_roles()
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `compose` needs its `files` and `containers` as `firedrill new --from compose.yaml --real` writes them";

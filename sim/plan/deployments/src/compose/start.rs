@@ -6,7 +6,7 @@ use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::watch::{self, Memory, Watch};
 use crate::discovery::{Instance, Presence, Subject};
-use crate::first_start::Seen;
+use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_compose::Restart;
 use std::cell::RefCell;
@@ -66,16 +66,16 @@ pub(super) fn prepare(
         ..Findings::default()
     });
     let start = Rc::new(Start { plan, config, subject, clients, findings });
-    if start.config.continues_survey || !start.config.has_roles() {
+    if start.config.continues_survey || !start.config.has_stored_roles() {
         let first = start.clone();
         let second = start.clone();
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
-            Box::new(move |world| Ok(Box::new(first.find_roles(world)?))),
-            Box::new(move |world, seen| second.watch(world, Some(Seen::from(seen)))),
+            Box::new(move |world| Ok(Box::new(first.discover(world)?))),
+            Box::new(move |world, seen| second.start_run(world, Some(DiscoveryState::from(seen)))),
         ));
     }
-    real.deployment.watcher = Some(Box::new(move |world| start.watch(world, None)));
+    real.deployment.watcher = Some(Box::new(move |world| start.start_run(world, None)));
     Ok(())
 }
 
@@ -102,7 +102,7 @@ impl Start {
     }
 
     /// Finds the roles, as if no drills existed.
-    fn find_roles(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+    fn discover(&self, world: &mut dyn Startup) -> Result<DiscoveryState, String> {
         let plan = &self.plan;
         let findings = &mut *self.findings.borrow_mut();
         let subject = Subject { nodes: plan.nodes(), shards: Vec::new(), ..self.subject.clone() };
@@ -111,7 +111,7 @@ impl Start {
         findings.databases = watch.containers_with_databases();
         let mut formation = formation?;
         // The discovery begins again with a standby, so the checks can wait until then.
-        let may_get_standby = !self.config.has_roles()
+        let may_get_standby = !self.config.has_stored_roles()
             && self.config.managed.is_none()
             && plan.has_own_network(formation.first_target());
         let single = if may_get_standby { watch.single_database(&formation) } else { None };
@@ -129,7 +129,7 @@ impl Start {
         discovered.config.managed = single.or(discovered.config.managed);
         let memory = watch.memory;
         findings.discovered_project = Some(discovered);
-        Ok(Seen::new(formation, memory, findings))
+        Ok(DiscoveryState::new(formation, memory, findings))
     }
 
     /// Whether the discovery has found what the drills expect. The files may have changed since those were written.
@@ -142,7 +142,7 @@ impl Start {
     }
 
     /// Waits until the containers have the roles that the drills expect, and prepares the run.
-    fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
+    fn start_run(&self, world: &mut dyn Startup, seen: Option<DiscoveryState>) -> Result<(), String> {
         let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
         let agrees = findings.discovered_project.as_ref().is_some_and(|it| self.agrees_with(&it.config));

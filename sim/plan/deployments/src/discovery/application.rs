@@ -140,13 +140,13 @@ impl ProjectHints {
         self.scripts.iter().map(move |(name, (_, text))| (format!("the check {name}"), digest(text)))
     }
 
-    /// Applies what the drills have stored. `has_roles` is false while they are being written.
-    pub(crate) fn settle_checks(
+    /// Applies what the drills have stored. `has_stored_roles` is false while they are being written.
+    pub(crate) fn merge_stored_checks(
         &mut self,
         stored: Option<&TestedApplication>,
-        has_roles: bool,
+        has_stored_roles: bool,
     ) -> Result<(), String> {
-        if has_roles && !self.invariant.is_empty() && stored.is_none_or(|it| !it.has_invariant) {
+        if has_stored_roles && !self.invariant.is_empty() && stored.is_none_or(|it| !it.has_invariant) {
             return Err(format!(
                 "the hint `invariant` was added after the drills were written: {HOW_TO_UPDATE}"
             ));
@@ -157,7 +157,7 @@ impl ProjectHints {
                 self.test.extend(stored.test.iter().cloned());
                 self.invariant.extend(stored.invariant.iter().cloned());
             }
-            _ if !has_roles || stored.is_some() == self.tests_application() => {}
+            _ if !has_stored_roles || stored.is_some() == self.tests_application() => {}
             // In drills without `tested_application`, the check takes the place of the database's client.
             (None, [check]) if self.test.is_empty() && self.client.is_none() => {
                 self.client = Some(ClientProgram::BuiltIn(client_of(check)?.into()));
@@ -184,10 +184,12 @@ mod tests {
             || ProjectHints { check: vec!["http://app/health".to_owned()], ..ProjectHints::default() };
         let mut stored = hints();
         let mut new = hints();
-        stored.settle_checks(None, true).unwrap();
-        new.settle_checks(None, false).unwrap();
+        stored.merge_stored_checks(None, true).unwrap();
+        new.merge_stored_checks(None, false).unwrap();
         assert_eq!(stored.built_in_client().unwrap().servers, ["app:80"]);
         assert!(!stored.tests_application() && new.tests_application() && new.client.is_none());
-        assert!(ProjectHints::default().settle_checks(Some(&TestedApplication::default()), true).is_err());
+        assert!(
+            ProjectHints::default().merge_stored_checks(Some(&TestedApplication::default()), true).is_err()
+        );
     }
 }

@@ -90,7 +90,7 @@ pub(crate) enum Presence {
 }
 
 impl Subject {
-    pub(crate) fn has_roles(&self) -> bool {
+    pub(crate) fn has_stored_roles(&self) -> bool {
         self.nodes.iter().any(|node| node.role == NodeRole::Data)
     }
 
@@ -101,8 +101,8 @@ impl Subject {
         stored: Option<&str>,
     ) -> Result<Subject, String> {
         let certificates = certificates::Certificates::of(&texts);
-        let given = if self.has_roles() { stored } else { self.hints.date.as_deref() };
-        let chosen = if self.has_roles() { None } else { certificates.date() };
+        let given = if self.has_stored_roles() { stored } else { self.hints.date.as_deref() };
+        let chosen = if self.has_stored_roles() { None } else { certificates.date() };
         Ok(Subject {
             date: given.map(certificates::read_date).transpose()?.or(chosen),
             texts,

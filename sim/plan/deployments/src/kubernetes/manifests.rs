@@ -147,7 +147,7 @@ impl Manifests {
         let Hints { project, place, .. } = &mut manifests.hints;
         project.read_files(&config.files, place, Wording::Manifests).map_err(InputError::Hints)?;
         project
-            .settle_checks(config.tested_application.as_ref(), config.has_roles())
+            .merge_stored_checks(config.tested_application.as_ref(), config.has_stored_roles())
             .map_err(InputError::Hints)?;
         project.read_scripts(&config.files).map_err(InputError::Hints)?;
         Ok(manifests)

@@ -82,7 +82,7 @@ impl Config {
         self.namespace.as_deref().unwrap_or("default")
     }
 
-    fn has_roles(&self) -> bool {
+    fn has_stored_roles(&self) -> bool {
         self.containers.iter().any(|container| container.role == NodeRole::Data)
     }
 
@@ -211,7 +211,7 @@ impl RealSystem for Config {
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |it: &Container| usize::from(it.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
-            || !self.has_roles()
+            || !self.has_stored_roles()
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";

@@ -45,7 +45,8 @@ pub(super) fn check_images(config: &Config, manifests: &Manifests) -> Result<(),
         .map(|it| &it["spec"]["template"])
         .chain(manifests.objects().filter(|it| ObjectKind::of(it) == ObjectKind::Pod));
     // These may start no pod. After the first start, that is known.
-    let has_run = |image: &&str| !config.has_roles() || config.containers.iter().any(|it| it.image == *image);
+    let has_run =
+        |image: &&str| !config.has_stored_roles() || config.containers.iter().any(|it| it.image == *image);
     let others = others.flat_map(containers_of).filter_map(|it| it["image"].as_str()).filter(has_run);
     let names = images_of_workloads(manifests).chain(others);
     let names: BTreeSet<&str> =
@@ -95,7 +96,7 @@ fn settings(config: &Config) -> Settings {
     settings.node_labels.clone_from(&config.node_labels);
     settings.has_outside_clients = config.outside_clients;
     settings.attach_time = config.attach_time.map(|time| time.0);
-    settings.known_omissions = config.has_roles().then(|| config.omissions.clone());
+    settings.known_omissions = config.has_stored_roles().then(|| config.omissions.clone());
     settings.reserved_names = reserved_names().collect();
     settings
 }

@@ -109,7 +109,7 @@ pub(super) fn await_pods(
             let advice = if why.contains("node affinity/selector") { node_labels::ADVICE } else { "" };
             let message =
                 format!("{} s after the start of the cluster, {what} {why}{details}{advice}", now.as_secs());
-            let may_go_on = is_only_unready && (config.starts_degraded || !config.has_roles());
+            let may_go_on = is_only_unready && (config.starts_degraded || !config.has_stored_roles());
             return if may_go_on { Ok(Some(message)) } else { Err(message) };
         }
     }

@@ -148,7 +148,7 @@ pub(super) fn choose(
         return Ok(());
     }
     if matches!(formation.route, Route::Hinted | Route::Application)
-        || config.has_roles() && config.service.is_none()
+        || config.has_stored_roles() && config.service.is_none()
     {
         return Ok(());
     }

@@ -11,7 +11,7 @@ use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{self, Formation, Memory, Watch};
 use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject};
-use crate::first_start::Seen;
+use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
@@ -80,7 +80,9 @@ pub(super) fn prepare(
                 Ok(Box::new(first.find_roles(world).map_err(|why| first.explained(why, world))?))
             }),
             Box::new(move |world, seen| {
-                second.watch(world, Some(Seen::from(seen))).map_err(|why| second.explained(why, world))
+                second
+                    .watch(world, Some(DiscoveryState::from(seen)))
+                    .map_err(|why| second.explained(why, world))
             }),
         ));
     }
@@ -108,7 +110,7 @@ impl Start {
     }
 
     /// Finds the roles, as if no drills existed.
-    fn find_roles(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+    fn find_roles(&self, world: &mut dyn Startup) -> Result<DiscoveryState, String> {
         let manifests = &self.manifests;
         let config = self.config.without_roles();
         let findings = &mut *self.findings.borrow_mut();
@@ -129,11 +131,11 @@ impl Start {
             .and_then(|it| standby::planned(&discovered.config, it, (cluster, manifests)));
         let memory = watch.memory;
         findings.discovered_pods = Some(discovered);
-        Ok(Seen::new(formation, memory, findings))
+        Ok(DiscoveryState::new(formation, memory, findings))
     }
 
     /// Waits until the pods have the roles that the drills expect, and prepares the run.
-    fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
+    fn watch(&self, world: &mut dyn Startup, seen: Option<DiscoveryState>) -> Result<(), String> {
         let config = &self.config;
         let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
@@ -216,7 +218,7 @@ fn complete(
 
 /// Describes the containers of all slots. Those that were not foreseen follow the other nodes of the layout, which are not looked at.
 fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String> {
-    let has_roles = subject.has_roles();
+    let has_stored_roles = subject.has_stored_roles();
     for slot in cluster.slots() {
         let end = slot.first_node + slot.names.len();
         subject.instances.resize(end, Instance::absent());
@@ -231,7 +233,7 @@ fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String>
             subject.pod_addresses.extend(
                 slot.pod["status"]["podIP"].text().parse::<std::net::Ipv4Addr>().map(|ip| (node, ip)),
             );
-            if !has_roles {
+            if !has_stored_roles {
                 let Instance { name, image, .. } = subject.instances[node].clone();
                 subject.nodes[node] = Node {
                     name,

@@ -134,7 +134,7 @@ fn read_hints(project: &Project, config: &Config) -> Result<ProjectHints, String
     let mut hints = ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose)
         .map_err(|why| project.passwords.hide(&why))?;
     hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
-    hints.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
+    hints.merge_stored_checks(config.tested_application.as_ref(), config.has_stored_roles())?;
     hints.read_scripts(&config.files)?;
     Ok(hints)
 }
@@ -211,11 +211,11 @@ impl Plan {
             managed: config.managed.clone(),
             has_only_databases: false,
         };
-        plan.connected().map_err(InputError::Files)
+        plan.with_standby_and_addresses().map_err(InputError::Files)
     }
 
     /// Adds the standby of a managed database, and all addresses.
-    fn connected(mut self) -> Result<Plan, String> {
+    fn with_standby_and_addresses(mut self) -> Result<Plan, String> {
         let managed = self.managed.clone();
         self.host_address = self.hints.host_address.or_else(|| self.guess_host_address());
         if let Some(managed) = &managed {
@@ -255,7 +255,7 @@ impl Plan {
 
     /// Fails if the scenario's faults and checks would be about other containers than those that run.
     pub(super) fn check_against(&self, config: &Config) -> Result<(), InputError> {
-        if config.has_roles() && config.basis != self.basis() {
+        if config.has_stored_roles() && config.basis != self.basis() {
             return Err(InputError::Outdated(format!(
                 "a `stop_grace_period`, a hint, the folder of a server or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
             )));
@@ -263,7 +263,7 @@ impl Plan {
         let is_same = |(instance, node): (&Instance, &Node)| {
             (&instance.name, instance.address, &instance.hints.machine)
                 == (&node.name, node.address, &node.machine)
-                && instance.hints.role.is_none_or(|role| role == node.role || !config.has_roles())
+                && instance.hints.role.is_none_or(|role| role == node.role || !config.has_stored_roles())
         };
         if self.instances.len() != config.containers.len()
             || !self.instances.iter().zip(&config.containers).all(is_same)

@@ -7,9 +7,10 @@ use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// Empty texts select the protocol's administrator and its default database.
+/// A login to try at a server, with its database and the place where it was found. An empty user selects the protocol's
+/// administrator, and an empty database its default one.
 #[derive(Clone, Default)]
-pub(super) struct Account {
+pub(super) struct DatabaseAccount {
     pub(super) user: String,
     pub(super) password: String,
     pub(super) database: String,
@@ -19,7 +20,7 @@ pub(super) struct Account {
     pub(super) tls: Option<(Tls, Option<String>)>,
 }
 
-impl Account {
+impl DatabaseAccount {
     pub(super) fn login(&self) -> Login {
         let tls = self.tls.as_ref().map(|(tls, _)| tls.clone());
         Login { user: self.user.clone(), password: self.password.clone(), tls, for_copies: None }
@@ -57,7 +58,7 @@ impl Account {
 }
 
 /// Pairs `X_PASSWORD` with `X_USER` and `X_DATABASE`, as the official images and those of Bitnami name them.
-pub(super) fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logins]) -> Vec<Account> {
+pub(super) fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logins]) -> Vec<DatabaseAccount> {
     let account = |(name, value): (&String, &String)| {
         let ends = ["PASSWORD", "PASSWD", "PASS", "_AUTH"];
         let prefix = ends
@@ -75,7 +76,7 @@ pub(super) fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logi
         let origin = format!("the variable {name}");
         let names_database = places.iter().any(|it| it.database_variable == Some(format!("{prefix}USER")));
         let of_user = names_database.then(|| beside(&["USER"]));
-        Some(Account {
+        Some(DatabaseAccount {
             user: if is_user { value.clone() } else { beside(&["USER", "USERNAME"]) },
             password,
             database: Some(beside(&["DB", "DATABASE", "VHOST"]))
@@ -90,7 +91,7 @@ pub(super) fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logi
 }
 
 /// Reads the options that the folders of servers name, in the forms `option value`, `option: value` and `option=value`.
-pub(super) fn in_options(text: &str, origin: &str, places: &[&Logins]) -> Vec<Account> {
+pub(super) fn in_options(text: &str, origin: &str, places: &[&Logins]) -> Vec<DatabaseAccount> {
     let account = |line: &str| {
         let (option, value) = line.trim().split_once([' ', '\t', ':', '='])?;
         let password = value
@@ -100,7 +101,11 @@ pub(super) fn in_options(text: &str, origin: &str, places: &[&Logins]) -> Vec<Ac
             .to_owned();
         let is_named =
             places.iter().flat_map(|it| &it.password_options).any(|own| own == option.trim_matches('"'));
-        is_named.then(|| Account { password, origin: origin.to_owned(), ..Account::default() })
+        is_named.then(|| DatabaseAccount {
+            password,
+            origin: origin.to_owned(),
+            ..DatabaseAccount::default()
+        })
     };
     text.lines().filter_map(account).collect()
 }
@@ -119,7 +124,7 @@ fn entries_of(line: &str) -> Vec<&str> {
 }
 
 /// Reads the keys `username` and `password`, and the lines that the folders of servers describe.
-pub(super) fn in_configuration(text: &str, origin: &str, catalog: &Catalog) -> Vec<Account> {
+pub(super) fn in_configuration(text: &str, origin: &str, catalog: &Catalog) -> Vec<DatabaseAccount> {
     static LINE: LazyLock<Regex> = LazyLock::new(|| {
         let pattern = r#"(?i)^\s*(password|username)(?:\s*:\s+|\s+)(?:"(.*?)"|'(.*?)'|(\S+))"#;
         Regex::new(pattern).expect("it is valid")
@@ -138,7 +143,12 @@ pub(super) fn in_configuration(text: &str, origin: &str, catalog: &Catalog) -> V
             (None, None) => continue,
         };
         let user = named.map_or_else(|| std::mem::take(&mut user), str::to_owned);
-        accounts.push(Account { user, password, origin: origin.to_owned(), ..Account::default() });
+        accounts.push(DatabaseAccount {
+            user,
+            password,
+            origin: origin.to_owned(),
+            ..DatabaseAccount::default()
+        });
     }
     accounts
 }
@@ -149,7 +159,11 @@ fn first_group(found: &regex_lite::Captures<'_>, groups: std::ops::RangeInclusiv
 }
 
 /// Pairs each password with the user before it, wherever they stand in a line, as in the files of NATS and RabbitMQ.
-pub(super) fn in_pairs(text: &str, origin: &str, variables: &BTreeMap<String, String>) -> Vec<Account> {
+pub(super) fn in_pairs(
+    text: &str,
+    origin: &str,
+    variables: &BTreeMap<String, String>,
+) -> Vec<DatabaseAccount> {
     static PAIR: LazyLock<Regex> = LazyLock::new(|| {
         let pattern = r#"(?:^|[\s{,])"?(?:default_)?(user|username|pass|password)"?[ \t]*[:= \t][ \t]*(?:"(.*?)"|'(.*?)'|([^\s,}]+))"#;
         Regex::new(pattern).expect("it is valid")
@@ -165,11 +179,11 @@ pub(super) fn in_pairs(text: &str, origin: &str, variables: &BTreeMap<String, St
         let value = value.strip_prefix('$').and_then(|name| variables.get(name)).cloned().unwrap_or(value);
         match found[1].starts_with("user") {
             true => user = value,
-            false => accounts.push(Account {
+            false => accounts.push(DatabaseAccount {
                 user: std::mem::take(&mut user),
                 password: value,
                 origin: origin.to_owned(),
-                ..Account::default()
+                ..DatabaseAccount::default()
             }),
         }
     }
@@ -177,7 +191,7 @@ pub(super) fn in_pairs(text: &str, origin: &str, variables: &BTreeMap<String, St
 }
 
 /// Reads the logins in URLs with one of these schemes, and those that SQL statements create.
-pub(super) fn in_urls_and_statements(text: &str, origin: &str, schemes: &[String]) -> Vec<Account> {
+pub(super) fn in_urls_and_statements(text: &str, origin: &str, schemes: &[String]) -> Vec<DatabaseAccount> {
     static URL: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#"([a-z]+)[a-z0-9+]*://([^\s:@/]*):([^\s@/]+)@[^\s/?"']*(?:/(\w+))?"#)
             .expect("it is valid")
@@ -187,8 +201,13 @@ pub(super) fn in_urls_and_statements(text: &str, origin: &str, schemes: &[String
         Regex::new(pattern).expect("it is valid")
     });
     let decoded = |text: &str| percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned();
-    let account =
-        |user, password, database| Account { user, password, database, origin: origin.to_owned(), tls: None };
+    let account = |user, password, database| DatabaseAccount {
+        user,
+        password,
+        database,
+        origin: origin.to_owned(),
+        tls: None,
+    };
     let urls = URL.captures_iter(text).filter(|url| schemes.iter().any(|it| url[1].starts_with(it)));
     let statements = origin.ends_with(".sql").then(|| STATEMENT.captures_iter(text));
     let created =
@@ -202,7 +221,7 @@ pub(super) fn in_urls_and_statements(text: &str, origin: &str, schemes: &[String
 mod tests {
     use super::*;
 
-    fn logins(accounts: Vec<Account>) -> Vec<String> {
+    fn logins(accounts: Vec<DatabaseAccount>) -> Vec<String> {
         accounts.iter().map(|it| format!("{}:{}/{}", it.user, it.password, it.database)).collect()
     }
 
@@ -221,7 +240,7 @@ mod tests {
         let names = "DATABASE PASSWORD REPLICATION_PASSWORD REPLICATION_USER ROOT_PASSWORD USER";
         let variables = names.split(' ').map(|name| (format!("MYSQL_{name}"), name.to_lowercase())).collect();
         let mut accounts = in_variables(&variables, &[]);
-        accounts.retain(Account::is_of_application);
+        accounts.retain(DatabaseAccount::is_of_application);
         assert_eq!(logins(accounts), ["user:password/database"]);
     }
 

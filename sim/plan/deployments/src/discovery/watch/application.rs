@@ -60,7 +60,7 @@ impl Watch<'_> {
             && !self.memory.restarted.contains(&node)
     }
 
-    fn restart(&mut self, nodes: Vec<usize>) {
+    fn give_second_start(&mut self, nodes: Vec<usize>) {
         for node in Vec::from_iter(nodes.into_iter().filter(|it| self.gets_second_start(*it))) {
             self.memory.restarted.insert(node);
             self.world.restart(node);
@@ -127,7 +127,7 @@ impl Watch<'_> {
     }
 
     /// Fails for a missing variable before the application has started. The first start of a project may lack some containers.
-    pub(super) fn check_form_of_checks(&mut self) -> Result<(), String> {
+    pub(super) fn validate_check_requests(&mut self) -> Result<(), String> {
         let is_complete = !self.subject.is_in_pods && self.subject.managed.is_some();
         let mut requests = self.subject.hints.lines().filter(|it| it.is_request && is_complete);
         requests.try_for_each(|it| self.prepare_requests(it.text).map(drop))
@@ -146,15 +146,19 @@ impl Watch<'_> {
         while !trial.is_complete() {
             let others = self.other_containers(formation);
             let Err(why) = trial.attempt(self.world, check, &others) else { continue };
-            self.restart(if trial.age > RESTARTS_AFTER && !trial.is_limited() { others } else { Vec::new() });
+            self.give_second_start(if trial.age > RESTARTS_AFTER && !trial.is_limited() {
+                others
+            } else {
+                Vec::new()
+            });
             let broken = self.check_containers().err().filter(|it| it.is_final);
             if trial.is_hopeless() || broken.is_some() {
                 let help = trial.help(&self.subject.wording().set_up_hint().to_string());
                 let what =
                     format!("the check of the application does not pass without any fault ({why}). {help}");
-                return Err(
-                    self.failed_start(broken.unwrap_or(Obstacle { node: target, ..Obstacle::new(what) }))
-                );
+                return Err(self.explain_failed_start(
+                    broken.unwrap_or(Obstacle { node: target, ..Obstacle::new(what) }),
+                ));
             }
         }
         Ok(trial.users())
@@ -163,24 +167,24 @@ impl Watch<'_> {
     /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.
     pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
-            if !self.subject.has_roles() {
+            if !self.subject.has_stored_roles() {
                 let warning = self.untested_application(formation);
                 formation.bypassed.extend(warning);
             }
             return Ok(());
         }
-        let finished = self.failing().into_iter().filter(|(_, state, _)| state.is_finished);
-        self.restart(finished.map(|(node, ..)| node).collect());
+        let finished = self.failing().into_iter().filter(|it| it.state.is_finished);
+        self.give_second_start(finished.map(|it| it.node).collect());
         let mut tested = self.subject.application.clone().unwrap_or_default();
         let mut plan = self.try_checks(&mut tested, formation)?;
         // The discovery only warns of a doubt, but no drill may pass with one.
         if let Some(doubt) = &tested.doubt
-            && self.subject.has_roles()
+            && self.subject.has_stored_roles()
         {
             return Err(doubt.clone());
         }
         self.find_workers(&mut plan, &mut tested, formation);
-        self.connect(&mut plan, formation);
+        self.link_application_and_database(&mut plan, formation);
         formation.application = Some(tested);
         self.world.set_application(plan);
         Ok(())
@@ -244,7 +248,7 @@ impl Watch<'_> {
         let workers = others.iter().filter(|it| self.world.bytes_sent(&[**it], &database) > Some(0));
         let all = Vec::from_iter(BTreeSet::from_iter(workers.chain(&plan.members).copied()));
         tested.members = all.iter().map(|it| self.name(*it).to_owned()).collect();
-        if !self.subject.has_roles() {
+        if !self.subject.has_stored_roles() {
             let stores =
                 Vec::from_iter(formation.with_role(NodeRole::Data).iter().map(|it| it.product.purpose));
             tested.libraries = self.libraries_in(&all, &stores);
@@ -253,7 +257,7 @@ impl Watch<'_> {
     }
 
     /// Tells the plan where the database is, and the formation which containers belong to the application.
-    fn connect(&mut self, plan: &mut Application, formation: &mut Formation) {
+    fn link_application_and_database(&mut self, plan: &mut Application, formation: &mut Formation) {
         plan.servers = formation
             .servers
             .iter()

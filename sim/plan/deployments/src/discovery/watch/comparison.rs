@@ -54,7 +54,7 @@ impl Watch<'_> {
         if formation.shards.is_empty() && data.len() > 1 && !self.subject.hints.drills.contains_key("lag") {
             formation.risks.extend(self.data_without_copy(&data));
         }
-        let unused = self.unused_ports(formation);
+        let unused = self.bypassed_read_port(formation);
         formation.bypassed.extend(unused);
         Ok(())
     }
@@ -65,7 +65,7 @@ impl Watch<'_> {
         database: Option<String>,
         request: impl Fn(Address) -> Request,
     ) -> Option<Reply> {
-        let own = self.account(server).settings(server.protocol()?);
+        let own = self.known_account(server).settings(server.protocol()?);
         let request = request(self.address(server));
         let settings = Settings { database: database.unwrap_or(own.database), ..own };
         self.world.request_exactly(self.clients.start, settings, request).ok()
@@ -106,7 +106,7 @@ impl Watch<'_> {
     /// Names a part of the primary's data that a copy does not get. Another login might see less, so only equal ones are compared.
     fn data_without_copy(&mut self, data: &[Server]) -> Option<String> {
         let copies = Vec::from_iter(
-            data[1..].iter().filter(|it| self.account(it).user == self.account(&data[0]).user),
+            data[1..].iter().filter(|it| self.known_account(it).user == self.known_account(&data[0]).user),
         );
         let mut first = self.inventory_of(&data[0])?;
         let mut warning = None;
@@ -133,7 +133,7 @@ impl Watch<'_> {
         warning
     }
 
-    fn unused_ports(&mut self, formation: &Formation) -> Option<String> {
+    fn bypassed_read_port(&mut self, formation: &Formation) -> Option<String> {
         if formation.route != Route::Proxies {
             return None;
         }

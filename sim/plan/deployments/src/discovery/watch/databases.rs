@@ -39,7 +39,7 @@ fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
 impl Watch<'_> {
     pub(super) fn prefer_application_database(&mut self, primary: &Server, formation: &mut Formation) {
         // The commands in stored drills may name the database that the clients used at their discovery.
-        if self.subject.has_roles() && !self.subject.follows_application {
+        if self.subject.has_stored_roles() && !self.subject.follows_application {
             return;
         }
         let has_names =

@@ -73,7 +73,7 @@ impl Formation {
 
 impl Watch<'_> {
     /// Returns the cluster as it is in this round, or the reason why there is none yet.
-    pub(super) fn examine(&mut self) -> Result<Formation, Obstacle> {
+    pub(super) fn examine_cluster(&mut self) -> Result<Formation, Obstacle> {
         let mut formation = self.list_members()?;
         let primaries = self.ask_for_roles(&mut formation)?;
         let data = formation.with_role(NodeRole::Data);
@@ -92,13 +92,13 @@ impl Watch<'_> {
         }
         self.find_route(&mut formation).map_err(explained)?;
         if !are_roles_known {
-            formation.is_primary_told = self.await_told_primary(&data)?;
+            formation.is_primary_told = self.is_primary_announced(&data)?;
         }
 
         // The search for a route has made a trial write, which every copy should have by now.
         self.note_copies_without_write(&data, &mut formation);
         if let Some((node, problem)) = formation.problems.first()
-            && self.subject.has_roles()
+            && self.subject.has_stored_roles()
             && !self.subject.starts_degraded
         {
             return Err(explained(
@@ -110,7 +110,7 @@ impl Watch<'_> {
 
     /// Returns a formation that has only the servers with their timeouts, and the containers without a server.
     fn list_members(&mut self) -> Result<Formation, Obstacle> {
-        let mut servers = self.servers()?;
+        let mut servers = self.recognise_servers()?;
         // A pooler in front of a managed database is the user's, so it counts as a part of the application.
         if self.subject.managed.is_some() {
             for proxy in servers.iter_mut().filter(|it| it.role == NodeRole::Proxy) {
@@ -187,7 +187,7 @@ impl Watch<'_> {
 
     pub(super) fn has_trial_write(&mut self, server: &Server, formation: &Formation) -> bool {
         let Some(protocol) = server.protocol() else { return true };
-        let mut settings = self.account(server).settings(protocol);
+        let mut settings = self.known_account(server).settings(protocol);
         if let Some(client) = formation.client.as_ref()
             && formation.route != Route::Application
         {

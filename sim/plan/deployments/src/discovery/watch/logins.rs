@@ -1,7 +1,7 @@
 //! Finds the login of a server by trying the passwords that the project gives to its own containers.
 
 use super::accounts::{
-    Account, in_configuration, in_options, in_pairs, in_urls_and_statements, in_variables,
+    DatabaseAccount, in_configuration, in_options, in_pairs, in_urls_and_statements, in_variables,
 };
 use super::{Obstacle, Server, Watch};
 use crate::discovery::certificates::Texts;
@@ -119,7 +119,7 @@ impl Watch<'_> {
     }
 
     /// Returns the ways to speak TLS with a server. An image or a job may have made certificates that the deployment's files lack.
-    pub(super) fn ways_of_tls(&mut self, server: &Server) -> Vec<(Tls, Option<String>)> {
+    pub(super) fn tls_choices(&mut self, server: &Server) -> Vec<(Tls, Option<String>)> {
         let mut settings = server.process.arguments.clone();
         settings.extend(server.process.environment.values().cloned());
         settings.extend(self.configuration_of(server).into_iter().map(|(_, text)| text));
@@ -137,7 +137,7 @@ impl Watch<'_> {
     }
 
     /// Returns the logins that only the deployment's applications or its scripts name.
-    fn accounts_of_others(&self, server: &Server) -> Vec<Account> {
+    fn accounts_of_others(&self, server: &Server) -> Vec<DatabaseAccount> {
         let logins = &server.product.logins;
         let mut accounts = Vec::new();
         for (name, value) in self.subject.instances.iter().flat_map(|it| &it.environment) {
@@ -152,7 +152,7 @@ impl Watch<'_> {
         accounts
     }
 
-    fn accounts_of(&mut self, server: &Server) -> Vec<Account> {
+    fn accounts_of(&mut self, server: &Server) -> Vec<DatabaseAccount> {
         let Server { node, process, .. } = server;
         // Entry points remove some variables before they start the server, and add others.
         let mut variables = process.environment.clone();
@@ -183,24 +183,29 @@ impl Watch<'_> {
     }
 
     /// The logins to try at a server, administrators first. A replica may know its password only from the primary's data.
-    pub(super) fn candidates(&mut self, server: &Server, all: &[Server]) -> Vec<Account> {
+    pub(super) fn candidate_logins(&mut self, server: &Server, all: &[Server]) -> Vec<DatabaseAccount> {
         let (own, others): (Vec<&Server>, Vec<&Server>) =
             all.iter().partition(|other| other.node == server.node);
-        let mut found: Vec<Account> =
+        let mut found: Vec<DatabaseAccount> =
             own.into_iter().chain(others).flat_map(|it| self.accounts_of(it)).collect();
         found.compact_sort_by_key(|it| {
             (it.password.is_empty(), it.user.contains("repl") || it.origin.contains("REPL"))
         });
         let hints = &self.subject.instances[server.node].hints;
-        let as_administrator =
-            |it: &Account| Account { user: String::new(), database: String::new(), ..it.clone() };
-        let mut accounts: Vec<Account> = Vec::new();
+        let as_administrator = |it: &DatabaseAccount| DatabaseAccount {
+            user: String::new(),
+            database: String::new(),
+            ..it.clone()
+        };
+        let mut accounts: Vec<DatabaseAccount> = Vec::new();
         // An application's URL for a proxy has the scheme of the database.
         let database = all.iter().find(|it| it.role == NodeRole::Data && server.role == NodeRole::Proxy);
-        let own =
-            [Account::default()].into_iter().chain(found.iter().map(as_administrator)).chain(found.clone());
+        let own = [DatabaseAccount::default()]
+            .into_iter()
+            .chain(found.iter().map(as_administrator))
+            .chain(found.clone());
         for mut account in own.chain(self.accounts_of_others(database.unwrap_or(server))) {
-            account.tls = self.account(server).tls;
+            account.tls = self.known_account(server).tls;
             self.passwords.insert(account.password.clone());
             if let Some(password) = &hints.password {
                 account.password = password.clone();
@@ -230,12 +235,16 @@ impl Watch<'_> {
         Address { host: self.name(server.node).to_owned(), port: server.port }
     }
 
-    pub(super) fn account(&self, server: &Server) -> Account {
+    pub(super) fn known_account(&self, server: &Server) -> DatabaseAccount {
         self.memory.accounts.get(&(server.node, server.port)).cloned().unwrap_or_default()
     }
 
     /// Tries these logins until one works, or until the server fails in a way that has nothing to do with them.
-    fn try_accounts(&mut self, server: &Server, accounts: Vec<Account>) -> Result<Option<Role>, Failure> {
+    fn try_accounts(
+        &mut self,
+        server: &Server,
+        accounts: Vec<DatabaseAccount>,
+    ) -> Result<Option<Role>, Failure> {
         let (Some(protocol), mut denial) = (server.protocol(), None) else { return Ok(None) };
         for account in accounts {
             let request = Request::Role(self.address(server));
@@ -262,17 +271,21 @@ impl Watch<'_> {
     fn try_with_tls(
         &mut self,
         server: &Server,
-        accounts: &[Account],
+        accounts: &[DatabaseAccount],
     ) -> Result<Option<Role>, Option<Failure>> {
-        let mut ways = self.ways_of_tls(server);
+        let mut ways = self.tls_choices(server);
         let mut refusal = None;
         let mut at = 0;
         while let Some(way) = ways.get(at) {
             // A server may take the user's name from the certificate.
             let name = way.0.identity.as_ref().and_then(|it| it.chain[0].common_name());
-            let named = name.map(|user| Account { user, password: String::new(), ..accounts[0].clone() });
-            let secured =
-                accounts.iter().cloned().chain(named).map(|it| Account { tls: Some(way.clone()), ..it });
+            let named =
+                name.map(|user| DatabaseAccount { user, password: String::new(), ..accounts[0].clone() });
+            let secured = accounts
+                .iter()
+                .cloned()
+                .chain(named)
+                .map(|it| DatabaseAccount { tls: Some(way.clone()), ..it });
             match self.try_accounts(server, secured.collect()) {
                 Ok(role) => return Ok(role),
                 Err(it) if it.cause == Cause::Tls(TlsProblem::UnknownAuthority) => {
@@ -302,7 +315,7 @@ impl Watch<'_> {
             return Err(self.obstacle(server.node, &what));
         }
         let known = self.memory.accounts.remove(&(server.node, server.port));
-        let accounts = known.clone().map_or_else(|| self.candidates(server, all), |known| vec![known]);
+        let accounts = known.clone().map_or_else(|| self.candidate_logins(server, all), |known| vec![known]);
         let failure = match self.try_accounts(server, accounts.clone()) {
             Ok(role) => return Ok(role),
             Err(failure) if known.is_some() || failure.cause == Cause::Down => failure,
@@ -326,9 +339,9 @@ impl Watch<'_> {
         if !answer.as_ref().is_err_and(|it| it.cause.is_denial()) {
             return answer;
         }
-        let own = self.account(server);
+        let own = self.known_account(server);
         for other in all.iter().filter(|it| it.role == NodeRole::Data) {
-            let account = Account { tls: own.tls.clone(), ..self.account(other) };
+            let account = DatabaseAccount { tls: own.tls.clone(), ..self.known_account(other) };
             if (&account.user, &account.password) == (&own.user, &own.password) {
                 continue;
             }

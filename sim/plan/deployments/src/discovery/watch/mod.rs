@@ -64,7 +64,7 @@ impl Obstacle {
     }
 
     /// A mistake in a server's folder does not go away by waiting.
-    fn in_folder(mistake: impl ToString) -> Obstacle {
+    fn new_final(mistake: impl ToString) -> Obstacle {
         Obstacle { is_final: true, ..Obstacle::new(mistake.to_string()) }
     }
 }
@@ -90,6 +90,13 @@ struct ClusterState {
     silent: Vec<usize>,
 }
 
+/// A container that has failed and not recovered.
+struct FailingContainer {
+    node: usize,
+    state: ContainerState,
+    exit: Exit,
+}
+
 /// Names these containers in the progress line, or the cluster if there are none.
 fn show_awaited(mut names: Vec<String>) {
     if names.is_empty() {
@@ -110,7 +117,7 @@ pub(crate) struct Watch<'a> {
 #[derive(Default)]
 pub(crate) struct Memory {
     /// The login that has worked at each node and port.
-    accounts: BTreeMap<(usize, u16), accounts::Account>,
+    accounts: BTreeMap<(usize, u16), accounts::DatabaseAccount>,
     /// The nodes in which a known server has run. Patroni exits with 0 when it fails, and must not be taken for a job.
     have_served: BTreeSet<usize>,
     progress: progress::Progress,
@@ -154,7 +161,7 @@ impl Watch<'_> {
 
     /// The role that the discovery has found, or in the discovery the role that a hint gives.
     fn given_role(&self, node: usize) -> Option<NodeRole> {
-        match self.subject.has_roles() {
+        match self.subject.has_stored_roles() {
             true => Some(self.subject.nodes[node].role),
             false => self.subject.instances[node].hints.role,
         }
@@ -170,9 +177,9 @@ impl Watch<'_> {
         self.apply_size(formation)?;
         // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
         if self.subject.managed.is_none() {
-            self.observe(formation)?;
+            self.install_monitors(formation)?;
         }
-        self.direct_clients(formation);
+        self.configure_clients(formation);
         Ok(())
     }
 
@@ -180,7 +187,7 @@ impl Watch<'_> {
     /// final obstacle, after [`STALLED_AFTER`] without progress, at any obstacle after [`START_WITHIN`], or if the
     /// cluster never settles.
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
-        self.check_form_of_checks()?;
+        self.validate_check_requests()?;
         let deadline = self.world.now() + START_WITHIN;
         let mut waiting = Waiting::default();
         show_awaited(vec!["the containers".to_owned()]);
@@ -189,7 +196,7 @@ impl Watch<'_> {
             match self.examine_round() {
                 Ok(formation) => {
                     if self.has_settled(&formation, &mut waiting) {
-                        return Ok(self.completed(formation));
+                        return Ok(self.with_start_time_and_expiry(formation));
                     }
                     show_awaited(formation.silent.iter().map(|node| self.name(*node).to_owned()).collect());
                 }
@@ -200,7 +207,7 @@ impl Watch<'_> {
                     let now = self.world.now();
                     let has_stalled = now > waiting.progress_at + STALLED_AFTER;
                     if obstacle.is_final || has_stalled || now > deadline {
-                        return Err(self.failed_start(obstacle));
+                        return Err(self.explain_failed_start(obstacle));
                     }
                 }
             }
@@ -244,8 +251,8 @@ impl Watch<'_> {
         }
     }
 
-    fn completed(&mut self, formation: Formation) -> Formation {
-        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_roles();
+    fn with_start_time_and_expiry(&mut self, formation: Formation) -> Formation {
+        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_stored_roles();
         let start_time = self.world.now();
         let expiry = match &formation.client {
             Some(client) if is_wanted => {
@@ -260,14 +267,14 @@ impl Watch<'_> {
         // A container may keep failing until the commands have formed the cluster.
         let checked = self.check_containers();
         if checked.as_ref().err().is_none_or(|obstacle| !obstacle.is_final) {
-            self.set_up()?;
+            self.run_set_up_commands()?;
         }
         checked?;
         self.admit_standby()?;
-        self.examine()
+        self.examine_cluster()
     }
 
-    fn failed_start(&mut self, last: Obstacle) -> String {
+    fn explain_failed_start(&mut self, last: Obstacle) -> String {
         let last = if last.is_final { last } else { self.crash_loop().unwrap_or(last) };
         let Obstacle { node, what, .. } = last.node.and_then(|it| self.earlier_failure(it)).unwrap_or(last);
         let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
@@ -284,10 +291,12 @@ impl Watch<'_> {
         let ended_at = self.world.state(node).ended_at?.1;
         let lines = self.world.last_start_lines(node, 10).join(" ");
         let words = Vec::from_iter(lines.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)));
-        let (first, _, exit) = self.failing().into_iter().find(|(other, state, _)| {
-            let is_named = self.subject.instances[*other].host_names.iter().any(|it| words.contains(&&**it));
-            *other != node && is_named && state.ended_at.is_some_and(|(first, _)| first <= ended_at)
-        })?;
+        let FailingContainer { node: first, exit, .. } =
+            self.failing().into_iter().find(|FailingContainer { node: other, state, .. }| {
+                let is_named =
+                    self.subject.instances[*other].host_names.iter().any(|it| words.contains(&&**it));
+                *other != node && is_named && state.ended_at.is_some_and(|(first, _)| first <= ended_at)
+            })?;
         let is_server = self.memory.have_served.contains(&node) && !self.subject.hints.tests_application();
         (!is_server).then(|| {
             self.obstacle(first, &format!("has ended with {exit}, and {} needs it", self.name(node)))
@@ -296,7 +305,7 @@ impl Watch<'_> {
 
     /// Returns the containers that have failed and not recovered, with the likeliest cause first. That is the one that failed first,
     /// unless it is only restarting until a server is there.
-    fn failing(&self) -> Vec<(usize, ContainerState, Exit)> {
+    fn failing(&self) -> Vec<FailingContainer> {
         // Docker pauses for up to a minute before a restart.
         const RECOVERED_AFTER: Duration = Duration::from_secs(70);
         let failure = |node: usize| {
@@ -305,19 +314,20 @@ impl Watch<'_> {
                 .exit
                 .filter(|exit| *exit != Exit::Code(0) || self.memory.have_served.contains(&node))?;
             let is_recent = state.ended_at.is_some_and(|(_, last)| self.world.now() < last + RECOVERED_AFTER);
-            (!state.is_running || is_recent).then_some((node, state, exit))
+            (!state.is_running || is_recent).then_some(FailingContainer { node, state, exit })
         };
         let mut all: Vec<_> = self.subject.watched().filter_map(failure).collect();
-        all.compact_sort_by_key(|(node, it, _)| {
-            (!it.is_finished && !self.memory.have_served.contains(node), it.ended_at)
+        all.compact_sort_by_key(|it| {
+            let may_await_server = !it.state.is_finished && !self.memory.have_served.contains(&it.node);
+            (may_await_server, it.state.ended_at)
         });
         all
     }
 
     /// Names the other failing containers in a sentence that follows a full stop.
     fn also_failing(&self, except: Option<usize>) -> String {
-        let others = self.failing().into_iter().filter(|(node, ..)| Some(*node) != except);
-        match Vec::from_iter(others.map(|(node, _, exit)| format!("{} ({exit})", self.name(node)))) {
+        let others = self.failing().into_iter().filter(|it| Some(it.node) != except);
+        match Vec::from_iter(others.map(|it| format!("{} ({})", self.name(it.node), it.exit))) {
             none if none.is_empty() => String::new(),
             others => format!(". Also failing: {}", others.join(", ")),
         }
@@ -326,7 +336,8 @@ impl Watch<'_> {
     /// A container that keeps failing explains a failed start best, even if it happens to run at the moment.
     fn crash_loop(&self) -> Option<Obstacle> {
         const STARTS_MIN: u32 = 6;
-        let (node, state, exit) = self.failing().into_iter().find(|(_, it, _)| it.starts >= STARTS_MIN)?;
+        let FailingContainer { node, state, exit } =
+            self.failing().into_iter().find(|it| it.state.starts >= STARTS_MIN)?;
         Some(self.obstacle(
             node,
             &format!(
@@ -340,10 +351,8 @@ impl Watch<'_> {
     /// Fails while a container is broken, has not been started, or has not done its work.
     fn check_containers(&self) -> Result<(), Obstacle> {
         let states = || self.subject.watched().map(|node| (node, self.world.state(node)));
-        if let Some((node, state, exit)) = self
-            .failing()
-            .into_iter()
-            .find(|(node, state, _)| !state.is_running && !self.gets_second_start(*node))
+        if let Some(FailingContainer { node, state, exit }) =
+            self.failing().into_iter().find(|it| !it.state.is_running && !self.gets_second_start(it.node))
         {
             let how = if state.is_finished { "has ended" } else { "keeps ending" };
             let obstacle = self.obstacle(

@@ -24,6 +24,12 @@ const DATA_EVERY: Duration = Duration::from_millis(200);
 const ARBITER_EVERY: Duration = Duration::from_secs(2);
 const PRIMARY_WITHIN: Duration = Duration::from_secs(120);
 
+/// A line of a log in which a server states its role.
+struct Announcement {
+    line: String,
+    is_primary: bool,
+}
+
 fn process_role(role: Option<NodeRole>) -> ProcessRole {
     match role {
         Some(NodeRole::Data) => ProcessRole::Data,
@@ -95,12 +101,12 @@ impl Watch<'_> {
     }
 
     /// Returns the last line in which a server has announced its role, and whether that is the primary's.
-    fn last_announcement(&self, server: &Server) -> Result<Option<(String, bool)>, String> {
+    fn last_announcement(&self, server: &Server) -> Result<Option<Announcement>, String> {
         let me = SocketAddrV4::new(self.subject.instances[server.node].address, server.port);
         let patterns = Patterns::new(&self.patterns_of(server)?, me)?;
         let is_primary = |line: &str| Some(patterns.role_in(line)? == firedrill_contract::Role::Primary);
         let mut lines = self.world.last_start_lines(server.node, usize::MAX).into_iter();
-        Ok(lines.find_map(|line| is_primary(&line).map(|it| (line, it))))
+        Ok(lines.find_map(|line| is_primary(&line).map(|is_primary| Announcement { line, is_primary })))
     }
 
     fn status_of(&self, server: &Server) -> Result<Option<Monitor<Facts>>, String> {
@@ -112,11 +118,11 @@ impl Watch<'_> {
     }
 
     /// Returns whether the log or the status of a data node shows the primary. It fails while those that the user has described do not.
-    pub(super) fn await_told_primary(&mut self, data: &[Server]) -> Result<bool, Obstacle> {
+    pub(super) fn is_primary_announced(&mut self, data: &[Server]) -> Result<bool, Obstacle> {
         for server in data {
             let has_pattern =
-                self.patterns_of(server).map_err(Obstacle::in_folder)?.contains_key(&Event::Primary);
-            let is_primary = match self.status_of(server).map_err(Obstacle::in_folder)? {
+                self.patterns_of(server).map_err(Obstacle::new_final)?.contains_key(&Event::Primary);
+            let is_primary = match self.status_of(server).map_err(Obstacle::new_final)? {
                 Some(Monitor { query, read, .. }) => {
                     self.world.ask(server.node, query).is_some_and(|(succeeded, reply)| {
                         role_among(&read(succeeded, &reply)) == Some(firedrill_contract::Role::Primary)
@@ -126,7 +132,10 @@ impl Watch<'_> {
             };
             if is_primary
                 || has_pattern
-                    && self.last_announcement(server).map_err(Obstacle::in_folder)?.is_some_and(|it| it.1)
+                    && self
+                        .last_announcement(server)
+                        .map_err(Obstacle::new_final)?
+                        .is_some_and(|it| it.is_primary)
             {
                 return Ok(true);
             }
@@ -134,7 +143,7 @@ impl Watch<'_> {
         // Stored drills may rely on a primary that appears only with the load.
         let is_hinted = data.iter().any(|it| self.subject.instances[it.node].hints.tell_primary());
         let what = "has not announced that it is the primary, and neither has any other node. Compare `log` and `status` with its output";
-        let must_wait = is_hinted && (!self.subject.has_roles() || self.world.now() < PRIMARY_WITHIN);
+        let must_wait = is_hinted && (!self.subject.has_stored_roles() || self.world.now() < PRIMARY_WITHIN);
         if must_wait { Err(self.obstacle(data[0].node, what)) } else { Ok(false) }
     }
 
@@ -151,12 +160,12 @@ impl Watch<'_> {
         if self.patterns_of(server)?.contains_key(&Event::Primary) {
             self.last_announcement(server)?
                 .into_iter()
-                .for_each(|(line, _)| self.world.repeat_line(server.node, &line));
+                .for_each(|it| self.world.repeat_line(server.node, &it.line));
         }
         Ok(())
     }
 
-    pub(crate) fn observe(&mut self, formation: &Formation) -> Result<(), String> {
+    pub(crate) fn install_monitors(&mut self, formation: &Formation) -> Result<(), String> {
         for (node, instance) in self.subject.instances.iter().enumerate() {
             let role = self.subject.nodes[node].role;
             let main = formation
@@ -272,7 +281,7 @@ impl Watch<'_> {
         }
         let protocol = server.protocol()?;
         let role = process_role(Some(server.role));
-        let settings = self.account(server).settings(protocol);
+        let settings = self.known_account(server).settings(protocol);
         let every = if role == ProcessRole::Data { DATA_EVERY } else { ARBITER_EVERY };
         let read =
             move |succeeded: bool, reply: &str| facts_of_role(if succeeded { reply } else { "" }, me, role);

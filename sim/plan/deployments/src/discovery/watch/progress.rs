@@ -33,16 +33,16 @@ fn sleep_of(arguments: &[String]) -> Option<Duration> {
 
 impl Watch<'_> {
     /// Fails until all commands of the hint `set_up` have succeeded. Each is repeated until it does.
-    pub(super) fn set_up(&mut self) -> Result<(), Obstacle> {
+    pub(super) fn run_set_up_commands(&mut self) -> Result<(), Obstacle> {
         let commands = &self.subject.hints.set_up;
         let now = self.world.now();
         let is_early = now < *self.memory.progress.began.get_or_insert(now) + SERVERS_WITHIN;
         if self.memory.progress.commands == 0 && !commands.is_empty() && is_early {
-            self.servers()?;
+            self.recognise_servers()?;
         }
         while let Some(line) = commands.get(self.memory.progress.commands) {
             let (node, words) = self.subject.target_of(line).map_err(|why| {
-                Obstacle::in_folder(format!("{}.set_up: {why}", self.subject.wording().key()))
+                Obstacle::new_final(format!("{}.set_up: {why}", self.subject.wording().key()))
             })?;
             let words = match self.world.read_file(node, "/bin/sh") {
                 Some(_) => ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec(),

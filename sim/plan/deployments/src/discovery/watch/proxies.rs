@@ -55,7 +55,7 @@ impl Watch<'_> {
     }
 
     /// Leaves the role `proxy` to the proxies that the clients meet first, and warns of each other one that may not lie behind them.
-    pub(super) fn choose_proxies(&mut self, formation: &mut Formation) {
+    pub(super) fn keep_only_front_proxies(&mut self, formation: &mut Formation) {
         let proxies = formation.with_role(NodeRole::Proxy);
         let given = proxies.iter().filter(|it| self.given_role(it.node) == Some(NodeRole::Proxy));
         let given: Vec<usize> = given.map(|it| it.node).collect();

@@ -35,7 +35,7 @@ impl Watch<'_> {
             let member = Member {
                 node: server.node,
                 port: server.port,
-                login: self.account(server).login(),
+                login: self.known_account(server).login(),
                 group: formation.group.clone().unwrap_or_default(),
                 environment: self.subject.instances[server.node].command_environment.clone(),
                 numbers: Some((asked.iter().filter(is_peer).count(), data.len())),
@@ -52,7 +52,7 @@ impl Watch<'_> {
         questions.extend(data.iter().filter_map(|it| {
             Some(Question::about_inventory(
                 it.node,
-                self.account(it).settings(it.protocol()?),
+                self.known_account(it).settings(it.protocol()?),
                 self.address(it),
             ))
         }));
@@ -95,9 +95,9 @@ impl Watch<'_> {
         let through_sentinel = |sentinel: Server| {
             let protocol = Protocol::RedisSentinel {
                 group: formation.group.clone()?,
-                login: self.account(&sentinel).login(),
+                login: self.known_account(&sentinel).login(),
             };
-            Some(question(&sentinel, self.account(primary.as_ref()?).settings(protocol)))
+            Some(question(&sentinel, self.known_account(primary.as_ref()?).settings(protocol)))
         };
         let mut questions = Vec::new();
         if let Some(client) = &formation.client
@@ -113,8 +113,9 @@ impl Watch<'_> {
         }
         // The copies of a queue cannot be compared, so each member must at least pass a write on.
         let brokers = formation.with_role(NodeRole::Data).into_iter().filter(Server::has_queue);
-        questions
-            .extend(brokers.filter_map(|it| Some(question(&it, self.account(&it).settings(it.protocol()?)))));
+        questions.extend(
+            brokers.filter_map(|it| Some(question(&it, self.known_account(&it).settings(it.protocol()?)))),
+        );
         questions
     }
 }

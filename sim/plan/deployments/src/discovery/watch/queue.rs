@@ -1,6 +1,6 @@
 //! Creates the clients' queue or stream, with every data node as a possible member.
 
-use super::accounts::Account;
+use super::accounts::DatabaseAccount;
 use super::{Formation, INCOMPLETE_FOR, Obstacle, Server, Watch};
 use crate::programs::application::on_test_key;
 use firedrill_clients::{Action, Failure, Request, Settings};
@@ -22,12 +22,14 @@ pub(super) enum Queue {
 impl Watch<'_> {
     /// A queue gets its members when it is created, so all nodes must have joined the cluster by then.
     pub(super) fn create_queue(&mut self, data: &[Server], formation: &Formation) -> Result<(), Obstacle> {
-        self.await_members(data, &formation.silent)?;
+        self.check_members_have_started(data, &formation.silent)?;
         let protocol = data[0].protocol().expect("a server with a queue has a protocol");
         let servers: Vec<_> = data.iter().map(|server| self.address(server)).collect();
-        let client =
-            |account: &Account| Settings { servers: servers.clone(), ..account.settings(protocol.clone()) };
-        let written = self.write_at(&data[0], &formation.servers, &client);
+        let client = |account: &DatabaseAccount| Settings {
+            servers: servers.clone(),
+            ..account.settings(protocol.clone())
+        };
+        let written = self.write_with_any_login(&data[0], &formation.servers, &client);
         let refusal = |watch: &Self, why: Failure| {
             watch.obstacle(data[0].node, &format!("takes no write: {}", why.reason))
         };
@@ -53,7 +55,7 @@ impl Watch<'_> {
 
     /// The discovery does not know the data nodes in advance, and its runs keep its queue. With too few members, that queue would fail
     /// drills that the deployment survives. So the containers that may still start a server are awaited first.
-    fn await_members(&mut self, data: &[Server], silent: &[usize]) -> Result<(), Obstacle> {
+    fn check_members_have_started(&mut self, data: &[Server], silent: &[usize]) -> Result<(), Obstacle> {
         let now = self.world.now();
         let since = match &self.memory.queue {
             Queue::Due(since) => *since,

@@ -71,7 +71,7 @@ fn add_timeout(formation: &mut Formation, product: &Product, reply: &str) -> Res
         .timeout
         .as_ref()
         .and_then(|name| Some(json!({ name: format!("{}ms", number(reply, name)?) })));
-    formation.timing.add(product, &told.unwrap_or(Value::Null)).map_err(Obstacle::in_folder)
+    formation.timing.add(product, &told.unwrap_or(Value::Null)).map_err(Obstacle::new_final)
 }
 
 /// The server that a sentinel takes for the primary.
@@ -113,7 +113,7 @@ impl Watch<'_> {
     }
 
     pub(super) fn redis_query(&self, server: &Server, commands: &str) -> Query {
-        exchange(server.port, &self.account(server).login(), commands)
+        exchange(server.port, &self.known_account(server).login(), commands)
     }
 
     fn ask_redis(&mut self, server: &Server, commands: &str) -> String {
@@ -152,11 +152,11 @@ impl Watch<'_> {
             return Ok(());
         }
         // These settings only shape the drills, so a run need not ask for them again.
-        if !self.subject.has_roles() {
+        if !self.subject.has_stored_roles() {
             self.examine_durability(&data, formation)?;
         }
         if data.iter().any(|server| self.is_in_cluster(server)) {
-            self.examine_cluster(&data, formation)
+            self.examine_redis_cluster(&data, formation)
         } else {
             self.examine_sentinels(&data, formation)
         }
@@ -169,7 +169,7 @@ impl Watch<'_> {
         let told = Vec::from_iter(asked.map(|server| (&*server.product, self.told_settings(server))));
         formation.hides_settings =
             told.iter().any(|(product, told)| product.settings.keys().all(|name| told[name].is_null()));
-        formation.timing.add_promises(&told).map_err(Obstacle::in_folder)
+        formation.timing.add_promises(&told).map_err(Obstacle::new_final)
     }
 
     fn examine_sentinels(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
@@ -180,8 +180,7 @@ impl Watch<'_> {
         let mut views = Vec::new();
         for sentinel in &sentinels {
             self.log_in(sentinel, &formation.servers)?;
-            let followed =
-                self.examine_sentinel(sentinel, (data.len() - 1, sentinels.len() - 1), formation)?;
+            let followed = self.examine_sentinel(sentinel, data.len() - 1, sentinels.len() - 1, formation)?;
             views.extend(followed.map(|followed| (sentinel.node, followed)));
         }
         formation.discord = self.discord_among(&views);
@@ -226,16 +225,17 @@ impl Watch<'_> {
     fn examine_sentinel(
         &mut self,
         sentinel: &Server,
-        (replicas, others): (usize, usize),
+        replicas: usize,
+        other_sentinels: usize,
         formation: &mut Formation,
     ) -> Result<Option<Followed>, Obstacle> {
         let group = self.group_of(sentinel)?;
         let dialect = self.dialect(sentinel);
         let primary = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_primary, quoted(&group)));
         let known = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_replicas, quoted(&group)));
-        let problems = problems_of_sentinel(&primary, &known, replicas, others);
+        let problems = problems_of_sentinel(&primary, &known, replicas, other_sentinels);
         formation.problems.extend(problems.into_iter().map(|problem| (sentinel.node, problem)));
-        formation.logs_votes &= self.subject.has_roles()
+        formation.logs_votes &= self.subject.has_stored_roles()
             || self.world.explanation(sentinel.node).contains(&dialect.log_of_sentinel);
         add_timeout(formation, &sentinel.product, &primary)?;
         formation.quorum = formation.quorum.max(number(&primary, "quorum").unwrap_or(0) as usize);
@@ -253,7 +253,7 @@ impl Watch<'_> {
         self.obstacle(server.node, &what)
     }
 
-    fn examine_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
+    fn examine_redis_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
         for server in data {
             let dialect = self.dialect(server);
             let reply =
@@ -276,7 +276,7 @@ impl Watch<'_> {
             formation.members = members;
             formation.shards = shards;
         }
-        if self.subject.has_roles() && formation.shards != self.subject.shards {
+        if self.subject.has_stored_roles() && formation.shards != self.subject.shards {
             return Err(Obstacle::new(format!(
                 "the shards have other slots than when the drills were written: {HOW_TO_UPDATE}"
             )));

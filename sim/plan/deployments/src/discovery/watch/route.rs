@@ -1,6 +1,6 @@
 //! Finds the way that an application would take to the data, and sends the clients along it.
 
-use super::accounts::Account;
+use super::accounts::DatabaseAccount;
 use super::libraries::library_without_servers;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
@@ -87,20 +87,20 @@ impl Watch<'_> {
 
     /// Writes with the server's known login. If that is denied, it tries the candidates, and remembers the first that
     /// works for this server. If none does, it returns the first failure. `client` builds the settings for a login.
-    pub(super) fn write_at(
+    pub(super) fn write_with_any_login(
         &mut self,
         server: &Server,
         all: &[Server],
-        client: &dyn Fn(&Account) -> Settings,
-    ) -> Result<Account, Failure> {
-        let known = self.account(server);
+        client: &dyn Fn(&DatabaseAccount) -> Settings,
+    ) -> Result<DatabaseAccount, Failure> {
+        let known = self.known_account(server);
         let denial = match self.write(&client(&known)) {
             // An account of NATS without JetStream gets no answer at all.
             Err(failure) if failure.cause.is_denial() || server.has_queue() => failure,
             result => return result.map(|()| known),
         };
         let account = self
-            .candidates(server, all)
+            .candidate_logins(server, all)
             .into_iter()
             .find(|it| self.write(&client(it)).is_ok())
             .ok_or(denial)?;
@@ -135,7 +135,7 @@ impl Watch<'_> {
         self.make_trial_write(target, &data, formation)?;
         let is_protocol_known = formation.client.is_some();
 
-        match &described_client(self.subject, Some(&target.product)).map_err(Obstacle::in_folder)? {
+        match &described_client(self.subject, Some(&target.product)).map_err(Obstacle::new_final)? {
             Some(ClientProgram::BuiltIn(client)) => self.use_described_client(client, target, formation),
             // A client library that names no servers takes the same route as the built-in client.
             Some(program) if is_protocol_known && library_without_servers(program).is_some() => {
@@ -163,9 +163,11 @@ impl Watch<'_> {
         let Some(protocol) = protocol else { return Ok(()) };
         let servers = self.addresses(data);
         let tried = if formation.primary.is_some() { vec![self.address(target)] } else { servers.clone() };
-        let client =
-            |account: &Account| Settings { servers: tried.clone(), ..account.settings(protocol.clone()) };
-        let written = self.write_at(target, &formation.servers, &client);
+        let client = |account: &DatabaseAccount| Settings {
+            servers: tried.clone(),
+            ..account.settings(protocol.clone())
+        };
+        let written = self.write_with_any_login(target, &formation.servers, &client);
         let account =
             written.map_err(|it| self.obstacle(target.node, &format!("takes no write: {}", it.reason)))?;
         formation.client = Some(Settings { servers, ..client(&account) });
@@ -218,8 +220,10 @@ impl Watch<'_> {
             |it: &Settings| matches!(it.protocol, Protocol::Mysql) && ["", "root"].contains(&&*it.login.user);
         let Some(client) = formation.client.clone().filter(is_root) else { return };
         let data = self.addresses(&formation.with_role(NodeRole::Data));
-        for account in
-            self.candidates(primary, &formation.servers).into_iter().filter(Account::is_of_application)
+        for account in self
+            .candidate_logins(primary, &formation.servers)
+            .into_iter()
+            .filter(DatabaseAccount::is_of_application)
         {
             let settings = Settings { servers: client.servers.clone(), ..account.settings(Protocol::Mysql) };
             // The final reads use this login at every data node.
@@ -261,9 +265,9 @@ impl Watch<'_> {
             *login = if client.sentinel_password.is_some() {
                 login.clone()
             } else {
-                self.account(sentinel).login()
+                self.known_account(sentinel).login()
             };
-            login.tls = login.tls.take().or(self.account(sentinel).login().tls);
+            login.tls = login.tls.take().or(self.known_account(sentinel).login().tls);
         }
         formation.route =
             if is_http && !settings.servers.is_empty() { Route::Application } else { Route::Hinted };
@@ -305,16 +309,21 @@ impl Watch<'_> {
 
     /// Remembers for a proxy the first choice of TLS with which a write works, and keeps the known one if none does. A
     /// proxy may speak TLS although its database does not, or the reverse.
-    fn choose_encryption(&mut self, proxy: &Server, all: &[Server], client: &dyn Fn(&Account) -> Settings) {
-        let known = self.account(proxy);
+    fn choose_encryption(
+        &mut self,
+        proxy: &Server,
+        all: &[Server],
+        client: &dyn Fn(&DatabaseAccount) -> Settings,
+    ) {
+        let known = self.known_account(proxy);
         let place = (proxy.node, proxy.port);
         let has_certificates = self.subject.certificates.first_to_expire(Default::default()).is_some();
         if known.tls.is_none() && !has_certificates || self.write(&client(&known)).is_ok() {
             return;
         }
-        for tls in [None].into_iter().chain(self.ways_of_tls(proxy).into_iter().map(Some)) {
-            self.memory.accounts.insert(place, Account { tls, ..known.clone() });
-            if self.write_at(proxy, all, client).is_ok() {
+        for tls in [None].into_iter().chain(self.tls_choices(proxy).into_iter().map(Some)) {
+            self.memory.accounts.insert(place, DatabaseAccount { tls, ..known.clone() });
+            if self.write_with_any_login(proxy, all, client).is_ok() {
                 return;
             }
         }
@@ -337,17 +346,19 @@ impl Watch<'_> {
         let mut failures = Vec::new();
         for port in [proxy.port].into_iter().chain(others) {
             let proxy = Server { port, ..proxy.clone() };
-            let account = self.account(primary);
+            let account = self.known_account(primary);
             self.memory.accounts.entry((proxy.node, port)).or_insert(account);
             let address = self.address(&proxy);
-            let client = |account: &Account| Settings {
+            let client = |account: &DatabaseAccount| Settings {
                 servers: vec![address.clone()],
                 ..account.settings(protocol.clone())
             };
             self.choose_encryption(&proxy, &formation.servers, &client);
             let mut rounds = 0..formation.with_role(NodeRole::Data).len();
-            match rounds.try_for_each(|_| self.write_at(&proxy, &formation.servers, &client).map(drop)) {
-                Ok(()) => return Ok((proxy.clone(), client(&self.account(&proxy)))),
+            match rounds
+                .try_for_each(|_| self.write_with_any_login(&proxy, &formation.servers, &client).map(drop))
+            {
+                Ok(()) => return Ok((proxy.clone(), client(&self.known_account(&proxy)))),
                 Err(failure) => failures.push(failure.reason),
             }
         }
@@ -357,7 +368,7 @@ impl Watch<'_> {
     /// Sends the clients to the proxies that they would meet first, if there are any. A proxy without a port for writes
     /// is an obstacle, except a web proxy without a given role, which becomes a service and causes a warning.
     fn route_through_proxies(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
-        self.choose_proxies(formation);
+        self.keep_only_front_proxies(formation);
         for (at, proxy) in
             formation.servers.clone().iter().enumerate().filter(|(_, it)| it.role == NodeRole::Proxy)
         {
@@ -365,7 +376,7 @@ impl Watch<'_> {
                 Ok((proxy, client)) => {
                     formation.route = Route::Proxies;
                     formation.client = Some(client);
-                    formation.login = Some(self.account(&proxy).in_words());
+                    formation.login = Some(self.known_account(&proxy).in_words());
                     formation.servers[at] = proxy;
                 }
                 Err(_)
@@ -403,7 +414,7 @@ impl Watch<'_> {
         let (Some(group), Some(client)) = (formation.group.clone(), &mut formation.client) else {
             return Ok(());
         };
-        client.protocol = Protocol::RedisSentinel { group, login: self.account(&sentinels[0]).login() };
+        client.protocol = Protocol::RedisSentinel { group, login: self.known_account(&sentinels[0]).login() };
         client.servers = self.addresses(&sentinels);
         formation.route = Route::Sentinels;
         self.write(client).map_err(|failure| {
@@ -443,12 +454,12 @@ impl Watch<'_> {
     fn login_for_copies(&mut self, client: &Settings, formation: &Formation) -> Option<Login> {
         let node =
             formation.with_role(NodeRole::Data).into_iter().find(|it| Some(it.node) == formation.primary)?;
-        let [own, used] = [&self.account(&node).login(), &client.login]
+        let [own, used] = [&self.known_account(&node).login(), &client.login]
             .map(|it| (it.user.clone(), it.password.clone(), it.tls.is_some()));
         let read = Request::ReadAt(self.address(&node), on_test_key(Action::Read));
         let is_other = own != used && !matches!(client.protocol, Protocol::Http(_));
         (is_other && self.world.request_exactly(self.clients.start, client.clone(), read).is_err())
-            .then(|| self.account(&node).login())
+            .then(|| self.known_account(&node).login())
     }
 
     /// Returns the time at which the first certificate expires that the clients meet or show. A client that trusts only one
@@ -471,7 +482,7 @@ impl Watch<'_> {
 
     /// Hands the chosen client and route to the workload, or to a client program as variables. Each client begins with
     /// another server. With proxies, all begin with the first, which the drill `proxy-lost` kills.
-    pub(crate) fn direct_clients(&mut self, formation: &Formation) {
+    pub(crate) fn configure_clients(&mut self, formation: &Formation) {
         let product = &formation.with_role(NodeRole::Data)[0].product;
         let described = described_client(self.subject, Some(product)).unwrap_or_default();
         if let Some(program) = described.filter(|it| !matches!(it, ClientProgram::BuiltIn(_))) {

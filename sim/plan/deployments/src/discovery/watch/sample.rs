@@ -128,7 +128,7 @@ impl Watch<'_> {
             .filter(|node| data.iter().all(|it| it.node != *node))
             .collect();
         costs.data_nodes = data.iter().map(|it| it.node).collect();
-        costs.is_encrypted = self.account(&data[0]).login().tls.is_some();
+        costs.is_encrypted = self.known_account(&data[0]).login().tls.is_some();
         if !self.world.set_costs(costs) && size.is_declared() {
             return Err(not_covered(
                 "a sample stands for more data only in virtual time, which `--real` selects",
@@ -154,8 +154,9 @@ impl Watch<'_> {
 
     /// Returns the login of the discovery at one server, with the database of the workload.
     fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
-        let own =
-            self.account(server).settings(server.protocol().expect("a server with a size has a protocol"));
+        let own = self
+            .known_account(server)
+            .settings(server.protocol().expect("a server with a size has a protocol"));
         let database = match &formation.client {
             Some(workload) if formation.route != Route::Application => workload.database.clone(),
             _ => own.database,
@@ -163,7 +164,7 @@ impl Watch<'_> {
         Settings { servers: vec![self.address(server)], database, ..own }
     }
 
-    fn insist(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
+    fn request_with_retries(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
         let mut reason = String::new();
         for _ in 0..ATTEMPTS {
             reason = match self.world.request_exactly(self.clients.start, client.clone(), request.clone()) {
@@ -198,15 +199,18 @@ impl Watch<'_> {
                 action,
             };
             for number in 0..values {
-                self.insist(&client, &Request::Perform(on(number, Action::Write(sample_value(number)))))
-                    .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
+                self.request_with_retries(
+                    &client,
+                    &Request::Perform(on(number, Action::Write(sample_value(number)))),
+                )
+                .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
             }
             if !shards.is_empty() {
                 continue;
             }
             let follows = |it: &&Server| formation.problems.iter().all(|(node, _)| *node != it.node);
             for copy in data.iter().filter(follows) {
-                self.insist(
+                self.request_with_retries(
                     &self.direct_client(copy, formation),
                     &Request::ReadAt(self.address(copy), on(values - 1, Action::Read)),
                 )
@@ -231,7 +235,7 @@ impl Watch<'_> {
                 if statement.when.as_ref().map_or(Ok(true), |it| estimate.holds(node, it))? {
                     let name = &node.name;
                     let words = &statement.send;
-                    self.insist(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
+                    self.request_with_retries(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
                         format!("--data-size needs the statement `{words}`, which {name} refuses: {why}. Give an administrator's login with the hints `user` and `password`")
                     })?;
                 }

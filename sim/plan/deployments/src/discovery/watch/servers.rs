@@ -117,7 +117,7 @@ impl Watch<'_> {
     }
 
     /// Returns the servers of all containers, with their roles. At least one holds data.
-    pub(super) fn servers(&mut self) -> Result<Vec<Server>, Obstacle> {
+    pub(super) fn recognise_servers(&mut self) -> Result<Vec<Server>, Obstacle> {
         let nodes = self.subject.watched();
         let mut servers: Vec<Server> = nodes.clone().flat_map(|node| self.servers_in(node)).collect();
         for server in servers.iter().filter(|server| server.product.purpose != Purpose::Unknown) {

@@ -63,7 +63,7 @@ impl Watch<'_> {
             [Some((&store.product, store)), group.map(|it| (it, store)), manager.map(|it| (&it.product, it))];
         for (product, server) in layers.into_iter().flatten() {
             let told = product.settings_at.as_ref().map(|path| self.get_json(server, path));
-            timing.add(product, &told.unwrap_or_default()).map_err(Obstacle::in_folder)?;
+            timing.add(product, &told.unwrap_or_default()).map_err(Obstacle::new_final)?;
         }
         Ok(timing)
     }

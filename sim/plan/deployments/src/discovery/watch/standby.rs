@@ -43,7 +43,7 @@ impl<'a> Watch<'a> {
         let words =
             ["/bin/sh".to_owned(), "-ec".to_owned(), format!("exec 2>&1\n{}\n{script}", standby.shell)];
         let mut command = self.subject.instances[node].command(words.into());
-        let account = primary.map(|it| self.account(it)).unwrap_or_default();
+        let account = primary.map(|it| self.known_account(it)).unwrap_or_default();
         let [primary, standby] = nodes.map(|it| {
             self.subject.pod_addresses.get(&it).unwrap_or(&self.subject.instances[it].address).to_string()
         });
