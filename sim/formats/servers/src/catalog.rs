@@ -1,4 +1,6 @@
 //! Collects the folders of the gallery and of the user, and finds the server that a process or a port belongs to.
+//!
+//! No server is listed in this code. To add one, write `scenarios/<name>/product.yaml` or `scenarios/recognised/<name>/product.yaml`.
 
 use crate::fields::{HELP, suggestion};
 use crate::product::{Advice, Product, Protocol, Purpose};

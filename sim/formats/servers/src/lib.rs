@@ -1,6 +1,10 @@
 //! Reads what Firedrill knows about each server. All of it is data, in one folder for each server.
 //!
-//! A folder's `product.yaml` holds wherever the server runs, and becomes a [`Product`]. The [`Catalog`] has those of the gallery, and
+//! A server is added without code: write `scenarios/<name>/product.yaml`, or `scenarios/recognised/<name>/product.yaml` for one that
+//! has no deployment in the gallery. A user puts the same file into `firedrill-servers/<name>` beside the deployment. Such a folder is
+//! the server's profile.
+//!
+//! A folder's `product.yaml` applies wherever the server runs, and becomes a [`Product`]. The [`Catalog`] has those of the gallery, and
 //! those beside a user's deployment. The folder's other files are optional: `deployment.json` describes one deployment of the server,
 //! `server.yaml` fits the drills to that deployment, and `search.yaml` guides the search for bugs.
 //!

@@ -1,4 +1,7 @@
-//! Reads the folders of the servers for a set of containers, and those of their fields that have the formats of a description.
+//! Loads the server profiles for a set of containers, and parses their fields `log`, `status` and `client`.
+//!
+//! A product is a kind of server, such as Redis or Patroni. No product is listed in this code. To add one, write
+//! `scenarios/<name>/product.yaml` or `scenarios/recognised/<name>/product.yaml`.
 
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{ClientProgram, Event, ProcessRole, Protocol, Status};
