@@ -140,7 +140,9 @@ impl ProjectHints {
         self.scripts.iter().map(move |(name, (_, text))| (format!("the check {name}"), digest(text)))
     }
 
-    /// Applies what the drills have stored. `has_stored_roles` is false while they are being written.
+    /// Adds the checks that the drills have stored from the command line to those of the hints. It fails if hinted
+    /// checks or invariants have appeared or gone since the drills were written. `has_stored_roles` is false while they
+    /// are being written.
     pub(crate) fn merge_stored_checks(
         &mut self,
         stored: Option<&TestedApplication>,

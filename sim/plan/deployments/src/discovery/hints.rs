@@ -69,6 +69,8 @@ pub(crate) struct ServiceHints {
     pub(crate) status: Option<Status>,
 }
 
+/// Deserializes hints, where null gives the defaults. An error names the place and the key, and never quotes a
+/// password.
 fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place, wording: Wording) -> Result<T, String> {
     if value.is_null() {
         return Ok(T::default());
@@ -110,6 +112,7 @@ pub fn validate_hints(project: &Project) -> Result<(), InputError> {
 }
 
 impl ProjectHints {
+    /// Reads and validates the project's hints. A `client` that looks like a path stands for the program in that file.
     pub(crate) fn read(value: &Value, place: &Place, wording: Wording) -> Result<ProjectHints, String> {
         let mut value = value.clone();
         if let Some(path) = value["client"].as_str().filter(|text| text.contains(['.', '/'])) {
@@ -189,6 +192,7 @@ fn client_in_file(path: &str) -> Value {
 }
 
 impl ServiceHints {
+    /// Reads a service's hints, and refuses the protocol `http`, and `log` or `status` without both a role and a port.
     pub(crate) fn read(value: &Value, place: &Place, wording: Wording) -> Result<ServiceHints, String> {
         let hints: ServiceHints = read(value, place, wording)?;
         let key = wording.key();

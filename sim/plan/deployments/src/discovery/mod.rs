@@ -3,6 +3,8 @@
 //! While the containers start, `watch` sees which of the known `products` they run, finds the logins, and waits for the cluster.
 //! `hints` override its choices. `summary` puts them into words, and into the `nodes` that a scenario stores. `application`
 //! reads the checks that make the user's application the workload.
+//!
+//! A hint is a setting that the user writes under `x-firedrill` in a Compose file, or its counterpart in manifests.
 
 pub(crate) mod application;
 mod audit;
@@ -90,11 +92,14 @@ pub(crate) enum Presence {
 }
 
 impl Subject {
+    /// Whether an earlier discovery has given the nodes their roles. It is false during the discovery, and true in a
+    /// run of drills.
     pub(crate) fn has_stored_roles(&self) -> bool {
         self.nodes.iter().any(|node| node.role == NodeRole::Data)
     }
 
-    /// Takes the files, and the date that the drills have. The discovery chooses the date itself.
+    /// Adds the deployment's files and their certificates, and sets the date at which the clocks begin. A run uses the
+    /// `stored` date. The discovery uses the hinted one, or chooses one from the certificates.
     pub(crate) fn with_texts(
         self,
         texts: certificates::Texts,

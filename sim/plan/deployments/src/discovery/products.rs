@@ -20,7 +20,8 @@ pub(crate) fn catalog_beside(files: &[String]) -> Result<Catalog, String> {
     Ok(catalog)
 }
 
-/// Finds the mistakes of a folder before any container starts.
+/// Fails if the `log`, `status`, audit, recovery checks or `client` of a profile are invalid, so that the mistake shows
+/// before any container starts.
 fn check(product: &Product) -> Result<(), String> {
     let me = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 1);
     let placed = |part: &Option<Part>, name: &str, mistake| {

@@ -36,6 +36,8 @@ pub(crate) fn application(formation: &Formation) -> Option<String> {
     Some(listed(&Vec::from_iter(client.servers.iter().map(ToString::to_string))))
 }
 
+/// Returns the containers with the roles, products, ports and shards that the drills store. Of several servers in a
+/// container, the one whose role comes first in [`NodeRole`] counts. A hinted role overrides the discovered one.
 pub(crate) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
     let mut nodes = subject.nodes.clone();
     for (at, node) in nodes.iter_mut().enumerate() {
@@ -73,6 +75,8 @@ pub(crate) fn groups_by(nodes: &[Node], settings: &dyn Fn(usize) -> String) -> V
     groups.into_iter().map(|(_, names)| names).collect()
 }
 
+/// Returns one phrase for each choice of the discovery: the roles, the primary, the route, the login, the date and the
+/// user's profiles.
 pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
     let mut choices = roles_in_words(nodes, formation);
     if let Some(application) = &formation.application
@@ -136,6 +140,7 @@ fn roles_in_words(nodes: &[Node], formation: &Formation) -> Vec<String> {
     groups.into_iter().map(group).collect()
 }
 
+/// Returns the phrase that tells the user how the clients reach the data.
 fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> String {
     let proxies = formation.with_role(NodeRole::Proxy);
     let proxies = Vec::from_iter(proxies.iter().map(|it| format!("{}:{}", nodes[it.node].name, it.port)));
@@ -235,6 +240,8 @@ fn is_used(product: &Product, formation: &Formation) -> bool {
         || formation.servers.iter().any(|server| server.product.id() == product.id())
 }
 
+/// Returns all warnings of the discovery: problems of the cluster before any fault, risky settings, and the parts that
+/// no drill tests.
 pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
     let mut problems = BTreeMap::<&String, Vec<String>>::new();
     formation
@@ -293,6 +300,7 @@ pub(crate) fn quorums(subject: &Subject, formation: &Formation) -> Vec<(String, 
     all.map(|(name, members, quorum)| (name, members, quorum.max(members / 2 + 1))).collect()
 }
 
+/// Returns a phrase for each fact that the drills assume because the discovery could not find it out.
 pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
     let mut assumed = formation.size.clone().unwrap_or_default().assumed;
     if let Some(ManagedDatabase { primary, standby, .. }) = &subject.managed {
@@ -323,6 +331,8 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
     assumed
 }
 
+/// Returns the fields of a `server.yaml` that fit the standard drills to this deployment. They begin with the servers'
+/// timeouts, and the hint `drills` overrides them.
 pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) -> Value {
     let timing = &formation.timing;
     let data = formation.with_role(NodeRole::Data);

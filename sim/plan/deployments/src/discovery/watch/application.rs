@@ -60,6 +60,7 @@ impl Watch<'_> {
             && !self.memory.restarted.contains(&node)
     }
 
+    /// Restarts those of these containers that belong to the application and have not had their second start.
     fn give_second_start(&mut self, nodes: Vec<usize>) {
         for node in Vec::from_iter(nodes.into_iter().filter(|it| self.gets_second_start(*it))) {
             self.memory.restarted.insert(node);
@@ -67,6 +68,8 @@ impl Watch<'_> {
         }
     }
 
+    /// Turns HTTP requests, or the name of their file, into a check. Its variables come from the containers, first from
+    /// the one that it addresses, and their secrets are recorded for masking.
     fn prepare_requests(&mut self, text: &str) -> Result<Prepared, String> {
         let subject = self.subject;
         let mut requests =
@@ -90,6 +93,7 @@ impl Watch<'_> {
         Ok(Prepared { check, target, title })
     }
 
+    /// Turns a line `SERVICE COMMAND` into a check that runs in that container, through `/bin/sh` if the image has one.
     fn prepare_command(&mut self, line: &str) -> Result<Prepared, String> {
         let subject = self.subject;
         let (node, words) =
@@ -133,7 +137,9 @@ impl Watch<'_> {
         requests.try_for_each(|it| self.prepare_requests(it.text).map(drop))
     }
 
-    /// Waits until a check has passed several times in a row, and returns the containers that used the database during it.
+    /// Repeats a check until it has passed several times in a row, and returns the containers that used the database
+    /// during it. If it keeps failing, the application's containers get a second start. It fails when the trial gives
+    /// up or a container has failed for good.
     fn await_check(
         &mut self,
         check: &mut Check,
@@ -164,7 +170,8 @@ impl Watch<'_> {
         Ok(trial.users())
     }
 
-    /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.
+    /// Waits until the application's checks pass, and hands them to the world. Containers of the application that have
+    /// failed get a second start first. Without checks, the discovery only warns of an application that is not tested.
     pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
             if !self.subject.has_stored_roles() {
@@ -190,7 +197,8 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Waits until each check passes. Returns the checks with the containers that take part in them.
+    /// Waits until each check passes, and returns the checks with the containers that take part in them. A check that
+    /// never reaches the database is no error here, but sets the `doubt` of `tested`.
     fn try_checks(
         &mut self,
         tested: &mut TestedApplication,
@@ -236,7 +244,8 @@ impl Watch<'_> {
         Ok(plan)
     }
 
-    /// Adds the containers that use the database, although no check reaches them.
+    /// Lists as the application's members the containers of the checks and all others that have sent to the database.
+    /// The discovery also finds their client libraries.
     fn find_workers(
         &mut self,
         plan: &mut Application,
@@ -285,6 +294,8 @@ impl Watch<'_> {
         );
     }
 
+    /// Names the known client libraries for these databases that the containers use, judging by the paths of opened
+    /// files and by texts in compiled programs and jars.
     fn libraries_in(&mut self, nodes: &[usize], stores: &[Purpose]) -> Vec<String> {
         let mut paths = Vec::new();
         let mut contents = Vec::new();
@@ -321,7 +332,8 @@ impl Watch<'_> {
             .collect()
     }
 
-    /// Names the containers that have spoken with the database, or have its name in a variable. The verdict repeats this warning.
+    /// Returns a warning about the containers that look like an application: they have sent to the database, or listen
+    /// and have its name in a variable. There is none if the clients already use the application.
     fn untested_application(&self, formation: &Formation) -> Option<String> {
         if formation.route == Route::Application {
             return None;

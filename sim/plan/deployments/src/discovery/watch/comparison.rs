@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 const ROUNDS: usize = 10;
 
 impl Watch<'_> {
-    /// `scripts` has the deployment's scripts, commands and configuration files.
+    /// Adds warnings to `formation` about data nodes whose settings or data differ from the primary's, about risky
+    /// settings and scripts, and about a proxy's port that no drill tests. A managed database gets none. `scripts` has
+    /// the deployment's scripts, commands and configuration files.
     pub(crate) fn compare_members(
         &mut self,
         formation: &mut Formation,
@@ -71,7 +73,8 @@ impl Watch<'_> {
         self.world.request_exactly(self.clients.start, settings, request).ok()
     }
 
-    /// The server's own answer counts. Its files add the options that it does not show.
+    /// Returns a server's options from its files and its command line, updated by its answers to the audits' queries.
+    /// It is `None` if a query gets no answer.
     pub(super) fn options_of(
         &mut self,
         server: &Server,
@@ -103,7 +106,8 @@ impl Watch<'_> {
         }
     }
 
-    /// Names a part of the primary's data that a copy does not get. Another login might see less, so only equal ones are compared.
+    /// Returns a warning if, in each of several rounds, a copy lacks a part of the data of the primary, which is the
+    /// first in `data`. Another login might see less, so only nodes with the same user are compared.
     fn data_without_copy(&mut self, data: &[Server]) -> Option<String> {
         let copies = Vec::from_iter(
             data[1..].iter().filter(|it| self.known_account(it).user == self.known_account(&data[0]).user),
@@ -133,6 +137,7 @@ impl Watch<'_> {
         warning
     }
 
+    /// Returns a warning if the first proxy also serves reads at a port that the clients do not use.
     fn bypassed_read_port(&mut self, formation: &Formation) -> Option<String> {
         if formation.route != Route::Proxies {
             return None;

@@ -37,6 +37,9 @@ fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
 }
 
 impl Watch<'_> {
+    /// Gives a client of PostgreSQL, MySQL or MongoDB that has no database the first usable one that the deployment's
+    /// URLs or variables name. A MongoDB client also gets the weakest write concern in those URLs. It changes nothing
+    /// for a managed database, or in a run whose discovery changed nothing.
     pub(super) fn prefer_application_database(&mut self, primary: &Server, formation: &mut Formation) {
         // The commands in stored drills may name the database that the clients used at their discovery.
         if self.subject.has_stored_roles() && !self.subject.follows_application {

@@ -11,7 +11,7 @@ use firedrill_contract::Shard;
 use firedrill_servers::Timing;
 use std::collections::BTreeMap;
 
-/// A cluster that takes writes.
+/// A cluster that takes writes, with everything that the examination has found out about it.
 #[derive(Default)]
 pub(crate) struct Formation {
     pub(crate) servers: Vec<Server>,
@@ -72,7 +72,9 @@ impl Formation {
 }
 
 impl Watch<'_> {
-    /// Returns the cluster as it is in this round, or the reason why there is none yet.
+    /// Logs in at the servers, finds the primary and the route, and makes a trial write. It returns the cluster as it
+    /// is in this round, or the reason why there is none yet. A copy that lacks the write is only noted as a problem,
+    /// except in a run whose discovery found a healthy cluster.
     pub(super) fn examine_cluster(&mut self) -> Result<Formation, Obstacle> {
         let mut formation = self.list_members()?;
         let primaries = self.ask_for_roles(&mut formation)?;
@@ -139,7 +141,9 @@ impl Watch<'_> {
         }
     }
 
-    /// Returns the primaries, and gives their roles to the members that hold no data.
+    /// Logs in at each data server and returns the primaries. A member that holds no data becomes an arbiter or a
+    /// service, and so does a primary outside a managed cluster become a service. If no data server remains, it fails,
+    /// and later rounds prefer another product.
     fn ask_for_roles(&mut self, formation: &mut Formation) -> Result<Vec<Server>, Obstacle> {
         let all = formation.servers.clone();
         let mut primaries = Vec::new();
@@ -164,6 +168,7 @@ impl Watch<'_> {
         Ok(primaries)
     }
 
+    /// Returns the node of the primary, or an obstacle with advice if there is none or more than one.
     fn only_primary(&self, primaries: &[Server], data: &[Server]) -> Result<usize, Obstacle> {
         match primaries {
             [primary] => Ok(primary.node),
@@ -185,6 +190,7 @@ impl Watch<'_> {
         }
     }
 
+    /// Returns whether the test key can be read at this server. It is true for a server whose protocol is unknown.
     pub(super) fn has_trial_write(&mut self, server: &Server, formation: &Formation) -> bool {
         let Some(protocol) = server.protocol() else { return true };
         let mut settings = self.known_account(server).settings(protocol);

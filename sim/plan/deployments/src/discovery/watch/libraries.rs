@@ -5,7 +5,8 @@ use crate::programs::description::{ClientProgram, ShippedClient};
 use firedrill_clients::{Protocol, Settings};
 use std::collections::BTreeMap;
 
-/// Returns the library of a client that is to take the way which the discovery finds.
+/// Returns the library of a client program that leaves the choice of servers to the discovery. It is `None` for the
+/// built-in client, and for a program that has no library or sets `SERVERS` or `MODE` itself.
 pub(super) fn library_without_servers(client: &ClientProgram) -> Option<ShippedClient> {
     match client {
         ClientProgram::Shipped(library) => Some(*library),
@@ -19,6 +20,8 @@ pub(super) fn library_without_servers(client: &ClientProgram) -> Option<ShippedC
     }
 }
 
+/// Returns the variables that describe a login to a client program, without the empty ones. Only a library also gets
+/// `SERVERS` and `MODE`.
 fn variables(client: &Settings, library: Option<ShippedClient>) -> BTreeMap<String, String> {
     let servers = Vec::from_iter(client.servers.iter().map(ToString::to_string)).join(",");
     let login = [

@@ -95,7 +95,8 @@ impl Watch<'_> {
         String::from_utf8(self.world.read_file(node, &path).filter(|bytes| bytes.len() <= FILE_MAX)?).ok()
     }
 
-    /// Returns the configuration files that a server's command line or its folder names, and those that they include.
+    /// Returns the configuration files that a server's command line or its profile names, and those that they include,
+    /// up to [`FILES_MAX`]. A file that cannot be read has an empty text.
     pub(super) fn configuration_of(&mut self, Server { node, process, product, .. }: &Server) -> Texts {
         let catalog = &self.subject.catalog;
         let mut endings = vec![".conf", ".yml", ".yaml", ".cnf", ".cfg"];
@@ -118,7 +119,8 @@ impl Watch<'_> {
         texts
     }
 
-    /// Returns the ways to speak TLS with a server. An image or a job may have made certificates that the deployment's files lack.
+    /// Returns the TLS settings to try at a server, each with the file of its client certificate. The first has no such
+    /// certificate. It also reads files in the container, because an image or a job may have made certificates.
     pub(super) fn tls_choices(&mut self, server: &Server) -> Vec<(Tls, Option<String>)> {
         let mut settings = server.process.arguments.clone();
         settings.extend(server.process.environment.values().cloned());
@@ -152,6 +154,8 @@ impl Watch<'_> {
         accounts
     }
 
+    /// Returns the logins in a server's variables, in the files that `*_FILE` variables name, on its command line and
+    /// in its configuration.
     fn accounts_of(&mut self, server: &Server) -> Vec<DatabaseAccount> {
         let Server { node, process, .. } = server;
         // Entry points remove some variables before they start the server, and add others.
@@ -182,7 +186,9 @@ impl Watch<'_> {
         accounts
     }
 
-    /// The logins to try at a server, administrators first. A replica may know its password only from the primary's data.
+    /// Returns the distinct logins to try at a server, and records their passwords for masking. The first has no
+    /// password, and administrators precede named users. The logins of `all` servers count, because a replica may know
+    /// its password only from the primary's data. Hints override the user, password and database of each.
     pub(super) fn candidate_logins(&mut self, server: &Server, all: &[Server]) -> Vec<DatabaseAccount> {
         let (own, others): (Vec<&Server>, Vec<&Server>) =
             all.iter().partition(|other| other.node == server.node);
@@ -235,11 +241,13 @@ impl Watch<'_> {
         Address { host: self.name(server.node).to_owned(), port: server.port }
     }
 
+    /// Returns the login that has worked at this server, or else the empty one.
     pub(super) fn known_account(&self, server: &Server) -> DatabaseAccount {
         self.memory.accounts.get(&(server.node, server.port)).cloned().unwrap_or_default()
     }
 
-    /// Tries these logins until one works, or until the server fails in a way that has nothing to do with them.
+    /// Asks for the server's role with each login, and remembers the first that works. It stops at a failure that has
+    /// nothing to do with the login, and otherwise returns the last denial.
     fn try_accounts(
         &mut self,
         server: &Server,
@@ -267,7 +275,8 @@ impl Watch<'_> {
         Err(denial.expect("there is always a candidate"))
     }
 
-    /// Tries the logins again inside TLS. The error is `None` unless the server speaks it.
+    /// Tries the logins with each choice of TLS. If no known authority has signed the server's certificate, it goes on
+    /// without checking that certificate. The error is `None` unless the server speaks TLS.
     fn try_with_tls(
         &mut self,
         server: &Server,
@@ -302,7 +311,9 @@ impl Watch<'_> {
         Err(refusal)
     }
 
-    /// Logs in, and returns the server's role. A server whose protocol is unknown has none.
+    /// Logs in and returns the server's role, which is `None` if its protocol is unknown. It tries only the remembered
+    /// login if there is one, and forgets it if it fails. Otherwise it tries all candidates, first without TLS and then
+    /// with it.
     pub(super) fn log_in(&mut self, server: &Server, all: &[Server]) -> Result<Option<Role>, Obstacle> {
         if server.protocol().is_none() {
             return Ok(None);
@@ -327,7 +338,8 @@ impl Watch<'_> {
         Err(self.obstacle(server.node, &advice_for(&failure, server.port, self.subject)))
     }
 
-    /// Reads at a server. One that tells its role to anybody, as etcd does, may need the login of another data node for that.
+    /// Reads at a server. After a denial, it tries the logins of the other data nodes and remembers one that works,
+    /// because a server such as etcd tells its role without a login. If none works, it returns the first denial.
     pub(super) fn read_at(
         &mut self,
         server: &Server,

@@ -1,10 +1,15 @@
 //! Watches the containers start, until they have formed a cluster that takes writes.
 //!
-//! In each round, `progress` runs the user's commands, `servers` sees what listens in the containers, `logins` tries the `accounts`
-//! at each server, `formation` asks them for their roles, and `route` finds the way that an application would take, from the first
-//! of the `proxies`. At the end, `observe` follows the roles during the run, `questions` prepares its recovery checks, and `libraries`
-//! informs the client programs. `application` tries the checks of the user's application, whose single database gets a `standby`.
-//! A `sample` stands for the data that the deployment has in production.
+//! Each round takes these steps:
+//! 1. `progress` runs the user's commands that form the cluster.
+//! 2. `servers` recognises what listens in the containers.
+//! 3. `logins` tries the `accounts` that the deployment's files name at each server.
+//! 4. `formation` asks the servers for their roles.
+//! 5. `route` finds how an application would reach the data, for example through `proxies`.
+//!
+//! When the cluster has settled, `application` tries the checks of the user's application, whose single database gets a `standby`.
+//! Before a run, `sample` writes data that stands for that of production, `observe` installs the monitors of the roles, `questions`
+//! prepares the recovery checks, and `libraries` informs the client programs.
 
 mod accounts;
 mod application;
@@ -53,6 +58,7 @@ const INCOMPLETE_FOR: Duration = Duration::from_secs(70);
 struct Obstacle {
     /// The node whose last lines may explain it.
     node: Option<usize>,
+    /// The message for the user.
     what: String,
     /// Waiting cannot help.
     is_final: bool,
@@ -63,7 +69,7 @@ impl Obstacle {
         Obstacle { node: None, what, is_final: false }
     }
 
-    /// A mistake in a server's folder does not go away by waiting.
+    /// Returns an obstacle that waiting cannot remove, such as a mistake in a server's profile or in a hint.
     fn new_final(mistake: impl ToString) -> Obstacle {
         Obstacle { is_final: true, ..Obstacle::new(mistake.to_string()) }
     }
@@ -105,6 +111,8 @@ fn show_awaited(mut names: Vec<String>) {
     activity::enter(Phase::Starting(names));
 }
 
+/// Examines the containers of one start, either in the discovery or at the beginning of a run. A node is the index of a
+/// container in the world and in the lists of the [`Subject`].
 pub(crate) struct Watch<'a> {
     pub(crate) world: &'a mut dyn Startup,
     subject: &'a Subject,
@@ -159,7 +167,8 @@ impl Watch<'_> {
         Obstacle { node: Some(node), ..Obstacle::new(format!("{} {what}", self.name(node))) }
     }
 
-    /// The role that the discovery has found, or in the discovery the role that a hint gives.
+    /// Returns the role that the drills have stored for a node. During the discovery, it returns the role that a hint
+    /// gives, if any.
     fn given_role(&self, node: usize) -> Option<NodeRole> {
         match self.subject.has_stored_roles() {
             true => Some(self.subject.nodes[node].role),
@@ -167,7 +176,8 @@ impl Watch<'_> {
         }
     }
 
-    /// Takes the last steps before a run, once the cluster has formed.
+    /// Takes the last steps before a run: it writes the sample of the data, installs the monitors and configures the
+    /// clients. It fails if a check of the application never reaches the database.
     pub(crate) fn prepare_run(&mut self, formation: &Formation) -> Result<(), String> {
         if let Some(application) = &formation.application
             && let Some(doubt) = &application.doubt
@@ -215,7 +225,9 @@ impl Watch<'_> {
         Err(format!("the cluster kept restarting or changing its primary for {} s", START_WITHIN.as_secs()))
     }
 
-    /// Whether a cluster that takes writes has been unchanged for so long that no restart, election or new member is expected.
+    /// Records the cluster's state, and returns whether it has been unchanged for long enough. A complete cluster needs
+    /// the time `stable` of its profile, and any other [`INCOMPLETE_FOR`]. Activity in a container without a server
+    /// restarts that time.
     fn has_settled(&mut self, formation: &Formation, waiting: &mut Waiting) -> bool {
         let now = self.world.now();
         let state = ClusterState {
@@ -251,6 +263,8 @@ impl Watch<'_> {
         }
     }
 
+    /// Adds the present time as the time of the start. For the hint `renew`, the discovery also finds out by trial
+    /// requests when the clients' certificates expire.
     fn with_start_time_and_expiry(&mut self, formation: Formation) -> Formation {
         let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_stored_roles();
         let start_time = self.world.now();
@@ -263,6 +277,8 @@ impl Watch<'_> {
         Formation { start_time, expiry, ..formation }
     }
 
+    /// Runs the commands of the hint `set_up` that are still due, prepares a standby if there is one, and examines the
+    /// cluster. It returns the first obstacle, but a failed command precedes a container that may still recover.
     fn examine_round(&mut self) -> Result<Formation, Obstacle> {
         // A container may keep failing until the commands have formed the cluster.
         let checked = self.check_containers();
@@ -274,6 +290,8 @@ impl Watch<'_> {
         self.examine_cluster()
     }
 
+    /// Returns the message for a failed start, with the last lines of the container that it blames. A container that
+    /// keeps crashing replaces an obstacle that is not final, and an earlier failure replaces one that it has caused.
     fn explain_failed_start(&mut self, last: Obstacle) -> String {
         let last = if last.is_final { last } else { self.crash_loop().unwrap_or(last) };
         let Obstacle { node, what, .. } = last.node.and_then(|it| self.earlier_failure(it)).unwrap_or(last);
@@ -285,8 +303,9 @@ impl Watch<'_> {
         format!("{first}, {seconds} s after the start of the containers{others}{rest}{log}{note}")
     }
 
-    /// Finds the container whose failure has ended this one, as that of an application ends its proxy. It has failed first, and
-    /// the last lines of this one name it.
+    /// Finds the container whose failure has probably ended this one, as that of an application ends its proxy: it has
+    /// failed no later, and the last lines of this one name it. A server is blamed for its own failure, unless an
+    /// application is tested.
     fn earlier_failure(&mut self, node: usize) -> Option<Obstacle> {
         let ended_at = self.world.state(node).ended_at?.1;
         let lines = self.world.last_start_lines(node, 10).join(" ");
@@ -348,7 +367,9 @@ impl Watch<'_> {
         ))
     }
 
-    /// Fails while a container is broken, has not been started, or has not done its work.
+    /// Fails while a container is down after a failure, has not been started, or is a job that has not succeeded. The
+    /// obstacle is final if nothing will restart a failed container. A container of the application may fail, until it
+    /// has had its second start.
     fn check_containers(&self) -> Result<(), Obstacle> {
         let states = || self.subject.watched().map(|node| (node, self.world.state(node)));
         if let Some(FailingContainer { node, state, exit }) =

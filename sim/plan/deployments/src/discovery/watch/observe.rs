@@ -50,7 +50,8 @@ fn monitor_of_status(
     status.monitor((port, me, process_role(role)), (&make, &|text| Ok(text.to_owned())))
 }
 
-/// Applies `log` and `status` from the first line on, because a server may state its role only once.
+/// Gives each container's program the patterns of its hint `log` and the monitor of its hint `status`. They apply from
+/// the start, because a server may state its role only once.
 pub(crate) fn follow_hints(subject: &Subject, deployment: &mut Deployment) -> Result<(), String> {
     let follow = |instance: &Instance, program: &mut Program| -> Result<(), Mistake> {
         let hints = &instance.hints;
@@ -68,7 +69,8 @@ pub(crate) fn follow_hints(subject: &Subject, deployment: &mut Deployment) -> Re
     })
 }
 
-/// Reads the steps of a failover in the log of a cluster's node.
+/// Returns a parser for the log of a Redis Cluster node, which reports the node's election and each failure that it
+/// declares.
 fn cluster_log(
     Dialect { log_elected, log_declared, .. }: Dialect,
     formation: &Formation,
@@ -117,7 +119,8 @@ impl Watch<'_> {
             .transpose()?)
     }
 
-    /// Returns whether the log or the status of a data node shows the primary. It fails while those that the user has described do not.
+    /// Returns whether the log or the status of a data node shows that it is the primary. If none does although hints
+    /// describe how it would, that is an obstacle: always in the discovery, and in a run until [`PRIMARY_WITHIN`].
     pub(super) fn is_primary_announced(&mut self, data: &[Server]) -> Result<bool, Obstacle> {
         for server in data {
             let has_pattern =
@@ -165,6 +168,9 @@ impl Watch<'_> {
         Ok(())
     }
 
+    /// Makes the world parse the logs and poll the roles of the known data nodes and arbiters, and prepares the
+    /// recovery checks. Servers whose hints show the primary are followed by those hints instead. It then waits for the
+    /// first answers.
     pub(crate) fn install_monitors(&mut self, formation: &Formation) -> Result<(), String> {
         for (node, instance) in self.subject.instances.iter().enumerate() {
             let role = self.subject.nodes[node].role;
@@ -201,6 +207,8 @@ impl Watch<'_> {
         Ok(())
     }
 
+    /// Returns a factory for the parser of a server's log. Sentinels and Redis have built-in parsers, unless the hint
+    /// `log` is given. Other servers use the patterns of their profiles, which that hint overrides.
     fn log_of(
         &self,
         server: &Server,
@@ -250,6 +258,8 @@ impl Watch<'_> {
         })
     }
 
+    /// Returns the monitor that polls a server's role with the built-in client. There is none for a sentinel, an AMQP
+    /// broker, an arbiter without a leader, or a server without a known protocol or a working login.
     fn monitor_of(&self, server: &Server, me: SocketAddrV4, formation: &Formation) -> Option<Monitor<Facts>> {
         if formation.shard_of.contains_key(&server.node) {
             let shards = formation.shards.clone();

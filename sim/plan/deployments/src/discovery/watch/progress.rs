@@ -32,7 +32,9 @@ fn sleep_of(arguments: &[String]) -> Option<Duration> {
 }
 
 impl Watch<'_> {
-    /// Fails until all commands of the hint `set_up` have succeeded. Each is repeated until it does.
+    /// Runs the commands of the hint `set_up` that have not succeeded yet, in their order, and stops at the first that
+    /// fails. The next round repeats that one. For up to [`SERVERS_WITHIN`], the first command waits until the servers
+    /// listen.
     pub(super) fn run_set_up_commands(&mut self) -> Result<(), Obstacle> {
         let commands = &self.subject.hints.set_up;
         let now = self.world.now();
@@ -68,8 +70,9 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Returns the time of the last activity of a container that may end. That is a line or a command that differs from the earlier
-    /// ones in more than its numbers, and a `sleep` counts until its end.
+    /// Samples a container's commands and output, and returns the time of its last activity: a line or command that
+    /// differs from earlier ones in more than its numbers. A `sleep` counts until its end, so the time may lie in the
+    /// future. It is zero for a container that always restarts, and stops advancing after [`JOB_MAX`].
     pub(super) fn last_activity(&mut self, node: usize) -> Duration {
         let now = self.world.now();
         if !self.subject.instances[node].may_end {

@@ -36,6 +36,7 @@ impl Watch<'_> {
         texts.join("\n")
     }
 
+    /// Returns a link for each proxy whose settings name the host of a proxy with another rank.
     fn links_between(&mut self, proxies: &[Server]) -> Links {
         let mut links = Links::new();
         for from in proxies {
@@ -54,7 +55,8 @@ impl Watch<'_> {
         links
     }
 
-    /// Leaves the role `proxy` to the proxies that the clients meet first, and warns of each other one that may not lie behind them.
+    /// Turns all proxies into services, except those that the clients meet first. Given roles decide which those are,
+    /// or else the proxies' ranks and settings. It warns of each other proxy that may not lie behind the first.
     pub(super) fn keep_only_front_proxies(&mut self, formation: &mut Formation) {
         let proxies = formation.with_role(NodeRole::Proxy);
         let given = proxies.iter().filter(|it| self.given_role(it.node) == Some(NodeRole::Proxy));

@@ -11,6 +11,8 @@ use firedrill_servers::Purpose;
 const HEALTH_WITHIN: std::time::Duration = std::time::Duration::from_secs(70);
 
 impl Watch<'_> {
+    /// Gives the world the questions that show after a fault whether the cluster is healthy again. It then waits up to
+    /// [`HEALTH_WITHIN`] for the containers' first health checks, and goes on without them after that.
     pub(super) fn prepare_recovery_checks(&mut self, formation: &Formation) -> Result<(), String> {
         let data = formation.with_role(NodeRole::Data);
         let is_manager = |it: &Server| {
@@ -67,7 +69,8 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Clients stay with the proxy or the sentinel that has worked, so they would not notice another one that leads elsewhere.
+    /// Returns a question that writes through each proxy or router on the route, each sentinel and each broker. Clients
+    /// stay with the proxy or the sentinel that has worked, so they would not notice another one that leads elsewhere.
     fn writes_through_each(&self, formation: &Formation) -> Vec<Question> {
         let question = |server: &Server, settings: Settings| {
             let settings = Settings { servers: vec![self.address(server)], ..settings };

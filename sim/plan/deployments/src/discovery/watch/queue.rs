@@ -20,7 +20,8 @@ pub(super) enum Queue {
 }
 
 impl Watch<'_> {
-    /// A queue gets its members when it is created, so all nodes must have joined the cluster by then.
+    /// Creates the clients' queue by writing to it, and fails unless each data node sees that write. A queue gets its
+    /// members when it is created, so all nodes must have joined the cluster by then.
     pub(super) fn create_queue(&mut self, data: &[Server], formation: &Formation) -> Result<(), Obstacle> {
         self.check_members_have_started(data, &formation.silent)?;
         let protocol = data[0].protocol().expect("a server with a queue has a protocol");
@@ -53,8 +54,9 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// The discovery does not know the data nodes in advance, and its runs keep its queue. With too few members, that queue would fail
-    /// drills that the deployment survives. So the containers that may still start a server are awaited first.
+    /// Fails while a container may still start a server, for at most [`MEMBERS_WITHIN`], and finally if a data node has
+    /// appeared after the queue was created. A queue with too few members would fail drills that the deployment
+    /// survives.
     fn check_members_have_started(&mut self, data: &[Server], silent: &[usize]) -> Result<(), Obstacle> {
         let now = self.world.now();
         let since = match &self.memory.queue {

@@ -29,6 +29,7 @@ pub(super) struct Member {
 }
 
 impl Member {
+    /// Parses the reply to `CLUSTER NODES`, and skips all other lines.
     pub(super) fn all_in(reply: &str) -> Vec<Member> {
         let lines = reply.lines().map(|line| line.split(' ').collect::<Vec<_>>());
         let lines: Vec<Vec<&str>> =
@@ -146,6 +147,8 @@ impl Watch<'_> {
         self.ask_redis(server, &dialect.ask_mode).contains(&dialect.is_cluster)
     }
 
+    /// Adds the shards or the sentinels' view to `formation`, and in the discovery the settings that limit a loss. It
+    /// does nothing unless the data nodes speak the Redis protocol.
     pub(super) fn examine_redis(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let data = formation.with_role(NodeRole::Data);
         if data[0].product.purpose != Purpose::Store(Protocol::Redis) {
@@ -204,6 +207,8 @@ impl Watch<'_> {
         ))
     }
 
+    /// Returns the name under which a sentinel monitors the primary: the hinted one, or the only one. Anything else is
+    /// an obstacle.
     fn group_of(&mut self, sentinel: &Server) -> Result<String, Obstacle> {
         let reply = self.ask_redis(sentinel, &self.dialect(sentinel).ask_groups);
         let groups = values(&reply, "name");
@@ -222,6 +227,8 @@ impl Watch<'_> {
         }
     }
 
+    /// Adds a sentinel's group, quorum, timeout and problems to `formation`, and returns the primary that it follows,
+    /// if it names one. `replicas` and `other_sentinels` are the numbers that it should know.
     fn examine_sentinel(
         &mut self,
         sentinel: &Server,
@@ -253,6 +260,9 @@ impl Watch<'_> {
         self.obstacle(server.node, &what)
     }
 
+    /// Adds the shards, the members and the node timeout of a Redis Cluster to `formation`. It fails while a node
+    /// serves no slots of a working cluster, or if the slots differ from the stored ones. A broken link or an unknown
+    /// peer is only noted as a problem.
     fn examine_redis_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
         for server in data {
             let dialect = self.dialect(server);

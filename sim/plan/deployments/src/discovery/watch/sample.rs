@@ -35,6 +35,8 @@ impl Watch<'_> {
         }
     }
 
+    /// Returns each data node's variables, options and memory limit. A node that does not tell its options is an error
+    /// only if the user has declared a size.
     fn settings_for_size(
         &mut self,
         data: &[Server],
@@ -71,7 +73,9 @@ impl Watch<'_> {
         data.iter().map(of_server).collect()
     }
 
-    /// Completes the declared figures with the hints and the server's folder, in the discovery.
+    /// Completes the declared data size and write rate from the hints and the server's profile, and adds the estimate
+    /// and its warnings to `formation`. It fails if the user has declared a size that cannot be estimated for this
+    /// server.
     pub(crate) fn discover_size(&mut self, formation: &mut Formation) -> Result<(), String> {
         let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
         let data = formation.with_role(NodeRole::Data);
@@ -99,7 +103,9 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Prepares a run. The drills of earlier releases have no size, and their bytes take no time.
+    /// Tells the world how much time the data's bytes cost, and writes the sample if the estimate needs one. It fails
+    /// if the hints about the size have changed since the discovery. Drills without a size need nothing, and their
+    /// bytes take no time.
     pub(crate) fn apply_size(&mut self, formation: &Formation) -> Result<(), String> {
         if self.subject.size.as_ref().and_then(|it| it.basis.clone()) != self.subject.hints.about_size() {
             return Err(format!(
@@ -164,6 +170,8 @@ impl Watch<'_> {
         Settings { servers: vec![self.address(server)], database, ..own }
     }
 
+    /// Sends a request up to [`ATTEMPTS`] times, one round apart, and returns the last reason if all fail. A missing
+    /// value counts as a failure.
     fn request_with_retries(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
         let mut reason = String::new();
         for _ in 0..ATTEMPTS {
@@ -177,6 +185,8 @@ impl Watch<'_> {
         Err(reason)
     }
 
+    /// Writes this number of values into each shard. Without shards, it also waits until the last value has reached
+    /// each data node that has no known problem.
     fn write_sample(&mut self, data: &[Server], formation: &Formation, values: u64) -> Result<(), String> {
         let primary = data.iter().find(|it| it.node == formation.first_target()).unwrap_or(&data[0]);
         let mut client = self.direct_client(primary, formation);

@@ -11,6 +11,7 @@ use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+/// A process in a container that listens for other containers, or that manages a database.
 #[derive(Clone)]
 pub(crate) struct Server {
     pub(crate) node: usize,
@@ -49,6 +50,8 @@ fn is_same_database(one: &Product, other: &Product) -> bool {
 }
 
 impl Watch<'_> {
+    /// Returns the product of a process, by its program or else by its ports. A hinted protocol overrides that, unless
+    /// the program fits the hint or is a manager. An unknown server gets the default product, whose name is empty.
     fn recognise(&self, node: usize, process: &Running, ports: &[u16]) -> Arc<Product> {
         let hints = &self.subject.instances[node].hints;
         let catalog = &self.subject.catalog;
@@ -78,6 +81,9 @@ impl Watch<'_> {
             && of_client != Some(product.purpose)
     }
 
+    /// Returns the servers that run in a container now, all with the role `service`. The port is the hinted or stored
+    /// one, else the product's usual one, else the lowest for clients. A process without a usable port is left out,
+    /// unless it is a manager.
     fn servers_in(&mut self, node: usize) -> Vec<Server> {
         let hints = &self.subject.instances[node].hints;
         let mut servers = Vec::<Server>::new();
@@ -116,7 +122,8 @@ impl Watch<'_> {
         servers.iter().map(|it| self.name(it.node).to_owned()).collect()
     }
 
-    /// Returns the servers of all containers, with their roles. At least one holds data.
+    /// Returns the servers of all containers with their roles, and remembers in which containers a known server has
+    /// run. It fails unless a database listens and each container has the server that its given role needs.
     pub(super) fn recognise_servers(&mut self) -> Result<Vec<Server>, Obstacle> {
         let nodes = self.subject.watched();
         let mut servers: Vec<Server> = nodes.clone().flat_map(|node| self.servers_in(node)).collect();
@@ -134,6 +141,8 @@ impl Watch<'_> {
         Ok(servers)
     }
 
+    /// Returns a server's role, from its container's given role and its product. `tested` is the product of the data
+    /// nodes.
     fn role_of(&self, server: &Server, tested: &Product, needs_coordinator: bool) -> NodeRole {
         let hints = &self.subject.instances[server.node].hints;
         let purpose = server.product.purpose;
@@ -156,8 +165,9 @@ impl Watch<'_> {
         }
     }
 
-    /// Chooses the kind of server that is tested: the one that hints name, or else one with several nodes. A store that
-    /// usually coordinates others comes last, and a cache after a database.
+    /// Chooses the product that the drills test, among the containers with the given role `data` if there are any. A
+    /// product with several nodes comes first. Among equals, coordinators, queues and a single Redis come last. It
+    /// fails if there is no candidate, or if the given data nodes run different databases.
     fn tested_store(&self, servers: &[Server], needs_coordinator: bool) -> Result<Arc<Product>, Obstacle> {
         let is_named = self.subject.watched().any(|node| self.given_role(node) == Some(NodeRole::Data));
         let is_candidate = |server: &&Server| {
@@ -201,6 +211,8 @@ impl Watch<'_> {
         }
     }
 
+    /// Returns the obstacle for a deployment in which no database listens. It points to the first container without a
+    /// server.
     fn no_store(&self, servers: &[Server]) -> Obstacle {
         let store = |product: &Arc<Product>| match product.purpose {
             Purpose::Store(protocol) => Some((protocol, product.name.clone())),
@@ -234,7 +246,8 @@ impl Watch<'_> {
         }
     }
 
-    /// Fails if a container lacks the server that its role needs.
+    /// Fails if a container runs several data nodes, or lacks the server or the stored port that its role needs. A
+    /// container whose database is still being started or copied counts as a data node.
     fn check_role(&mut self, node: usize, servers: &[Server]) -> Result<(), Obstacle> {
         let own = |role| servers.iter().filter(move |server| server.node == node && server.role == role);
         if own(NodeRole::Data).count() > 1 {

@@ -44,7 +44,8 @@ impl Watch<'_> {
         self.world.get_json(server.node, server.port, path)
     }
 
-    /// Returns the times of the database, of the group that it forms, and of its manager. Each of these overrides the one before.
+    /// Returns the timeouts of the database, of the group that it forms, and of its manager. Each of these overrides
+    /// the one before. Servers that publish their settings over HTTP are asked for them.
     pub(super) fn timing(&mut self, servers: &[Server]) -> Result<Timing, Obstacle> {
         let store = servers.iter().find(|server| server.role == NodeRole::Data).expect("one holds data");
         let is_for_members = |port: &u16| *port != store.port && store.ports.contains(port);
@@ -68,6 +69,8 @@ impl Watch<'_> {
         Ok(timing)
     }
 
+    /// Asks a server for its release, over HTTP or by running its program with a flag. Without an answer, its image
+    /// stands for the release.
     fn product_and_release(&mut self, server: &Server) -> Named {
         let own = &server.product;
         let instance = &self.subject.instances[server.node];

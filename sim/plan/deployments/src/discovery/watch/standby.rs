@@ -87,7 +87,8 @@ impl<'a> Watch<'a> {
         )
     }
 
-    /// Lets the primary admit the standby, once its entry point has started the real server.
+    /// Runs the profile's command `prepare` at the primary, once, when that listens. It then fails until the standby
+    /// listens too, and finally if the standby has stopped for good. Without a standby it does nothing.
     pub(super) fn admit_standby(&mut self) -> Result<(), Obstacle> {
         let Some(([primary, standby], commands)) = self.pair() else { return Ok(()) };
         if let Some(line) =
@@ -114,7 +115,8 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// Makes the standby follow the primary. The round then fails, because the roles must be asked for again.
+    /// Makes the standby follow the primary, once both are data nodes. Each call up to and including that one fails,
+    /// because the roles must be asked for again. Without a standby it does nothing.
     pub(super) fn join_standby(&mut self, data: &[Server]) -> Result<(), Obstacle> {
         if self.memory.standby == Stage::Following {
             return Ok(());
