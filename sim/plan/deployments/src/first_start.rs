@@ -19,19 +19,19 @@ pub(crate) struct DiscoveryState {
     memory: Memory,
     findings: Findings,
     /// The passwords that the programs have shown while they started.
-    masked: Vec<String>,
+    passwords: Vec<String>,
 }
 
 impl DiscoveryState {
     pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> DiscoveryState {
-        let mut masked = Vec::new();
-        run::with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
-        DiscoveryState { formation, memory, findings: findings.clone(), masked }
+        let mut passwords = Vec::new();
+        run::with_passwords(|all| passwords.extend(all.iter().map(str::to_owned)));
+        DiscoveryState { formation, memory, findings: findings.clone(), passwords }
     }
 
     /// Hands the discovery's findings and passwords to the run of this thread.
     pub(crate) fn resume(self, findings: &mut Findings) -> (Formation, Memory) {
-        run::with_passwords(|all| self.masked.iter().for_each(|password| all.insert(password)));
+        run::with_passwords(|all| self.passwords.iter().for_each(|password| all.insert(password)));
         *findings = self.findings;
         (self.formation, self.memory)
     }
@@ -43,7 +43,9 @@ impl From<firedrill_binary::Seen> for DiscoveryState {
     }
 }
 
-/// Returns what a start has shown, with its passwords masked.
+/// Starts the containers and lets the discovery examine them, and returns the world's report and the findings with
+/// passwords masked. A cluster that does not form is no error here: it shows in the report's problems. The start is
+/// repeated for each new busy loop that the backend finds.
 pub(crate) fn start(
     runtime: &dyn ContainerRuntime,
     system: &dyn RealSystem,
@@ -86,7 +88,8 @@ fn mask_texts(report: &mut Report, findings: &mut Findings) {
     }
 }
 
-/// Returns the result of a start, unless the start has had a problem.
+/// Returns the result of a start if there is one and the report has no problem. Otherwise it writes the containers'
+/// logs into a temporary folder, which the error names.
 pub(crate) fn unless_failed<T>(report: Report, result: Option<T>) -> Result<T, DiscoveryError> {
     match result {
         Some(result) if report.problems.is_empty() => Ok(result),

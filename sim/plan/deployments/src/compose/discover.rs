@@ -55,7 +55,9 @@ impl Config {
         Ok(findings.processes)
     }
 
-    /// Gives the database its standby at once. It returns `None` if the databases alone do not show that it needs one.
+    /// Tries a shortcut for an application with a single database: it starts the databases alone, and then the whole
+    /// project with a standby. It returns `None`, so that the ordinary discovery follows, if no standby is needed, a
+    /// start cannot be set up, or an unforeseen database appears.
     fn discover_with_standby(
         &self,
         runtime: &dyn ContainerRuntime,
@@ -88,6 +90,7 @@ impl Config {
         Some(findings.discovered_project?.config)
     }
 
+    /// Starts the project without any stored roles, and returns what the discovery has found.
     fn start_once(&self, runtime: &dyn ContainerRuntime) -> Result<(Report, Findings), DiscoveryError> {
         let config = self.before_discovery(runtime)?;
         first_start::start(runtime, &config, &|layout| config.programs_on(runtime, layout))

@@ -50,6 +50,8 @@ pub struct DiscoveredProject {
 }
 
 impl DiscoveredProject {
+    /// Combines the plan and the formed cluster into the system that drills store, and the phrases for the user.
+    /// `before` is the configuration with which the discovery began.
     pub(super) fn new(
         plan: &Plan,
         subject: &Subject,
@@ -115,6 +117,8 @@ impl DiscoveredProject {
         discovered
     }
 
+    /// Lists where the simulation differs from Docker. Only a service with several fixed addresses goes into
+    /// `not_simulated`, which forbids a pass. Ignored services and all other differences go into `left_out`.
     fn add_omissions(&mut self, plan: &Plan) {
         let mut left_out = BTreeMap::<&str, Vec<String>>::new();
         for service in &plan.project.services {
@@ -145,6 +149,7 @@ fn stop_grace(service: &Service) -> Span {
     service.stop_grace_period.map_or(Span::secs(10), Span)
 }
 
+/// Returns a phrase for each assumption about Docker and its host that no hint replaces.
 fn assumed(plan: &Plan) -> Vec<String> {
     let of_docker = [
         Some("an operator starts a container that a fault has ended, if no restart policy does"),

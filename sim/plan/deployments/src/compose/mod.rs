@@ -62,6 +62,7 @@ impl Config {
         Ok(real)
     }
 
+    /// Whether a discovery has given the containers their roles, as it has in written drills.
     fn has_stored_roles(&self) -> bool {
         self.containers.iter().any(|node| node.role == NodeRole::Data)
     }
@@ -128,6 +129,7 @@ impl Config {
 }
 
 impl RealSystem for Config {
+    /// Gives each address one host and each container one process. The clients get free addresses beside the containers.
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel> {
         let mut build = Builder::new(network);
         let mut hosts = BTreeMap::new();

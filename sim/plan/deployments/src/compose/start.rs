@@ -13,6 +13,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
+/// Describes the containers of a plan to the discovery, with what the drills have stored about them.
 fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     let instance = |(node, it): (usize, &plan::Instance)| Instance {
         name: it.name.clone(),
@@ -43,7 +44,9 @@ fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     .with_texts(plan.texts(), config.date.as_deref())
 }
 
-/// Adds the clients and the watcher to the containers of a plan.
+/// Adds the clients to the deployment, and the callbacks that the world runs while the containers start. The discovery,
+/// and drills that continue it, get a pair: the first discovers the roles, and the second prepares a run from there.
+/// The single `watcher` prepares a run without a discovery.
 pub(super) fn prepare(
     plan: Plan,
     config: &Config,
@@ -79,6 +82,7 @@ pub(super) fn prepare(
     Ok(())
 }
 
+/// The state that the callbacks of one start share.
 struct Start {
     plan: Plan,
     config: Config,
@@ -88,6 +92,8 @@ struct Start {
 }
 
 impl Start {
+    /// Returns a text that differs between projects whose discoveries could differ: in their files, images, clients or
+    /// options.
     fn identity(&self) -> String {
         let plan = &self.plan;
         let Config { profiles, variables, replace_images, managed, .. } = &self.config;
@@ -101,7 +107,9 @@ impl Start {
         format!("{:?}", (&plan.project.name, &self.findings.borrow().digests, clients, options))
     }
 
-    /// Finds the roles, as if no drills existed.
+    /// Waits for the cluster without using stored roles, examines it, and puts the discovered project into the
+    /// findings. If the project has a single database that needs a standby, the checks and comparisons are left to the
+    /// next start.
     fn discover(&self, world: &mut dyn Startup) -> Result<DiscoveryState, String> {
         let plan = &self.plan;
         let findings = &mut *self.findings.borrow_mut();
@@ -141,7 +149,8 @@ impl Start {
             && (own.starts_degraded || !found.starts_degraded)
     }
 
-    /// Waits until the containers have the roles that the drills expect, and prepares the run.
+    /// Prepares a run. It takes over the cluster of a preceding discovery if that agrees with the drills, and otherwise
+    /// waits until the containers have the stored roles.
     fn start_run(&self, world: &mut dyn Startup, seen: Option<DiscoveryState>) -> Result<(), String> {
         let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();

@@ -32,6 +32,7 @@ impl From<&Config> for Topology {
 }
 
 impl From<DiscoveredProject> for FirstStart {
+    /// Adds the facts that only a first start shows to the topology of the discovered configuration.
     fn from(discovered: DiscoveredProject) -> FirstStart {
         let mut topology = Topology {
             alike: discovered.alike,

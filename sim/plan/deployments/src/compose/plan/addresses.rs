@@ -23,7 +23,8 @@ impl Plan {
         }
     }
 
-    /// A network that declares no subnet gets the next one of Docker's pool.
+    /// Returns the subnet of each network: the declared one, else the /16 around a fixed address, else the next free
+    /// one of Docker's pool.
     pub(super) fn subnets(&self) -> BTreeMap<String, Subnet> {
         let declared = |(key, network): (&String, &Network)| {
             let fixed = self.project.services.iter().flat_map(fixed_addresses).find(|(own, _)| *own == key);
@@ -42,6 +43,8 @@ impl Plan {
         subnets
     }
 
+    /// Gives each container its first fixed address, or else the next free one of its first network, and fails if there
+    /// is none. A container that shares the network of the host or of another container gets that one's address.
     pub(super) fn assign_addresses(&mut self) -> Result<(), String> {
         let subnets = self.subnets();
         let mut taken: BTreeSet<Ipv4Addr> =

@@ -23,7 +23,8 @@ fn text_of(path: &std::path::Path) -> String {
 }
 
 impl Plan {
-    /// Returns the names of the data nodes, arbiters and proxies, in groups.
+    /// Groups the names of the data nodes, arbiters and proxies whose settings and neighbours on their machines are the
+    /// same, apart from names and addresses.
     pub(in crate::compose) fn alike(&self, nodes: &[Node]) -> Vec<Vec<String>> {
         groups_by(nodes, &|at| {
             // A list of all members names each of them, so the names and addresses of all count as the same word.
@@ -45,6 +46,8 @@ impl Plan {
         })
     }
 
+    /// Returns a text for comparing containers: the image, command, variables, user, networks and mounts, with the
+    /// content of small mounted files.
     fn settings_of(&self, node: usize) -> String {
         let it = &self.instances[node].service;
         let mounts = it.mounts.iter().map(|mount| match &mount.source {

@@ -17,6 +17,8 @@ impl Instance {
         Command { environment, ..Command::new(words) }
     }
 
+    /// Joins the entry point and the command as Docker does: a service's own entry point discards the image's command.
+    /// It fails if nothing remains.
     pub(super) fn main_command(&self) -> Result<Command, String> {
         let service = &self.service;
         let image = &self.image.config;
@@ -33,6 +35,8 @@ impl Instance {
         }
     }
 
+    /// Returns the health check, in which each field of the service overrides that of the image. There is none if
+    /// neither has a test, or if the test is `NONE`.
     fn health_check(&self) -> Option<HealthCheck> {
         let own = &self.service.healthcheck;
         let image = self.image.config.health_check.clone().unwrap_or_default();
@@ -73,6 +77,8 @@ impl Plan {
         Ok(())
     }
 
+    /// Returns a container's file system, user, rights and limits. The service overrides the image's user and working
+    /// directory.
     fn sandbox(&self, node: usize, host_name: String) -> Result<Sandbox, String> {
         let Instance { service, image, .. } = &self.instances[node];
         let mut sandbox = Sandbox::new(image.clone(), host_name);
@@ -103,6 +109,9 @@ impl Plan {
         Ok(sandbox)
     }
 
+    /// Translates a service's container for the backend: its sandbox, dependencies, health check, restart policy and
+    /// network. It fails for an unknown stop signal, an unreadable mounted folder, or a shared network or volume of an
+    /// ignored service.
     pub(super) fn container(&self, node: usize) -> Result<Container, String> {
         // A container in another one's network namespace also has that one's host name and name servers.
         let instance = &self.instances[node];
@@ -152,6 +161,7 @@ impl Plan {
         Ok(container)
     }
 
+    /// Gives a container the links, extra hosts and DNS options of the service that owns its network namespace.
     fn add_resolver(&self, service: &compose::Service, container: &mut Container) {
         for link in &service.links {
             container
@@ -171,7 +181,8 @@ impl Plan {
         container.domain = service.domainname.clone().unwrap_or_default();
     }
 
-    /// The names of a container on each of its networks.
+    /// Returns the DNS names of a container on each of its networks. It has none on the default bridge or the host's
+    /// network.
     pub(in crate::compose) fn names_of(&self, node: usize) -> BTreeMap<String, Vec<String>> {
         let instance = &self.instances[node];
         let bridge = "bridge".to_owned();

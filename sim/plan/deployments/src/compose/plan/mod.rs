@@ -26,6 +26,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+/// A loaded Compose project with its images, and the containers that it would create.
 pub(super) struct Plan {
     pub(super) project: Project,
     pub(super) hints: ProjectHints,
@@ -52,6 +53,8 @@ pub(super) struct Instance {
     gateway: Option<Ipv4Addr>,
 }
 
+/// Loads the Compose files with the variables of the shell, which those of `config` override. It fails if no file uses
+/// one of the latter.
 pub(super) fn load(config: &Config) -> Result<Project, String> {
     let paths = |paths: &[String]| paths.iter().map(PathBuf::from).collect();
     let shell =
@@ -71,6 +74,8 @@ pub(super) fn load(config: &Config) -> Result<Project, String> {
     }
 }
 
+/// Gives services other images. A key names a service, or an image with or without its tag, and a service's name takes
+/// precedence. A key that matches nothing is an error.
 fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>) -> Result<(), String> {
     let names_image = |key: &str, service: &Service| {
         service.image.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '@']))
@@ -92,6 +97,8 @@ fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>
     Ok(())
 }
 
+/// Finds a service's image, and unpacks it if the cache lacks it. A built image is also sought under its name with the
+/// other separator, `_` or `-`. The error says where the service names the image.
 fn image_of(service: &Service, runtime: &dyn ContainerRuntime, store: &Store) -> Result<Arc<Image>, String> {
     let name = &service.name;
     let image = &service.image;
@@ -112,7 +119,8 @@ fn image_of(service: &Service, runtime: &dyn ContainerRuntime, store: &Store) ->
     })
 }
 
-/// A node has the name of its service, unless that would also mean something else in a fault.
+/// Returns the name of a service's container in faults and results: the service's name, with a number if it has
+/// replicas or if the name is reserved. If that is taken too, it is `SERVICE-container-NUMBER`.
 fn node_name(project: &Project, service: &Service, number: u32) -> String {
     let is_reserved = |name: &str| {
         let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
@@ -139,7 +147,8 @@ fn read_hints(project: &Project, config: &Config) -> Result<ProjectHints, String
     Ok(hints)
 }
 
-/// Lists the containers of all services that are not ignored. They have no addresses yet.
+/// Lists the containers of all services that are not ignored, still without addresses, and loads their images. One
+/// error names all images that cannot be loaded.
 fn instances_of(
     project: &Project,
     runtime: &dyn ContainerRuntime,
@@ -193,7 +202,8 @@ impl Plan {
         Plan::read_on(&Simulation, config)
     }
 
-    /// Reads the project with the images of this runtime.
+    /// Loads the project, its hints, the server profiles and the images, and gives each container an address. It may
+    /// unpack or download images, but starts nothing.
     pub(super) fn read_on(runtime: &dyn ContainerRuntime, config: &Config) -> Result<Plan, InputError> {
         let mut project = load(config).map_err(InputError::Files)?;
         replace_images(&mut project, &config.replace_images).map_err(InputError::Files)?;

@@ -47,7 +47,9 @@ impl Plan {
         instance.image.config.volumes.iter().filter_map(covered).collect()
     }
 
-    /// The mounts by their targets.
+    /// Returns a container's mounts by their targets. The service's own override those of `volumes_from`, which
+    /// override the image's volumes. It fails if a mounted folder may not be read, or if `volumes_from` names an
+    /// ignored service.
     pub(super) fn mounts_of(&self, node: usize) -> Result<BTreeMap<String, Mount>, String> {
         let instance = &self.instances[node];
         let mut mounts = BTreeMap::new();

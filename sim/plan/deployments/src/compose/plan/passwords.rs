@@ -13,6 +13,7 @@ const FILE_MAX: u64 = 1 << 20;
 const ENDINGS: [&str; 4] = [".env", ".json", ".properties", "userlist.txt"];
 
 impl Plan {
+    /// Returns the project's passwords, and those in its small mounted files, so that output can be masked.
     pub(in crate::compose) fn passwords(&self) -> Passwords {
         let name_of = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         // Each file comes with the name that says what it holds, which may be that of its mount or of a variable.

@@ -18,7 +18,8 @@ fn addresses_in(text: &str) -> Vec<Ipv4Addr> {
 }
 
 impl Plan {
-    /// Returns the host's address in its LAN if the project names exactly one private address outside its own networks.
+    /// Returns the host's address in its LAN if the project publishes a port, and names exactly one private address
+    /// outside its own networks.
     pub(super) fn guess_host_address(&self) -> Option<Ipv4Addr> {
         let services = || self.instances.iter().map(|instance| &instance.service);
         services().flat_map(|service| &service.ports).find_map(|port| port.published)?;
@@ -50,7 +51,8 @@ impl Plan {
         warnings
     }
 
-    /// Maps each address at which a container is published to its port.
+    /// Maps each address of the host at which a container is published to the container's port. Only TCP over IPv4
+    /// counts, and only a service's first replica.
     pub(super) fn published_by(&self, node: usize) -> BTreeMap<SocketAddrV4, u16> {
         let service = &self.instances[node].service;
         // Docker discards the ports of a container on the host's network, and only one replica can have a given port.

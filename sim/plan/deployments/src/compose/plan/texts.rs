@@ -12,6 +12,8 @@ const ENTRIES_MAX: usize = 1_000;
 const ENDINGS: [&str; 10] = ["cer", "cert", "cnf", "conf", "crt", "hcl", "json", "key", "pem", "sql"];
 const ENDINGS_OF_SCRIPTS: [&str; 8] = ["bash", "cfg", "cnf", "conf", "sh", "sql", "yaml", "yml"];
 
+/// Returns the files with these endings below a folder, the shallowest first. It skips hidden folders and
+/// `node_modules`, and opens no further folder after [`ENTRIES_MAX`] entries.
 fn files_below(top: &Path, endings: &[&str]) -> Vec<PathBuf> {
     let mut folders = VecDeque::from([top.to_owned()]);
     let mut files = Vec::new();
@@ -50,7 +52,8 @@ impl Plan {
         self.texts_with(&ENDINGS_OF_SCRIPTS).into_iter().chain(commands).collect()
     }
 
-    /// A file that is mounted by itself counts with any ending.
+    /// Returns the names and texts of the small mounted files with these endings, of inline configs and secrets, and of
+    /// variables with PEM blocks. A file that is mounted by itself counts with any ending.
     fn texts_with(&self, endings: &[&str]) -> Texts {
         let mut mounted = BTreeSet::new();
         let mut texts = BTreeMap::new();

@@ -31,6 +31,8 @@ impl Config {
 }
 
 impl Plan {
+    /// Gives each upgraded container the program and settings that it has with the image `upgrade_to`, if that is set.
+    /// It fails if one of them runs that image already.
     pub(in crate::compose) fn add_upgrade(
         &self,
         config: &Config,
