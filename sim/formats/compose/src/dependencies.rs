@@ -16,7 +16,8 @@ struct Names<'a> {
     containers: BTreeMap<String, String>,
 }
 
-/// Adds the references to the active services, and removes the services without containers.
+/// Removes the services without containers, and adds the references to the others. It fails for a duplicate
+/// `container_name`, an unknown service or a cycle of dependencies.
 pub(crate) fn resolve(root: Cursor<'_>, services: &mut Vec<Service>) -> Result<(), Error> {
     let defined = root.get("services");
     let replicas = services.iter().map(|service| (service.name.clone(), service.replicas)).collect();
@@ -39,6 +40,8 @@ pub(crate) fn resolve(root: Cursor<'_>, services: &mut Vec<Service>) -> Result<(
 }
 
 impl Names<'_> {
+    /// Adds the entries of `depends_on`. It skips a service with no replicas, and an optional one whose profile is not
+    /// active.
     fn add_declared(&self, service: &mut Service) -> Result<(), Error> {
         for (name, at) in self.defined.get(&service.name).get("depends_on").fields() {
             let form = "`service_started`, `service_healthy` or `service_completed_successfully`";
@@ -57,6 +60,8 @@ impl Names<'_> {
         Ok(())
     }
 
+    /// Adds `links`, `volumes_from` and a shared network. Each service that these or a shared namespace name must also
+    /// have started first, unless `depends_on` already gives a condition for it.
     fn add_implied(&self, service: &mut Service) -> Result<(), Error> {
         let node = self.defined.get(&service.name);
         let mut implied = BTreeSet::new();
@@ -93,7 +98,8 @@ impl Names<'_> {
         Ok(())
     }
 
-    /// Whether a service that another one names has containers.
+    /// Returns whether a service that another one names has containers. An unknown name is an error, and so is a
+    /// required service whose profile is not active.
     fn runs(&self, at: Cursor<'_>, name: &str, required: bool) -> Result<bool, Error> {
         match self.replicas.get(name) {
             Some(replicas) => Ok(*replicas > 0),

@@ -2,6 +2,9 @@
 //!
 //! [`load`] is the entry point. The importer, which translates a project for the models, shares [`Loader`] and [`words()`].
 //!
+//! A [`Ledger`] records for each value whether it was used, ignored or not understood. It is exact for a project that will be run, and
+//! otherwise tolerates missing files and unset variables, as the importer needs.
+//!
 //! This crate is a part of `firedrill-engine` and `firedrill-import`, and has no stable interface of its own.
 
 mod dependencies;
@@ -36,6 +39,8 @@ pub fn load(request: &Request) -> Result<Project, Error> {
     read(&ledger, request).map_err(|error| error.cleaned(|message| ledger.secrets().hide(message)))
 }
 
+/// Merges the files and reads the active services and their networks. A key that nothing has read is no error, but is
+/// listed as not honoured or as without effect. It fails if no service has a container.
 fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     let first =
         request.files.first().ok_or_else(|| Error::Usage("name at least one Compose file".to_owned()))?;
@@ -109,6 +114,7 @@ fn check_spelling(node: Cursor<'_>) -> Result<(), Error> {
     }
 }
 
+/// Reads the services whose profiles are active, and marks the others as ignored.
 fn active_services(
     ledger: &Ledger,
     loader: &Loader<'_>,
@@ -128,6 +134,7 @@ fn active_services(
     Ok(services)
 }
 
+/// Lists the keys that were not used: as not honoured if they may matter, and otherwise as without effect.
 fn add_omissions(ledger: &Ledger, project: &mut Project) {
     let account = ledger.account();
     let secrets = ledger.secrets();

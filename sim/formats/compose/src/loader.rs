@@ -73,7 +73,8 @@ impl<'a> Loader<'a> {
         }
     }
 
-    /// Returns the project that these documents make. There is at least one.
+    /// Merges these documents, of which there must be at least one, and sets the project's name and profiles. A single
+    /// file with a default name, such as `compose.yaml`, also brings in the override file beside it.
     pub fn load(
         &mut self,
         mut documents: Vec<(PathBuf, Node)>,
@@ -111,7 +112,8 @@ impl<'a> Loader<'a> {
             .ok_or_else(|| Place::of(&first).error("there is nothing in it", "give a Compose file"))
     }
 
-    /// Returns the name from the variable, from the last file that has one, or from the folder.
+    /// Returns the name from the variable, else from the last file that has one, else from the folder. It is lowered
+    /// and stripped of the characters that Compose forbids, and is an error if nothing remains.
     fn project_name(&self, documents: &[(PathBuf, Node)], scope: &Scope) -> Result<String, Error> {
         let lookup = |name: &str| self.lookup(scope, name);
         let mut name = lookup(PROJECT_NAME).unwrap_or_default();
@@ -134,7 +136,8 @@ impl<'a> Loader<'a> {
         }
     }
 
-    /// Reports that a file which `include` or `extends` names is missing. A project cannot run without it.
+    /// Reports that a file which `include` or `extends` names is missing. That is an error for a project that will be
+    /// run, and only an entry in the ledger for the importer.
     fn report_missing(&self, at: Cursor<'_>, why: &str) -> Result<(), Error> {
         at.reject(why);
         if self.ledger.is_exact() { Err(at.error(why, "add the file, or correct the path")) } else { Ok(()) }
@@ -156,6 +159,7 @@ impl<'a> Loader<'a> {
         self.lookup(self.scopes.get(&origin.place().file)?, name)
     }
 
+    /// Returns a variable of the shell, or else of the scope, and records that it was used.
     fn lookup(&self, scope: &Scope, name: &str) -> Option<String> {
         self.used.borrow_mut().insert(name.to_owned(), scope.variables.get(name).cloned());
         self.of_shell(name).or(scope.variables.get(name)).cloned()
@@ -174,13 +178,15 @@ impl<'a> Loader<'a> {
         Ok(documents.into_iter().map(|document| (path.to_owned(), document)).collect())
     }
 
-    /// Reads the variables of a project. Those of the project that includes it take precedence.
+    /// Reads the variables of a project from `env_files`, or else from the `.env` in its folder. Those of the `outer`
+    /// project, which includes it, take precedence. `is_default_file` says that Compose would have found the file
+    /// itself, so that `COMPOSE_FILE` would count.
     fn scope(
         &self,
         folder: PathBuf,
         env_files: &[PathBuf],
         outer: Option<&Scope>,
-        finds_files: bool,
+        is_default_file: bool,
     ) -> Result<Scope, Error> {
         let default = Some(folder.join(".env")).filter(|path| env_files.is_empty() && path.is_file());
         let mut variables = Variables::new();
@@ -201,7 +207,7 @@ impl<'a> Loader<'a> {
         for (name, entry) in
             variables.iter().filter_map(|(name, variable)| Some((name, variable.entry.as_ref()?)))
         {
-            match name == "COMPOSE_FILE" && finds_files {
+            match name == "COMPOSE_FILE" && is_default_file {
                 true => entry.reject("give the files that it names with --from, in the same order"),
                 false => entry.ignore("a variable of .env counts only where a Compose file uses it"),
             }
@@ -216,7 +222,8 @@ impl<'a> Loader<'a> {
         Ok(Scope { folder, variables })
     }
 
-    /// Merges the documents of one project, with the projects that they include.
+    /// Merges the documents of one project in their order, each after the projects that it includes, and applies
+    /// `!reset`. It returns `None` if there are no documents.
     fn project(
         &mut self,
         documents: Vec<(PathBuf, Node)>,
@@ -268,6 +275,8 @@ impl<'a> Loader<'a> {
         }
     }
 
+    /// Loads the projects that `include` lists, each with its own folder and variables. A missing file is an error,
+    /// except for the importer, which skips that project.
     fn included(&mut self, include: Cursor<'_>, scope: &Rc<Scope>, depth: usize) -> Result<Vec<Node>, Error> {
         let mut projects = Vec::new();
         for item in include.items() {
@@ -370,7 +379,8 @@ impl<'a> Loader<'a> {
         let mut extended = base.copy(&services[name].entry, "", 0)?;
         if let Some(mut own) = services.remove(name) {
             let entry = own.entry.clone();
-            // The service keeps its own entry, below which the copy stands.
+            // The copy's ledger entry is a child of the service's, so inherited settings are reported under this service. `merge`
+            // gets the two entries the other way round, and the result keeps the service's own.
             std::mem::swap(&mut own.entry, &mut extended.entry);
             merge(&mut extended, own, &["services", name]);
             services.insert(name.to_owned(), Node { entry, ..extended });
@@ -388,7 +398,8 @@ fn services_of(document: &mut Node) -> Option<&mut BTreeMap<String, Node>> {
     document.fields_mut()?.get_mut("services")?.fields_mut()
 }
 
-/// Gives each value that has a short and a long form the long one.
+/// Gives each value that has a short and a long form the long one, so that files can be merged. `key` is the key under
+/// which the node stands.
 fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
     let place = node.entry.place();
     node.value = match std::mem::replace(&mut node.value, Value::Null) {
@@ -442,8 +453,9 @@ fn host_entries(fields: BTreeMap<String, Node>) -> Vec<Node> {
     entries
 }
 
-/// Merges a later value into an earlier one. The rules depend on the whole `path` of keys, because a service or a network can have
-/// any name, such as `test`.
+/// Merges a later value into an earlier one: mappings by key, lists by appending, and anything else by replacing.
+/// Commands and tagged values always replace, and a later null usually changes nothing. The rules depend on the whole
+/// `path` of keys, because a service or a network can have any name, such as `test`.
 fn merge(earlier: &mut Node, later: Node, path: &[&str]) {
     let is_replaced = later.tag.is_some()
         || earlier.tag.as_deref() == Some("reset")

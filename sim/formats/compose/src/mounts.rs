@@ -36,6 +36,8 @@ impl Section {
     }
 }
 
+/// Returns a service's `tmpfs`, `volumes`, `configs` and `secrets` as mounts, ordered by target. Of several with the
+/// same target, the last one counts.
 pub(crate) fn read(
     ledger: &Ledger,
     loader: &Loader<'_>,
@@ -71,6 +73,7 @@ fn mount(item: Cursor<'_>, target: &str, source: Source, read_only: bool) -> Res
     Ok(Mount { target: clean, source, read_only, place: item.place().into() })
 }
 
+/// Reads an entry of `tmpfs`, such as `/run:mode=755,size=64m`.
 fn tmpfs(item: Cursor<'_>) -> Result<Mount, Error> {
     let written = item.text().unwrap_or_default();
     let (target, options) = written.split_once(':').unwrap_or((written, ""));
@@ -90,6 +93,8 @@ fn tmpfs(item: Cursor<'_>) -> Result<Mount, Error> {
 }
 
 impl<'a> Reader<'a> {
+    /// Reads `[SOURCE:]TARGET[:OPTIONS]`. A source that begins with `.`, `/` or `~` is a path of the host, and any
+    /// other a volume.
     fn short_syntax(&self, item: Cursor<'_>) -> Result<Mount, Error> {
         let parts: Vec<&str> = item.text().unwrap_or_default().split(':').collect();
         let (source, target) = match parts[..] {
@@ -111,6 +116,8 @@ impl<'a> Reader<'a> {
         mount(item, target, source, has("ro"))
     }
 
+    /// Reads a mount that is written as a mapping. A type other than volume, bind and tmpfs gives `None`, and is
+    /// reported as not honoured.
     fn long_syntax(&self, item: Cursor<'_>) -> Result<Option<Mount>, Error> {
         let source = item.get("source").text().unwrap_or_default();
         let source = match item.get("type").text() {
@@ -139,6 +146,8 @@ impl<'a> Reader<'a> {
         .map(Some)
     }
 
+    /// Returns the source for a volume's key, where the empty key is an anonymous volume. A volume that `driver_opts`
+    /// binds to a folder with content becomes a bind mount.
     fn volume(&self, item: Cursor<'_>, key: &str, no_copy: bool) -> Result<Source, Error> {
         if key.is_empty() {
             return Ok(Source::Anonymous { no_copy });
@@ -161,7 +170,8 @@ impl<'a> Reader<'a> {
         Ok(Source::Volume { name: text(definition.get("name")).unwrap_or_else(|| key.to_owned()), no_copy })
     }
 
-    /// Reads the use of a config or a secret.
+    /// Reads the use of a config or a secret. One from a file becomes a read-only bind mount, and one from a variable
+    /// or `content` an inline file. A secret's text is recorded for masking.
     fn file(&self, section: Section, item: Cursor<'_>) -> Result<Mount, Error> {
         let key = item.text().or_else(|| item.get("source").text()).unwrap_or_default();
         let definition = self.definition(item, section, key)?;

@@ -12,6 +12,8 @@ use std::ops::RangeInclusive;
 
 const DEFAULT: &str = "default";
 
+/// Reads a service's host names, DNS options, ports, and either its networks or its `network_mode`. Having both is an
+/// error.
 pub(crate) fn add(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     service.hostname = text(node.get("hostname"));
     service.domainname = text(node.get("domainname"));
@@ -71,6 +73,8 @@ fn extra_hosts(hosts: Cursor<'_>) -> Result<Vec<(String, String)>, Error> {
     Ok(distinct(all, Clone::clone))
 }
 
+/// Reads `ports` or `expose` in the short or the long syntax. A range gives one entry for each port, and duplicates are
+/// dropped.
 fn ports(list: Cursor<'_>) -> Result<Vec<Port>, Error> {
     let mut all = Vec::new();
     for item in list.items() {
@@ -154,6 +158,8 @@ pub(crate) fn definitions(
     Ok(networks)
 }
 
+/// Reads a network's definition, which may be absent for the default network. IPv6 pools are ignored, and a second IPv4
+/// subnet is reported as not honoured.
 fn definition(root: Cursor<'_>, project: &str, key: &str) -> Result<Network, Error> {
     let at = root.get("networks").get(key);
     let is_external = at.get("external").is_map() || flag(at.get("external"), false)?;

@@ -36,6 +36,8 @@ fn printed(text: &str) -> Option<String> {
     }
 }
 
+/// Returns the decimal form of an integer with the prefix `0x`, `0o`, `0b`, `0` or none. It is `None` for any other
+/// text, and beyond 64 bits.
 fn integer(text: &str) -> Option<String> {
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text).to_lowercase();
     let prefixed = |(prefix, base)| Some((digits.strip_prefix(prefix)?, base));

@@ -100,6 +100,9 @@ fn command(ledger: &Ledger, at: Cursor<'_>) -> Result<Option<Vec<String>>, Error
     Ok(Some(command))
 }
 
+/// Sets a service's variables from its `env_file`s in their order, and then from `environment`. A name without a value
+/// takes that of the shell or of `.env`, and is unset if neither has one. A missing file is an error unless it is
+/// optional.
 fn add_environment(
     ledger: &Ledger,
     loader: &Loader<'_>,
@@ -156,6 +159,7 @@ fn watchdog_in(device: Cursor<'_>) -> Option<&str> {
     (parts[0].starts_with("/dev/watchdog") && target.starts_with("/dev/") && is_writable).then_some(*target)
 }
 
+/// Reads a service's user, groups, capabilities and security options. Of its `devices`, only watchdogs are taken.
 fn add_rights(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     let capabilities = |key: &str| {
         values::distinct_texts(node.get(key))
@@ -196,6 +200,8 @@ fn cpu_limit(node: Cursor<'_>) -> Result<Option<f64>, Error> {
         .or(number("cpu_quota")?.map(|quota| quota / period)))
 }
 
+/// Reads a health check. A missing or zero field is `None`, so that the image's value applies, and `disable` gives the
+/// test `NONE`.
 fn health_check(at: Cursor<'_>) -> Result<HealthCheck, Error> {
     let mut test = match at.get("test").text() {
         Some(script) => vec!["CMD-SHELL".to_owned(), script.to_owned()],
@@ -219,6 +225,7 @@ fn health_check(at: Cursor<'_>) -> Result<HealthCheck, Error> {
     })
 }
 
+/// Reads the restart policy. `deploy.restart_policy` takes precedence over `restart`, and the default is no restart.
 fn restart(node: Cursor<'_>) -> Result<Restart, Error> {
     let named = |name: &str, attempts: Option<u32>| match name {
         "no" | "none" => Some(Restart::No),

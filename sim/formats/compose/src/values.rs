@@ -56,6 +56,7 @@ pub(crate) fn flag(at: Cursor<'_>, default: bool) -> Result<bool, Error> {
     Ok(parsed(at, "`true` or `false`", parse)?.unwrap_or(default))
 }
 
+/// Reads a duration such as `1m30s`, or `None` if the key is absent. Only `0` needs no unit.
 pub(crate) fn duration(at: Cursor<'_>) -> Result<Option<Duration>, Error> {
     parsed(at, "a duration with a unit, such as 10s or 1m30s", |mut rest| {
         let mut nanos = 0.0;

@@ -26,7 +26,8 @@ pub(crate) enum Member {
 }
 
 impl Bundle {
-    /// Returns `None` if `path` is neither a folder nor a tar archive.
+    /// Opens a folder or a tar archive, and returns `None` for anything else. A compressed archive is first
+    /// decompressed into a scratch file.
     pub(crate) fn open(path: &Path, cache: &Cache, progress: Progress) -> io::Result<Option<Bundle>> {
         if !path.is_file() {
             return Ok(path.is_dir().then(|| Bundle::Folder(path.to_owned())));
@@ -83,7 +84,8 @@ impl Bundle {
         Ok(Bundle::Archive { file, members })
     }
 
-    /// The files of an archive share one position, so only the one that was opened last can be read.
+    /// Opens a file, following links within an archive. The files of an archive share one position, so only the one
+    /// that was opened last can be read.
     pub(crate) fn file(&self, name: &str) -> io::Result<Take<File>> {
         let mut path = clean_path(name.as_bytes())?;
         match self {

@@ -241,7 +241,8 @@ impl Cache {
         self.write(NAMES, &Digest::of(named.name.as_bytes()), &serde_json::to_vec(named)?)
     }
 
-    /// Remembers what `list` finds in a large archive until the file changes, which saves decompressing it again.
+    /// Returns the images that `list` finds in an archive. For a file of 1 MiB or more, the result is cached until the
+    /// file changes, which saves decompressing it again.
     pub(crate) fn catalog(
         &self,
         path: &Path,

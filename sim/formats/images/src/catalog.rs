@@ -112,6 +112,8 @@ pub(crate) fn is_layout(folder: &std::path::Path) -> bool {
     [OCI_INDEX, DOCKER_INDEX].iter().any(|name| folder.join(name).is_file())
 }
 
+/// Lists the images of an OCI layout, an archive of `docker save`, or a folder that skopeo has written. A damaged image
+/// is listed with its problem, so that it does not hide the others.
 pub(crate) fn list(bundle: &Bundle) -> io::Result<Vec<Listed>> {
     if bundle.document("version").is_ok_and(|text| text.starts_with(b"Directory Transport")) {
         return list_copy(bundle);
@@ -151,6 +153,8 @@ fn index<T: DeserializeOwned>(bundle: &Bundle, name: &str) -> io::Result<Option<
     }
 }
 
+/// Lists the images below these entries of an OCI index, including nested indexes. Attestations and other attached
+/// documents are skipped, and variants for newer processors come last.
 fn list_oci(bundle: &Bundle, top: Vec<Descriptor>) -> io::Result<Vec<Listed>> {
     let mut count = top.len();
     let mut queue: VecDeque<_> = top.into_iter().map(|descriptor| (descriptor, None, Vec::new())).collect();
@@ -201,6 +205,8 @@ fn broken(error: io::Error) -> Content {
     }
 }
 
+/// Reads an image's configuration, and returns its parts, or its platform if that is not the host's. It fails if the
+/// manifest and the configuration have different numbers of layers.
 fn content(bundle: &Bundle, config: Blob, layers: Vec<Blob>) -> io::Result<Content> {
     let bytes = config.read(bundle)?;
     let document = Document::parse(&bytes)?;

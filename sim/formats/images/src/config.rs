@@ -84,6 +84,8 @@ impl Document {
         self.rootfs.diff_ids.as_deref().unwrap_or_default()
     }
 
+    /// Returns the defaults that an image gives its containers. A zero in a health check counts as not set, and only
+    /// TCP ports are kept.
     pub(crate) fn into_config(self) -> Config {
         let defaults = self.config.unwrap_or_default();
         let variables = defaults.env.iter().flatten().filter_map(|variable| variable.split_once('='));

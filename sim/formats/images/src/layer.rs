@@ -52,6 +52,7 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
+    /// Adds a change to the usage, and fails if that exceeds a limit of an image.
     fn count(&mut self, change: &Change) -> io::Result<()> {
         self.entries += 1;
         self.name_bytes += change.path.len();
@@ -110,6 +111,7 @@ impl Layer {
         fs::write(folder.join(INDEX), index)
     }
 
+    /// Records one entry of the archive, and writes a file's content under the entry's number.
     fn append(&mut self, entry: &mut tar::Entry<impl Read>, usage: &mut Usage) -> io::Result<()> {
         if entry.header().entry_type() == EntryType::XGlobalHeader {
             return Ok(());
@@ -134,6 +136,7 @@ impl Layer {
     }
 }
 
+/// Translates an entry of a layer's archive. A name that begins with `.wh.` removes a path of the lower layers.
 fn change_of(entry: &mut tar::Entry<impl Read>) -> io::Result<Change> {
     if entry
         .pax_extensions()?

@@ -46,6 +46,8 @@ pub(crate) fn is_short(text: &str) -> bool {
 }
 
 impl Reference {
+    /// Parses an image's id or `[REGISTRY/]NAME[:TAG][@DIGEST]`, and returns `None` if it is invalid. The defaults are
+    /// Docker Hub and `latest`, and a digest takes precedence over a tag.
     pub(crate) fn parse(text: &str) -> Option<Reference> {
         if let Some(id) = Digest::parse(text).or_else(|| Digest::from_digits(text)) {
             return Some(Reference {

@@ -54,6 +54,8 @@ impl<'a> Search<'a> {
         Search { wanted, is_short, cache, progress, answers, unusable, skipped, seen }
     }
 
+    /// Looks for the image in an archive, an OCI layout or a folder of those. A folder's entries that hold no images
+    /// are skipped. A missing path is an error, and so is a damaged file if no other one has the image.
     pub(crate) fn in_path(&mut self, path: &Path) -> Result<Option<(Found, Parts)>, Error> {
         let unreadable = |path: &Path, error| Error::unreadable(path.display(), &error);
         if !path.try_exists().map_err(|error| unreadable(path, error))? {
@@ -82,6 +84,8 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Returns the images of one archive or layout whose names fit best, and notes all its names for the message of a
+    /// failed search. A file without images gives the error `Unsupported`.
     fn in_bundle(&mut self, path: &Path) -> io::Result<Option<Found>> {
         let mut bundle = None;
         let mut images = self.cache.catalog(path, || {
@@ -103,6 +107,8 @@ impl<'a> Search<'a> {
         Ok(best.map(|fit| Found { path: path.to_owned(), bundle, images, fit }))
     }
 
+    /// Chooses among the files whose names fit best. It fails if two have different images under the name, or if none
+    /// has a usable one.
     fn best(&self, found: Vec<Found>) -> Result<Option<(Found, Parts)>, Error> {
         let fit = found.iter().map(|one| one.fit).max();
         let mut best = None::<(Found, Parts)>;
@@ -129,7 +135,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Chooses the host's platform among those of one image.
+    /// Returns the first variant of an image that this host can run. The error names a missing part, else the other
+    /// platforms, else the damage.
     pub(crate) fn choose_platform(&self, images: &[Listed], source: &str) -> Result<Parts, Error> {
         let wanted = self.wanted;
         let mut platforms = Vec::new();
@@ -185,6 +192,8 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Returns the error for an image that no source has provided: that of a failed export, or else "not found" with
+    /// similar names and advice.
     pub(crate) fn failure(mut self, has_pulled: bool) -> Error {
         if let Some((_, error)) = self.unusable {
             return error.notes(self.answers);
@@ -239,6 +248,8 @@ fn stem_of(path: &Path) -> String {
     endings.iter().fold(&*name, |name, ending| name.strip_suffix(ending).unwrap_or(name)).to_owned()
 }
 
+/// Returns how well an image in a file fits the wanted name, or `None` if it does not. `stem` is the file's name
+/// without its endings.
 fn fit(wanted: &Reference, image: &Listed, stem: &str) -> Option<Fit> {
     let is_wanted = |name: &str| Reference::parse(name).as_ref() == Some(wanted);
     let tag = match &wanted.version {

@@ -83,6 +83,8 @@ impl Store {
         self.find(reference).inspect_err(|error| error.trouble().into_iter().for_each(self.on_trouble))
     }
 
+    /// Returns the image from the first source that has it, and records its name in the cache. A source that fails ends
+    /// the search. Within a process, a name keeps the image that it had first.
     fn find(&self, reference: &str) -> Result<Arc<Image>, Error> {
         let wanted = Reference::parse(reference).ok_or_else(|| {
             Error::new(format!("{} is not a valid name of an image", quoted(reference.as_bytes())))
@@ -125,6 +127,7 @@ impl Store {
         names.iter().filter_map(|name| Tool::find(name, &self.search_path, cache, self.progress)).collect()
     }
 
+    /// Loads the image from the first of the store's paths that has it, and unpacks it unless the cache has it.
     fn load_from_paths(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         let found = self.paths.iter().find_map(|path| search.in_path(path).transpose());
         let Some((found, parts)) = found.transpose()? else { return Ok(None) };
@@ -140,6 +143,8 @@ impl Store {
         Ok(Some((parts.id, None)))
     }
 
+    /// Loads the image from the cache, or exports it from Docker or Podman. For a tag, an engine's different image
+    /// replaces the cached one. If that export fails, the result is `None` and `search` keeps the error.
     fn load_from_cache_or_engine(
         &self,
         search: &mut Search,
@@ -174,6 +179,8 @@ impl Store {
         Ok(cached)
     }
 
+    /// Downloads the image with Docker, Podman or skopeo, if that is allowed. It returns `None` if none of them can,
+    /// and `search` keeps their answers.
     fn download(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         if !self.pulls || matches!(search.wanted.version, Version::Id(_)) {
             return Ok(None);
@@ -244,6 +251,8 @@ impl Memory {
         Ok(parts.id)
     }
 
+    /// Unpacks the layers that the cache lacks, verifies their digests, and loads the image. The configuration is
+    /// stored last, so that the cache never lists an incomplete image.
     fn unpack(&mut self, search: &Search, bundle: &Bundle, parts: &Parts) -> io::Result<()> {
         let config = parts.config.read(bundle)?;
         let document = Document::parse(&config)?;

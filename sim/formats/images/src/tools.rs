@@ -71,6 +71,8 @@ struct Capture {
 }
 
 impl Capture {
+    /// Copies a program's output into a file on another thread, until the pipe closes, or is empty after the program
+    /// has exited.
     fn start(pipe: Option<impl Read + AsFd + Send + 'static>, mut file: File) -> io::Result<Capture> {
         let mut pipe = pipe.expect("the output is piped");
         let (is_running, end) = mpsc::channel();

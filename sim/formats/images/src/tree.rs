@@ -140,6 +140,8 @@ impl Tree {
         Ok(())
     }
 
+    /// Puts the entry of a change into the tree, in place of what was there. A folder keeps its content, and a hard
+    /// link becomes a copy of its target's entry. Devices are only noted, and whiteouts have no effect here.
     fn add(&mut self, change: &Change, layer: &Layer, number: usize) -> io::Result<()> {
         let place = self.locate(&change.path)?;
         let Change { mode, user, group, modified, .. } = *change;

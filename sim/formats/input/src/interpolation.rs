@@ -18,6 +18,7 @@ impl Interpolation<'_> {
         self.replace(text, 0)
     }
 
+    /// Replaces `$NAME` and `${...}` in a text. `$$`, and a `$` before anything else, give one dollar sign.
     fn replace(&self, mut rest: &str, depth: usize) -> Result<String, Error> {
         check_depth(depth, self.place)?;
         let mut out = String::new();
@@ -41,6 +42,8 @@ impl Interpolation<'_> {
         Ok(out + rest)
     }
 
+    /// Evaluates the text between `${` and `}`: a name, optionally followed by `-` and a default, `+` and a
+    /// replacement, or `?`, which makes an unset variable an error.
     fn braced(&self, inner: &str, depth: usize) -> Result<String, Error> {
         let (name, modifier) = inner.split_at(name_length(inner));
         if name.is_empty() {

@@ -28,7 +28,8 @@ pub struct Rule {
 #[derive(Clone)]
 pub struct Matcher<'r>(Vec<(&'r Rule, usize)>);
 
-/// Parses lists.
+/// Parses lists of rules. An unindented line `HEADING: REASON` begins a group, and each word after it is a path of keys
+/// with an optional `=VALUE`. Only the rules under the heading `matters` are about keys that can change a result.
 pub fn parse(lists: &[&'static str]) -> Vec<Rule> {
     let mut rules = Vec::new();
     let mut reason = "";

@@ -33,7 +33,8 @@ impl Catalog {
         &ALL
     }
 
-    /// Returns the servers of the gallery, and those in [`OWN_FOLDERS`] beside this file.
+    /// Returns the servers of the gallery, and those in [`OWN_FOLDERS`] beside this file. A user's folder with the name
+    /// of a built-in one overrides that one's fields.
     pub fn beside(file: &Path) -> Result<Catalog, Error> {
         let root = file.with_file_name(OWN_FOLDERS);
         let mut reader = Reader::default();
@@ -107,7 +108,8 @@ impl Catalog {
         self.products.iter().filter(move |it| it.purpose == purpose)
     }
 
-    /// Recognises a process in a container by its file, or else by the name or the script with which it was started.
+    /// Recognises a process in a container by its file, or else by the name or the Python script with which it was
+    /// started. An argument can then select another product, such as a sentinel.
     pub fn by_process(&self, program: &str, arguments: &[String]) -> Option<Arc<Product>> {
         let servers = || {
             let is_server = |purpose| !matches!(purpose, Purpose::Unknown | Purpose::FloatingAddress);

@@ -180,6 +180,8 @@ fn beside(field: Cursor<'_>, name: &str) -> PathBuf {
     Path::new(&*field.place().file).with_file_name(name)
 }
 
+/// Reads the fields that name a server, give its role and let the discovery recognise it. A `protocol` implies the role
+/// `data`.
 fn recognition(fields: &mut Fields<'_>) -> Result<Product, Error> {
     let name = fields.required("name")?;
     let role = fields.choice("role", &ROLES.map(|(word, _)| word))?;
@@ -312,6 +314,7 @@ fn logins(mapping: Option<Cursor<'_>>) -> Result<Logins, Error> {
     fields.finish().map(|()| logins)
 }
 
+/// Reads the commands that make, promote and demote the standby of a managed database. Only the last two are required.
 fn standby(mapping: Cursor<'_>) -> Result<Standby, Error> {
     let mut fields = Fields::of(Some(mapping))?;
     let variables = fields.get("variables").map(|it| serde_json::from_value(part(it).value)).transpose();
@@ -359,6 +362,7 @@ fn job(mapping: Cursor<'_>) -> Result<Job, Error> {
     fields.finish().map(|()| job)
 }
 
+/// Reads one piece of advice. `models` and `set` must be given together, and `when` needs both.
 fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {
     let mut fields = Fields::of(Some(mapping))?;
     let set = fields.get("set");
@@ -390,6 +394,7 @@ fn rollout(mapping: Cursor<'_>) -> Result<Rollout, Error> {
     fields.finish().map(|()| rollout)
 }
 
+/// Reads a change to a configuration file, which either replaces what `find` matches or sets an `option`.
 fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
     let mut fields = Fields::of(Some(mapping))?;
     let mut limit = |key| {
@@ -440,6 +445,7 @@ fn known_bug(mapping: Cursor<'_>) -> Result<crate::product::KnownBug, Error> {
     }
 }
 
+/// Reads a symptom: the texts of a log line, what the line means, and which kinds of failure it explains.
 fn sign(mapping: Cursor<'_>) -> Result<Sign, Error> {
     let mut fields = Fields::of(Some(mapping))?;
     let kind = fields.required("kind")?;

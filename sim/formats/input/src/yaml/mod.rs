@@ -343,6 +343,8 @@ impl<'a> Cursor<'a> {
             .any(|(_, child)| child.entry().is_some_and(Entry::is_marked) || child.has_mark_below())
     }
 
+    /// Marks the keys below this node that no reader has taken. A harmless key or a feature that is turned off is
+    /// ignored, and one that matters is rejected with its rule's reason. A key without a rule stays unmarked.
     fn apply(self, matcher: &Matcher<'_>) {
         for (key, child) in self.children() {
             let below = matcher.below(key);

@@ -56,7 +56,8 @@ fn syntax_error(error: &ScanError, text: &str, file: &Place) -> Error {
     place.error(&why, help)
 }
 
-/// `line` is the line of the parser's marker, which for a block stands on the first line that is not empty.
+/// Returns a scalar with its style, and decodes one that is tagged `!!binary`. `line` is the line of the parser's
+/// marker, which for a block stands on the first line that is not empty.
 fn scalar(text: String, style: TScalarStyle, tag: Option<&Tag>, line: usize) -> Shape {
     let suffix = tag.map(|tag| tag.suffix.as_str());
     if suffix == Some("binary")
@@ -84,6 +85,8 @@ fn lacks_line_break(parser: &mut Parser<std::str::Chars<'_>>, block: &str, text:
     }
 }
 
+/// Parses YAML into one tree for each document, in which an alias shares the node of its anchor. It fails for a syntax
+/// error, an alias that contains itself, or too many or too deeply nested entries.
 fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
     let lines = text.lines().count();
     let mut parser = Parser::new_from_str(text);
