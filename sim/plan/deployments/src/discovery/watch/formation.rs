@@ -141,9 +141,9 @@ impl Watch<'_> {
         }
     }
 
-    /// Logs in at each data server and returns the primaries. A member that holds no data becomes an arbiter or a
-    /// service, and so does a primary outside a managed cluster become a service. If no data server remains, it fails,
-    /// and later rounds prefer another product.
+    /// Logs in at each data server and returns the primaries. A member without data becomes an arbiter or a service,
+    /// and a primary outside a managed cluster becomes a service. If no data server remains, it fails, and later rounds
+    /// prefer another product.
     fn ask_for_roles(&mut self, formation: &mut Formation) -> Result<Vec<Server>, Obstacle> {
         let all = formation.servers.clone();
         let mut primaries = Vec::new();

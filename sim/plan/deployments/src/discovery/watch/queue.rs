@@ -54,9 +54,9 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Fails while a container may still start a server, for at most [`MEMBERS_WITHIN`], and finally if a data node has
-    /// appeared after the queue was created. A queue with too few members would fail drills that the deployment
-    /// survives.
+    /// Fails while a container may still start a server, for at most [`MEMBERS_WITHIN`]. A data node that appears after
+    /// the queue was created is a final obstacle, because a queue with too few members would fail drills that the
+    /// deployment survives.
     fn check_members_have_started(&mut self, data: &[Server], silent: &[usize]) -> Result<(), Obstacle> {
         let now = self.world.now();
         let since = match &self.memory.queue {

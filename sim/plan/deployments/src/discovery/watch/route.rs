@@ -126,9 +126,9 @@ impl Watch<'_> {
         })
     }
 
-    /// Decides how the clients reach the data, and stores the client, its login and the route in `formation`. A client that the hints
-    /// or the server's profile describe takes precedence over the route that the discovery would choose. It fails while a trial write
-    /// does, and finally if no client knows the server's protocol.
+    /// Decides how the clients reach the data, and stores the client, its login and the route in `formation`. A client
+    /// that the hints or the server's profile describe takes precedence over the route that the discovery would choose.
+    /// A failed trial write is an obstacle for this round, and a protocol that no client knows is a final one.
     pub(super) fn find_route(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let data = formation.with_role(NodeRole::Data);
         let target = data.iter().find(|server| Some(server.node) == formation.primary).unwrap_or(&data[0]);

@@ -87,8 +87,9 @@ impl<'a> Watch<'a> {
         )
     }
 
-    /// Runs the profile's command `prepare` at the primary, once, when that listens. It then fails until the standby
-    /// listens too, and finally if the standby has stopped for good. Without a standby it does nothing.
+    /// Runs the profile's command `prepare` at the primary, once, when the primary listens. It then returns an obstacle
+    /// until the standby listens too, which is final if the standby has stopped for good. Without a standby it does
+    /// nothing.
     pub(super) fn admit_standby(&mut self) -> Result<(), Obstacle> {
         let Some(([primary, standby], commands)) = self.pair() else { return Ok(()) };
         if let Some(line) =
