@@ -83,6 +83,8 @@ impl Store {
         self.find(reference).inspect_err(|error| error.trouble().into_iter().for_each(self.on_trouble))
     }
 
+    /// Returns the image from the first source that has it, and records its name in the cache. A source that fails ends
+    /// the search. Within a process, a name keeps the image that it had first.
     fn find(&self, reference: &str) -> Result<Arc<Image>, Error> {
         let wanted = Reference::parse(reference).ok_or_else(|| {
             Error::new(format!("{} is not a valid name of an image", quoted(reference.as_bytes())))
@@ -94,7 +96,8 @@ impl Store {
             return Ok(memory.images[id].clone());
         }
         let mut search = Search::new(&key.1, reference::is_short(reference), cache, self.progress);
-        let mut sources = [Store::in_paths, Store::installed, Store::pulled].into_iter();
+        let mut sources =
+            [Store::load_from_paths, Store::load_from_cache_or_engine, Store::download].into_iter();
         let found = sources.find_map(|source| source(self, &mut search, &mut memory).transpose());
         let (id, engine_id) = found.ok_or_else(|| search.failure(self.pulls))??;
         let named = Named { name: key.1.to_string(), id: id.clone(), engine_id };
@@ -124,7 +127,8 @@ impl Store {
         names.iter().filter_map(|name| Tool::find(name, &self.search_path, cache, self.progress)).collect()
     }
 
-    fn in_paths(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    /// Loads the image from the first of the store's paths that has it, and unpacks it unless the cache has it.
+    fn load_from_paths(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         let found = self.paths.iter().find_map(|path| search.in_path(path).transpose());
         let Some((found, parts)) = found.transpose()? else { return Ok(None) };
         if !memory.load(search.cache, &parts.id) {
@@ -139,7 +143,13 @@ impl Store {
         Ok(Some((parts.id, None)))
     }
 
-    fn installed(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    /// Loads the image from the cache, or exports it from Docker or Podman. For a tag, an engine's different image
+    /// replaces the cached one. If that export fails, the result is `None` and `search` keeps the error.
+    fn load_from_cache_or_engine(
+        &self,
+        search: &mut Search,
+        memory: &mut Memory,
+    ) -> Result<Option<Ids>, Error> {
         let cached = match &search.wanted.version {
             Version::Id(id) => Some((id.clone(), None)),
             _ => search.cache.named(&search.wanted.to_string()).map(|named| (named.id, named.engine_id)),
@@ -169,13 +179,15 @@ impl Store {
         Ok(cached)
     }
 
-    fn pulled(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    /// Downloads the image with Docker, Podman or skopeo, if that is allowed. It returns `None` if none of them can,
+    /// and `search` keeps their answers.
+    fn download(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         if !self.pulls || matches!(search.wanted.version, Version::Id(_)) {
             return Ok(None);
         }
         search.answers.clear();
         for engine in self.tools(&ENGINES, search.cache) {
-            let Some(source) = search.download() else { return Ok(None) };
+            let Some(source) = search.name_to_download() else { return Ok(None) };
             match engine.pull(&source).and_then(|()| engine.look_up(&source, false)) {
                 Ok(stored) => match memory.export(search, &engine, &stored) {
                     Ok(exported) => return Ok(Some((exported, search.unusable_id().or(Some(stored.id))))),
@@ -185,7 +197,7 @@ impl Store {
             }
         }
         for skopeo in self.tools(&["skopeo"], search.cache) {
-            let Some(source) = search.download() else { return Ok(None) };
+            let Some(source) = search.name_to_download() else { return Ok(None) };
             let folder = search.cache.scratch_folder().map_err(|error| search.cache.unusable(&error))?;
             match skopeo.copy(&source, folder.path()) {
                 Ok(bundle) => {
@@ -232,13 +244,15 @@ impl Memory {
         if images.iter().any(|image| !image.names.is_empty()) {
             images.retain(|image| !image.names.is_empty());
         }
-        let parts = search.usable(&images, program)?;
+        let parts = search.choose_platform(&images, program)?;
         if !self.load(search.cache, &parts.id) {
             self.unpack(search, bundle, &parts).map_err(unreadable)?;
         }
         Ok(parts.id)
     }
 
+    /// Unpacks the layers that the cache lacks, verifies their digests, and loads the image. The configuration is
+    /// stored last, so that the cache never lists an incomplete image.
     fn unpack(&mut self, search: &Search, bundle: &Bundle, parts: &Parts) -> io::Result<()> {
         let config = parts.config.read(bundle)?;
         let document = Document::parse(&config)?;

@@ -14,36 +14,38 @@ use firedrill_simulator::world::Layout;
 use std::path::PathBuf;
 
 /// The state that a run needs to continue from the discovery.
-pub(crate) struct Seen {
+pub(crate) struct DiscoveryState {
     formation: Formation,
     memory: Memory,
     findings: Findings,
     /// The passwords that the programs have shown while they started.
-    masked: Vec<String>,
+    passwords: Vec<String>,
 }
 
-impl Seen {
-    pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> Seen {
-        let mut masked = Vec::new();
-        run::with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
-        Seen { formation, memory, findings: findings.clone(), masked }
+impl DiscoveryState {
+    pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> DiscoveryState {
+        let mut passwords = Vec::new();
+        run::with_passwords(|all| passwords.extend(all.iter().map(str::to_owned)));
+        DiscoveryState { formation, memory, findings: findings.clone(), passwords }
     }
 
     /// Hands the discovery's findings and passwords to the run of this thread.
     pub(crate) fn resume(self, findings: &mut Findings) -> (Formation, Memory) {
-        run::with_passwords(|all| self.masked.iter().for_each(|password| all.insert(password)));
+        run::with_passwords(|all| self.passwords.iter().for_each(|password| all.insert(password)));
         *findings = self.findings;
         (self.formation, self.memory)
     }
 }
 
-impl From<firedrill_binary::Seen> for Seen {
-    fn from(seen: firedrill_binary::Seen) -> Seen {
+impl From<firedrill_binary::Seen> for DiscoveryState {
+    fn from(seen: firedrill_binary::Seen) -> DiscoveryState {
         *seen.downcast().expect("the first of the two watchers has made it")
     }
 }
 
-/// Returns what a start has shown, with its passwords masked.
+/// Starts the containers and lets the discovery examine them, and returns the world's report and the findings with
+/// passwords masked. A cluster that does not form is no error here: it shows in the report's problems. The start is
+/// repeated for each new busy loop that the backend finds.
 pub(crate) fn start(
     runtime: &dyn ContainerRuntime,
     system: &dyn RealSystem,
@@ -86,7 +88,8 @@ fn mask_texts(report: &mut Report, findings: &mut Findings) {
     }
 }
 
-/// Returns the result of a start, unless the start has had a problem.
+/// Returns the result of a start if there is one and the report has no problem. Otherwise it writes the containers'
+/// logs into a temporary folder, which the error names.
 pub(crate) fn unless_failed<T>(report: Report, result: Option<T>) -> Result<T, DiscoveryError> {
     match result {
         Some(result) if report.problems.is_empty() => Ok(result),

@@ -6,13 +6,14 @@ use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::watch::{self, Memory, Watch};
 use crate::discovery::{Instance, Presence, Subject};
-use crate::first_start::Seen;
+use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_compose::Restart;
 use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
+/// Describes the containers of a plan to the discovery, with what the drills have stored about them.
 fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     let instance = |(node, it): (usize, &plan::Instance)| Instance {
         name: it.name.clone(),
@@ -43,7 +44,9 @@ fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     .with_texts(plan.texts(), config.date.as_deref())
 }
 
-/// Adds the clients and the watcher to the containers of a plan.
+/// Adds the clients to the deployment, and the callbacks that the world runs while the containers start. The discovery,
+/// and drills that continue it, get a pair: the first discovers the roles, and the second prepares a run from there.
+/// The single `watcher` prepares a run without a discovery.
 pub(super) fn prepare(
     plan: Plan,
     config: &Config,
@@ -66,19 +69,20 @@ pub(super) fn prepare(
         ..Findings::default()
     });
     let start = Rc::new(Start { plan, config, subject, clients, findings });
-    if start.config.continues_survey || !start.config.has_roles() {
+    if start.config.continues_survey || !start.config.has_stored_roles() {
         let first = start.clone();
         let second = start.clone();
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
-            Box::new(move |world| Ok(Box::new(first.find_roles(world)?))),
-            Box::new(move |world, seen| second.watch(world, Some(Seen::from(seen)))),
+            Box::new(move |world| Ok(Box::new(first.discover(world)?))),
+            Box::new(move |world, seen| second.start_run(world, Some(DiscoveryState::from(seen)))),
         ));
     }
-    real.deployment.watcher = Some(Box::new(move |world| start.watch(world, None)));
+    real.deployment.watcher = Some(Box::new(move |world| start.start_run(world, None)));
     Ok(())
 }
 
+/// The state that the callbacks of one start share.
 struct Start {
     plan: Plan,
     config: Config,
@@ -88,6 +92,8 @@ struct Start {
 }
 
 impl Start {
+    /// Returns a text that differs between projects whose discoveries could differ: in their files, images, clients or
+    /// options.
     fn identity(&self) -> String {
         let plan = &self.plan;
         let Config { profiles, variables, replace_images, managed, .. } = &self.config;
@@ -101,8 +107,10 @@ impl Start {
         format!("{:?}", (&plan.project.name, &self.findings.borrow().digests, clients, options))
     }
 
-    /// Finds the roles, as if no drills existed.
-    fn find_roles(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+    /// Waits for the cluster without using stored roles, examines it, and puts the discovered project into the
+    /// findings. If the project has a single database that needs a standby, the checks and comparisons are left to the
+    /// next start.
+    fn discover(&self, world: &mut dyn Startup) -> Result<DiscoveryState, String> {
         let plan = &self.plan;
         let findings = &mut *self.findings.borrow_mut();
         let subject = Subject { nodes: plan.nodes(), shards: Vec::new(), ..self.subject.clone() };
@@ -111,7 +119,7 @@ impl Start {
         findings.databases = watch.containers_with_databases();
         let mut formation = formation?;
         // The discovery begins again with a standby, so the checks can wait until then.
-        let may_get_standby = !self.config.has_roles()
+        let may_get_standby = !self.config.has_stored_roles()
             && self.config.managed.is_none()
             && plan.has_own_network(formation.first_target());
         let single = if may_get_standby { watch.single_database(&formation) } else { None };
@@ -129,7 +137,7 @@ impl Start {
         discovered.config.managed = single.or(discovered.config.managed);
         let memory = watch.memory;
         findings.discovered_project = Some(discovered);
-        Ok(Seen::new(formation, memory, findings))
+        Ok(DiscoveryState::new(formation, memory, findings))
     }
 
     /// Whether the discovery has found what the drills expect. The files may have changed since those were written.
@@ -141,8 +149,9 @@ impl Start {
             && (own.starts_degraded || !found.starts_degraded)
     }
 
-    /// Waits until the containers have the roles that the drills expect, and prepares the run.
-    fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
+    /// Prepares a run. It takes over the cluster of a preceding discovery if that agrees with the drills, and otherwise
+    /// waits until the containers have the stored roles.
+    fn start_run(&self, world: &mut dyn Startup, seen: Option<DiscoveryState>) -> Result<(), String> {
         let findings = &mut *self.findings.borrow_mut();
         let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
         let agrees = findings.discovered_project.as_ref().is_some_and(|it| self.agrees_with(&it.config));

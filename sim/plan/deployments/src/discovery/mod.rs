@@ -3,6 +3,8 @@
 //! While the containers start, `watch` sees which of the known `products` they run, finds the logins, and waits for the cluster.
 //! `hints` override its choices. `summary` puts them into words, and into the `nodes` that a scenario stores. `application`
 //! reads the checks that make the user's application the workload.
+//!
+//! A hint is a setting that the user writes under `x-firedrill` in a Compose file, or its counterpart in manifests.
 
 pub(crate) mod application;
 mod audit;
@@ -90,19 +92,22 @@ pub(crate) enum Presence {
 }
 
 impl Subject {
-    pub(crate) fn has_roles(&self) -> bool {
+    /// Whether an earlier discovery has given the nodes their roles. It is false during the discovery, and true in a
+    /// run of drills.
+    pub(crate) fn has_stored_roles(&self) -> bool {
         self.nodes.iter().any(|node| node.role == NodeRole::Data)
     }
 
-    /// Takes the files, and the date that the drills have. The discovery chooses the date itself.
+    /// Adds the deployment's files and their certificates, and sets the date at which the clocks begin. A run uses the
+    /// `stored` date. The discovery uses the hinted one, or chooses one from the certificates.
     pub(crate) fn with_texts(
         self,
         texts: certificates::Texts,
         stored: Option<&str>,
     ) -> Result<Subject, String> {
         let certificates = certificates::Certificates::of(&texts);
-        let given = if self.has_roles() { stored } else { self.hints.date.as_deref() };
-        let chosen = if self.has_roles() { None } else { certificates.date() };
+        let given = if self.has_stored_roles() { stored } else { self.hints.date.as_deref() };
+        let chosen = if self.has_stored_roles() { None } else { certificates.date() };
         Ok(Subject {
             date: given.map(certificates::read_date).transpose()?.or(chosen),
             texts,

@@ -1,4 +1,7 @@
-//! Reads the folders of the servers for a set of containers, and those of their fields that have the formats of a description.
+//! Loads the server profiles for a set of containers, and parses their fields `log`, `status` and `client`.
+//!
+//! A product is a kind of server, such as Redis or Patroni. No product is listed in this code. To add one, write
+//! `scenarios/<name>/product.yaml` or `scenarios/recognised/<name>/product.yaml`.
 
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{ClientProgram, Event, ProcessRole, Protocol, Status};
@@ -17,7 +20,8 @@ pub(crate) fn catalog_beside(files: &[String]) -> Result<Catalog, String> {
     Ok(catalog)
 }
 
-/// Finds the mistakes of a folder before any container starts.
+/// Fails if the `log`, `status`, audit, recovery checks or `client` of a profile are invalid, so that the mistake shows
+/// before any container starts.
 fn check(product: &Product) -> Result<(), String> {
     let me = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 1);
     let placed = |part: &Option<Part>, name: &str, mistake| {

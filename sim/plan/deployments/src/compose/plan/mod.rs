@@ -26,6 +26,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+/// A loaded Compose project with its images, and the containers that it would create.
 pub(super) struct Plan {
     pub(super) project: Project,
     pub(super) hints: ProjectHints,
@@ -52,6 +53,8 @@ pub(super) struct Instance {
     gateway: Option<Ipv4Addr>,
 }
 
+/// Loads the Compose files with the variables of the shell, which those of `config` override. It fails if no file uses
+/// one of the latter.
 pub(super) fn load(config: &Config) -> Result<Project, String> {
     let paths = |paths: &[String]| paths.iter().map(PathBuf::from).collect();
     let shell =
@@ -71,6 +74,8 @@ pub(super) fn load(config: &Config) -> Result<Project, String> {
     }
 }
 
+/// Gives services other images. A key names a service, or an image with or without its tag, and a service's name takes
+/// precedence. A key that matches nothing is an error.
 fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>) -> Result<(), String> {
     let names_image = |key: &str, service: &Service| {
         service.image.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '@']))
@@ -92,6 +97,8 @@ fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>
     Ok(())
 }
 
+/// Finds a service's image, and unpacks it if the cache lacks it. A built image is also sought under its name with the
+/// other separator, `_` or `-`. The error says where the service names the image.
 fn image_of(service: &Service, runtime: &dyn ContainerRuntime, store: &Store) -> Result<Arc<Image>, String> {
     let name = &service.name;
     let image = &service.image;
@@ -112,7 +119,8 @@ fn image_of(service: &Service, runtime: &dyn ContainerRuntime, store: &Store) ->
     })
 }
 
-/// A node has the name of its service, unless that would also mean something else in a fault.
+/// Returns the name of a service's container in faults and results: the service's name, with a number if it has
+/// replicas or if the name is reserved. If that is taken too, it is `SERVICE-container-NUMBER`.
 fn node_name(project: &Project, service: &Service, number: u32) -> String {
     let is_reserved = |name: &str| {
         let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
@@ -134,12 +142,13 @@ fn read_hints(project: &Project, config: &Config) -> Result<ProjectHints, String
     let mut hints = ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose)
         .map_err(|why| project.passwords.hide(&why))?;
     hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
-    hints.settle_checks(config.tested_application.as_ref(), config.has_roles())?;
+    hints.merge_stored_checks(config.tested_application.as_ref(), config.has_stored_roles())?;
     hints.read_scripts(&config.files)?;
     Ok(hints)
 }
 
-/// Lists the containers of all services that are not ignored. They have no addresses yet.
+/// Lists the containers of all services that are not ignored, still without addresses, and loads their images. One
+/// error names all images that cannot be loaded.
 fn instances_of(
     project: &Project,
     runtime: &dyn ContainerRuntime,
@@ -193,7 +202,8 @@ impl Plan {
         Plan::read_on(&Simulation, config)
     }
 
-    /// Reads the project with the images of this runtime.
+    /// Loads the project, its hints, the server profiles and the images, and gives each container an address. It may
+    /// unpack or download images, but starts nothing.
     pub(super) fn read_on(runtime: &dyn ContainerRuntime, config: &Config) -> Result<Plan, InputError> {
         let mut project = load(config).map_err(InputError::Files)?;
         replace_images(&mut project, &config.replace_images).map_err(InputError::Files)?;
@@ -211,11 +221,11 @@ impl Plan {
             managed: config.managed.clone(),
             has_only_databases: false,
         };
-        plan.connected().map_err(InputError::Files)
+        plan.with_standby_and_addresses().map_err(InputError::Files)
     }
 
     /// Adds the standby of a managed database, and all addresses.
-    fn connected(mut self) -> Result<Plan, String> {
+    fn with_standby_and_addresses(mut self) -> Result<Plan, String> {
         let managed = self.managed.clone();
         self.host_address = self.hints.host_address.or_else(|| self.guess_host_address());
         if let Some(managed) = &managed {
@@ -255,7 +265,7 @@ impl Plan {
 
     /// Fails if the scenario's faults and checks would be about other containers than those that run.
     pub(super) fn check_against(&self, config: &Config) -> Result<(), InputError> {
-        if config.has_roles() && config.basis != self.basis() {
+        if config.has_stored_roles() && config.basis != self.basis() {
             return Err(InputError::Outdated(format!(
                 "a `stop_grace_period`, a hint, the folder of a server or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
             )));
@@ -263,7 +273,7 @@ impl Plan {
         let is_same = |(instance, node): (&Instance, &Node)| {
             (&instance.name, instance.address, &instance.hints.machine)
                 == (&node.name, node.address, &node.machine)
-                && instance.hints.role.is_none_or(|role| role == node.role || !config.has_roles())
+                && instance.hints.role.is_none_or(|role| role == node.role || !config.has_stored_roles())
         };
         if self.instances.len() != config.containers.len()
             || !self.instances.iter().zip(&config.containers).all(is_same)

@@ -60,13 +60,16 @@ impl Watch<'_> {
             && !self.memory.restarted.contains(&node)
     }
 
-    fn restart(&mut self, nodes: Vec<usize>) {
+    /// Restarts those of these containers that belong to the application and have not had their second start.
+    fn give_second_start(&mut self, nodes: Vec<usize>) {
         for node in Vec::from_iter(nodes.into_iter().filter(|it| self.gets_second_start(*it))) {
             self.memory.restarted.insert(node);
             self.world.restart(node);
         }
     }
 
+    /// Turns HTTP requests, or the name of their file, into a check. Its variables come from the containers, first from
+    /// the one that it addresses, and their secrets are recorded for masking.
     fn prepare_requests(&mut self, text: &str) -> Result<Prepared, String> {
         let subject = self.subject;
         let mut requests =
@@ -90,6 +93,7 @@ impl Watch<'_> {
         Ok(Prepared { check, target, title })
     }
 
+    /// Turns a line `SERVICE COMMAND` into a check that runs in that container, through `/bin/sh` if the image has one.
     fn prepare_command(&mut self, line: &str) -> Result<Prepared, String> {
         let subject = self.subject;
         let (node, words) =
@@ -127,13 +131,15 @@ impl Watch<'_> {
     }
 
     /// Fails for a missing variable before the application has started. The first start of a project may lack some containers.
-    pub(super) fn check_form_of_checks(&mut self) -> Result<(), String> {
+    pub(super) fn validate_check_requests(&mut self) -> Result<(), String> {
         let is_complete = !self.subject.is_in_pods && self.subject.managed.is_some();
         let mut requests = self.subject.hints.lines().filter(|it| it.is_request && is_complete);
         requests.try_for_each(|it| self.prepare_requests(it.text).map(drop))
     }
 
-    /// Waits until a check has passed several times in a row, and returns the containers that used the database during it.
+    /// Repeats a check until it has passed several times in a row, and returns the containers that used the database
+    /// during it. If it keeps failing, the application's containers get a second start. It fails when the trial gives
+    /// up or a container has failed for good.
     fn await_check(
         &mut self,
         check: &mut Check,
@@ -146,47 +152,53 @@ impl Watch<'_> {
         while !trial.is_complete() {
             let others = self.other_containers(formation);
             let Err(why) = trial.attempt(self.world, check, &others) else { continue };
-            self.restart(if trial.age > RESTARTS_AFTER && !trial.is_limited() { others } else { Vec::new() });
+            self.give_second_start(if trial.age > RESTARTS_AFTER && !trial.is_limited() {
+                others
+            } else {
+                Vec::new()
+            });
             let broken = self.check_containers().err().filter(|it| it.is_final);
             if trial.is_hopeless() || broken.is_some() {
                 let help = trial.help(&self.subject.wording().set_up_hint().to_string());
                 let what =
                     format!("the check of the application does not pass without any fault ({why}). {help}");
-                return Err(
-                    self.failed_start(broken.unwrap_or(Obstacle { node: target, ..Obstacle::new(what) }))
-                );
+                return Err(self.explain_failed_start(
+                    broken.unwrap_or(Obstacle { node: target, ..Obstacle::new(what) }),
+                ));
             }
         }
         Ok(trial.users())
     }
 
-    /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.
+    /// Waits until the application's checks pass, and hands them to the world. Containers of the application that have
+    /// failed get a second start first. Without checks, the discovery only warns of an application that is not tested.
     pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
-            if !self.subject.has_roles() {
+            if !self.subject.has_stored_roles() {
                 let warning = self.untested_application(formation);
                 formation.bypassed.extend(warning);
             }
             return Ok(());
         }
-        let finished = self.failing().into_iter().filter(|(_, state, _)| state.is_finished);
-        self.restart(finished.map(|(node, ..)| node).collect());
+        let finished = self.failing().into_iter().filter(|it| it.state.is_finished);
+        self.give_second_start(finished.map(|it| it.node).collect());
         let mut tested = self.subject.application.clone().unwrap_or_default();
         let mut plan = self.try_checks(&mut tested, formation)?;
         // The discovery only warns of a doubt, but no drill may pass with one.
         if let Some(doubt) = &tested.doubt
-            && self.subject.has_roles()
+            && self.subject.has_stored_roles()
         {
             return Err(doubt.clone());
         }
         self.find_workers(&mut plan, &mut tested, formation);
-        self.connect(&mut plan, formation);
+        self.link_application_and_database(&mut plan, formation);
         formation.application = Some(tested);
         self.world.set_application(plan);
         Ok(())
     }
 
-    /// Waits until each check passes. Returns the checks with the containers that take part in them.
+    /// Waits until each check passes, and returns the checks with the containers that take part in them. A check that
+    /// never reaches the database is no error here, but sets the `doubt` of `tested`.
     fn try_checks(
         &mut self,
         tested: &mut TestedApplication,
@@ -232,7 +244,8 @@ impl Watch<'_> {
         Ok(plan)
     }
 
-    /// Adds the containers that use the database, although no check reaches them.
+    /// Lists as the application's members the containers of the checks and all others that have sent to the database.
+    /// The discovery also finds their client libraries.
     fn find_workers(
         &mut self,
         plan: &mut Application,
@@ -244,7 +257,7 @@ impl Watch<'_> {
         let workers = others.iter().filter(|it| self.world.bytes_sent(&[**it], &database) > Some(0));
         let all = Vec::from_iter(BTreeSet::from_iter(workers.chain(&plan.members).copied()));
         tested.members = all.iter().map(|it| self.name(*it).to_owned()).collect();
-        if !self.subject.has_roles() {
+        if !self.subject.has_stored_roles() {
             let stores =
                 Vec::from_iter(formation.with_role(NodeRole::Data).iter().map(|it| it.product.purpose));
             tested.libraries = self.libraries_in(&all, &stores);
@@ -253,7 +266,7 @@ impl Watch<'_> {
     }
 
     /// Tells the plan where the database is, and the formation which containers belong to the application.
-    fn connect(&mut self, plan: &mut Application, formation: &mut Formation) {
+    fn link_application_and_database(&mut self, plan: &mut Application, formation: &mut Formation) {
         plan.servers = formation
             .servers
             .iter()
@@ -281,6 +294,8 @@ impl Watch<'_> {
         );
     }
 
+    /// Names the known client libraries for these databases that the containers use, judging by the paths of opened
+    /// files and by texts in compiled programs and jars.
     fn libraries_in(&mut self, nodes: &[usize], stores: &[Purpose]) -> Vec<String> {
         let mut paths = Vec::new();
         let mut contents = Vec::new();
@@ -317,7 +332,8 @@ impl Watch<'_> {
             .collect()
     }
 
-    /// Names the containers that have spoken with the database, or have its name in a variable. The verdict repeats this warning.
+    /// Returns a warning about the containers that look like an application: they have sent to the database, or listen
+    /// and have its name in a variable. There is none if the clients already use the application.
     fn untested_application(&self, formation: &Formation) -> Option<String> {
         if formation.route == Route::Application {
             return None;

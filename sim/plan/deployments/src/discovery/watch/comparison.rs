@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 const ROUNDS: usize = 10;
 
 impl Watch<'_> {
-    /// `scripts` has the deployment's scripts, commands and configuration files.
+    /// Adds warnings to `formation` about data nodes whose settings or data differ from the primary's, about risky
+    /// settings and scripts, and about a proxy's port that no drill tests. A managed database gets none. `scripts` has
+    /// the deployment's scripts, commands and configuration files.
     pub(crate) fn compare_members(
         &mut self,
         formation: &mut Formation,
@@ -54,7 +56,7 @@ impl Watch<'_> {
         if formation.shards.is_empty() && data.len() > 1 && !self.subject.hints.drills.contains_key("lag") {
             formation.risks.extend(self.data_without_copy(&data));
         }
-        let unused = self.unused_ports(formation);
+        let unused = self.bypassed_read_port(formation);
         formation.bypassed.extend(unused);
         Ok(())
     }
@@ -65,13 +67,14 @@ impl Watch<'_> {
         database: Option<String>,
         request: impl Fn(Address) -> Request,
     ) -> Option<Reply> {
-        let own = self.account(server).settings(server.protocol()?);
+        let own = self.known_account(server).settings(server.protocol()?);
         let request = request(self.address(server));
         let settings = Settings { database: database.unwrap_or(own.database), ..own };
         self.world.request_exactly(self.clients.start, settings, request).ok()
     }
 
-    /// The server's own answer counts. Its files add the options that it does not show.
+    /// Returns a server's options from its files and its command line, updated by its answers to the audits' queries.
+    /// It is `None` if a query gets no answer.
     pub(super) fn options_of(
         &mut self,
         server: &Server,
@@ -103,10 +106,11 @@ impl Watch<'_> {
         }
     }
 
-    /// Names a part of the primary's data that a copy does not get. Another login might see less, so only equal ones are compared.
+    /// Returns a warning if, in each of several rounds, a copy lacks a part of the data of the primary, which is the
+    /// first in `data`. Another login might see less, so only nodes with the same user are compared.
     fn data_without_copy(&mut self, data: &[Server]) -> Option<String> {
         let copies = Vec::from_iter(
-            data[1..].iter().filter(|it| self.account(it).user == self.account(&data[0]).user),
+            data[1..].iter().filter(|it| self.known_account(it).user == self.known_account(&data[0]).user),
         );
         let mut first = self.inventory_of(&data[0])?;
         let mut warning = None;
@@ -133,7 +137,8 @@ impl Watch<'_> {
         warning
     }
 
-    fn unused_ports(&mut self, formation: &Formation) -> Option<String> {
+    /// Returns a warning if the first proxy also serves reads at a port that the clients do not use.
+    fn bypassed_read_port(&mut self, formation: &Formation) -> Option<String> {
         if formation.route != Route::Proxies {
             return None;
         }

@@ -1,10 +1,15 @@
 //! Watches the containers start, until they have formed a cluster that takes writes.
 //!
-//! In each round, `progress` runs the user's commands, `servers` sees what listens in the containers, `logins` tries the `accounts`
-//! at each server, `formation` asks them for their roles, and `route` finds the way that an application would take, from the first
-//! of the `proxies`. At the end, `observe` follows the roles during the run, `questions` prepares its recovery checks, and `libraries`
-//! informs the client programs. `application` tries the checks of the user's application, whose single database gets a `standby`.
-//! A `sample` stands for the data that the deployment has in production.
+//! Each round takes these steps:
+//! 1. `progress` runs the user's commands that form the cluster.
+//! 2. `servers` recognises what listens in the containers.
+//! 3. `logins` tries the `accounts` that the deployment's files name at each server.
+//! 4. `formation` asks the servers for their roles.
+//! 5. `route` finds how an application would reach the data, for example through `proxies`.
+//!
+//! When the cluster has settled, `application` tries the checks of the user's application, whose single database gets a `standby`.
+//! Before a run, `sample` writes data that stands for that of production, `observe` installs the monitors of the roles, `questions`
+//! prepares the recovery checks, and `libraries` informs the client programs.
 
 mod accounts;
 mod application;
@@ -38,10 +43,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+/// The simulated time between two examinations of the containers.
 const ROUND: Duration = Duration::from_secs(1);
-/// The start is given up if nothing new has happened for the first time, and in any case after the second.
-const PATIENCE: Duration = Duration::from_secs(240);
+/// The start fails if an obstacle remains and nothing has made progress for this long.
+const STALLED_AFTER: Duration = Duration::from_secs(240);
+/// The start fails at any obstacle after this time, even if it still makes progress.
 const START_WITHIN: Duration = Duration::from_secs(900);
+/// A cluster that forms just before [`START_WITHIN`] gets this much more time to settle.
+const EXTRA_TIME_TO_SETTLE: Duration = Duration::from_secs(240);
 /// A cluster that takes writes but is incomplete is tested as it is, once it has not changed for this long.
 const INCOMPLETE_FOR: Duration = Duration::from_secs(70);
 
@@ -49,6 +58,7 @@ const INCOMPLETE_FOR: Duration = Duration::from_secs(70);
 struct Obstacle {
     /// The node whose last lines may explain it.
     node: Option<usize>,
+    /// The message for the user.
     what: String,
     /// Waiting cannot help.
     is_final: bool,
@@ -59,8 +69,8 @@ impl Obstacle {
         Obstacle { node: None, what, is_final: false }
     }
 
-    /// A mistake in a server's folder does not go away by waiting.
-    fn in_folder(mistake: impl ToString) -> Obstacle {
+    /// Returns an obstacle that waiting cannot remove, such as a mistake in a server's profile or in a hint.
+    fn new_final(mistake: impl ToString) -> Obstacle {
         Obstacle { is_final: true, ..Obstacle::new(mistake.to_string()) }
     }
 }
@@ -68,9 +78,9 @@ impl Obstacle {
 /// What the earlier rounds of one wait for a cluster have shown.
 #[derive(Default)]
 struct Waiting {
-    deadline: Duration,
     /// The texts of all obstacles so far.
     obstacles: BTreeSet<String>,
+    /// The time of the last new obstacle, or of the last activity of an awaited job.
     progress_at: Duration,
     /// The cluster of the last round, if there was one, and the time since which it has been like that.
     unchanged: Option<(ClusterState, Duration)>,
@@ -86,6 +96,13 @@ struct ClusterState {
     silent: Vec<usize>,
 }
 
+/// A container that has failed and not recovered.
+struct FailingContainer {
+    node: usize,
+    state: ContainerState,
+    exit: Exit,
+}
+
 /// Names these containers in the progress line, or the cluster if there are none.
 fn show_awaited(mut names: Vec<String>) {
     if names.is_empty() {
@@ -94,6 +111,8 @@ fn show_awaited(mut names: Vec<String>) {
     activity::enter(Phase::Starting(names));
 }
 
+/// Examines the containers of one start, either in the discovery or at the beginning of a run. A node is the index of a
+/// container in the world and in the lists of the [`Subject`].
 pub(crate) struct Watch<'a> {
     pub(crate) world: &'a mut dyn Startup,
     subject: &'a Subject,
@@ -106,7 +125,7 @@ pub(crate) struct Watch<'a> {
 #[derive(Default)]
 pub(crate) struct Memory {
     /// The login that has worked at each node and port.
-    accounts: BTreeMap<(usize, u16), accounts::Account>,
+    accounts: BTreeMap<(usize, u16), accounts::DatabaseAccount>,
     /// The nodes in which a known server has run. Patroni exits with 0 when it fails, and must not be taken for a job.
     have_served: BTreeSet<usize>,
     progress: progress::Progress,
@@ -148,15 +167,17 @@ impl Watch<'_> {
         Obstacle { node: Some(node), ..Obstacle::new(format!("{} {what}", self.name(node))) }
     }
 
-    /// The role that the discovery has found, or in the discovery the role that a hint gives.
+    /// Returns the role that the drills have stored for a node. During the discovery, it returns the role that a hint
+    /// gives, if any.
     fn given_role(&self, node: usize) -> Option<NodeRole> {
-        match self.subject.has_roles() {
+        match self.subject.has_stored_roles() {
             true => Some(self.subject.nodes[node].role),
             false => self.subject.instances[node].hints.role,
         }
     }
 
-    /// Takes the last steps before a run, once the cluster has formed.
+    /// Takes the last steps before a run: it writes the sample of the data, installs the monitors and configures the
+    /// clients. It fails if a check of the application never reaches the database.
     pub(crate) fn prepare_run(&mut self, formation: &Formation) -> Result<(), String> {
         if let Some(application) = &formation.application
             && let Some(doubt) = &application.doubt
@@ -166,31 +187,37 @@ impl Watch<'_> {
         self.apply_size(formation)?;
         // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
         if self.subject.managed.is_none() {
-            self.observe(formation)?;
+            self.install_monitors(formation)?;
         }
-        self.direct_clients(formation);
+        self.configure_clients(formation);
         Ok(())
     }
 
-    /// Examines the containers in rounds, until their cluster has stayed the same for a while.
+    /// Examines the containers once in each [`ROUND`], and returns their cluster when it has settled. It fails at a
+    /// final obstacle, after [`STALLED_AFTER`] without progress, at any obstacle after [`START_WITHIN`], or if the
+    /// cluster never settles.
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
-        self.check_form_of_checks()?;
-        let mut waiting = Waiting { deadline: self.world.now() + START_WITHIN, ..Waiting::default() };
+        self.validate_check_requests()?;
+        let deadline = self.world.now() + START_WITHIN;
+        let mut waiting = Waiting::default();
         show_awaited(vec!["the containers".to_owned()]);
-        // A cluster that forms just before the deadline still gets the time to settle.
-        while self.world.wait(ROUND) && self.world.now() < waiting.deadline + PATIENCE {
+        // `wait` returns false if the world has met a problem, which it reports itself.
+        while self.world.wait(ROUND) && self.world.now() < deadline + EXTRA_TIME_TO_SETTLE {
             match self.examine_round() {
                 Ok(formation) => {
                     if self.has_settled(&formation, &mut waiting) {
-                        return Ok(self.completed(formation));
+                        return Ok(self.with_start_time_and_expiry(formation));
                     }
                     show_awaited(formation.silent.iter().map(|node| self.name(*node).to_owned()).collect());
                 }
                 Err(obstacle) => {
                     waiting.unchanged = None;
                     show_awaited(obstacle.node.iter().map(|node| self.name(*node).to_owned()).collect());
-                    if self.is_hopeless(&obstacle, &mut waiting) {
-                        return Err(self.failed_start(obstacle));
+                    self.note_progress(&obstacle, &mut waiting);
+                    let now = self.world.now();
+                    let has_stalled = now > waiting.progress_at + STALLED_AFTER;
+                    if obstacle.is_final || has_stalled || now > deadline {
+                        return Err(self.explain_failed_start(obstacle));
                     }
                 }
             }
@@ -198,7 +225,9 @@ impl Watch<'_> {
         Err(format!("the cluster kept restarting or changing its primary for {} s", START_WITHIN.as_secs()))
     }
 
-    /// Whether a cluster that takes writes has been unchanged for so long that no restart, election or new member is expected.
+    /// Records the cluster's state, and returns whether it has been unchanged for long enough. A complete cluster needs
+    /// the time `stable` of its profile, and any other [`INCOMPLETE_FOR`]. Activity in a container without a server
+    /// restarts that time.
     fn has_settled(&mut self, formation: &Formation, waiting: &mut Waiting) -> bool {
         let now = self.world.now();
         let state = ClusterState {
@@ -220,8 +249,9 @@ impl Watch<'_> {
         now >= unchanged_since.max(active_until) + needed
     }
 
-    /// Whether the start must be given up. A new obstacle counts as progress, and so does the activity of an awaited job.
-    fn is_hopeless(&mut self, obstacle: &Obstacle, waiting: &mut Waiting) -> bool {
+    /// Advances the time of the last progress. An obstacle that has not occurred before counts as progress, and so does
+    /// the activity of an awaited job.
+    fn note_progress(&mut self, obstacle: &Obstacle, waiting: &mut Waiting) {
         let now = self.world.now();
         if waiting.obstacles.insert(obstacle.what.clone()) {
             waiting.progress_at = now;
@@ -231,11 +261,12 @@ impl Watch<'_> {
         {
             waiting.progress_at = waiting.progress_at.max(self.last_activity(node));
         }
-        obstacle.is_final || now > waiting.deadline.min(waiting.progress_at + PATIENCE)
     }
 
-    fn completed(&mut self, formation: Formation) -> Formation {
-        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_roles();
+    /// Adds the present time as the time of the start. For the hint `renew`, the discovery also finds out by trial
+    /// requests when the clients' certificates expire.
+    fn with_start_time_and_expiry(&mut self, formation: Formation) -> Formation {
+        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_stored_roles();
         let start_time = self.world.now();
         let expiry = match &formation.client {
             Some(client) if is_wanted => {
@@ -246,18 +277,22 @@ impl Watch<'_> {
         Formation { start_time, expiry, ..formation }
     }
 
+    /// Runs the commands of the hint `set_up` that are still due, prepares a standby if there is one, and examines the
+    /// cluster. It returns the first obstacle, but a failed command precedes a container that may still recover.
     fn examine_round(&mut self) -> Result<Formation, Obstacle> {
         // A container may keep failing until the commands have formed the cluster.
         let checked = self.check_containers();
         if checked.as_ref().err().is_none_or(|obstacle| !obstacle.is_final) {
-            self.set_up()?;
+            self.run_set_up_commands()?;
         }
         checked?;
         self.admit_standby()?;
-        self.examine()
+        self.examine_cluster()
     }
 
-    fn failed_start(&mut self, last: Obstacle) -> String {
+    /// Returns the message for a failed start, with the last lines of the container that it blames. A container that
+    /// keeps crashing replaces an obstacle that is not final, and an earlier failure replaces one that it has caused.
+    fn explain_failed_start(&mut self, last: Obstacle) -> String {
         let last = if last.is_final { last } else { self.crash_loop().unwrap_or(last) };
         let Obstacle { node, what, .. } = last.node.and_then(|it| self.earlier_failure(it)).unwrap_or(last);
         let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
@@ -268,16 +303,19 @@ impl Watch<'_> {
         format!("{first}, {seconds} s after the start of the containers{others}{rest}{log}{note}")
     }
 
-    /// Finds the container whose failure has ended this one, as that of an application ends its proxy. It has failed first, and
-    /// the last lines of this one name it.
+    /// Finds the container whose failure has probably ended this one, as that of an application ends its proxy: it has
+    /// failed no later, and the last lines of this one name it. A server is blamed for its own failure, unless an
+    /// application is tested.
     fn earlier_failure(&mut self, node: usize) -> Option<Obstacle> {
         let ended_at = self.world.state(node).ended_at?.1;
         let lines = self.world.last_start_lines(node, 10).join(" ");
         let words = Vec::from_iter(lines.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)));
-        let (first, _, exit) = self.failing().into_iter().find(|(other, state, _)| {
-            let is_named = self.subject.instances[*other].host_names.iter().any(|it| words.contains(&&**it));
-            *other != node && is_named && state.ended_at.is_some_and(|(first, _)| first <= ended_at)
-        })?;
+        let FailingContainer { node: first, exit, .. } =
+            self.failing().into_iter().find(|FailingContainer { node: other, state, .. }| {
+                let is_named =
+                    self.subject.instances[*other].host_names.iter().any(|it| words.contains(&&**it));
+                *other != node && is_named && state.ended_at.is_some_and(|(first, _)| first <= ended_at)
+            })?;
         let is_server = self.memory.have_served.contains(&node) && !self.subject.hints.tests_application();
         (!is_server).then(|| {
             self.obstacle(first, &format!("has ended with {exit}, and {} needs it", self.name(node)))
@@ -286,7 +324,7 @@ impl Watch<'_> {
 
     /// Returns the containers that have failed and not recovered, with the likeliest cause first. That is the one that failed first,
     /// unless it is only restarting until a server is there.
-    fn failing(&self) -> Vec<(usize, ContainerState, Exit)> {
+    fn failing(&self) -> Vec<FailingContainer> {
         // Docker pauses for up to a minute before a restart.
         const RECOVERED_AFTER: Duration = Duration::from_secs(70);
         let failure = |node: usize| {
@@ -295,19 +333,20 @@ impl Watch<'_> {
                 .exit
                 .filter(|exit| *exit != Exit::Code(0) || self.memory.have_served.contains(&node))?;
             let is_recent = state.ended_at.is_some_and(|(_, last)| self.world.now() < last + RECOVERED_AFTER);
-            (!state.is_running || is_recent).then_some((node, state, exit))
+            (!state.is_running || is_recent).then_some(FailingContainer { node, state, exit })
         };
         let mut all: Vec<_> = self.subject.watched().filter_map(failure).collect();
-        all.compact_sort_by_key(|(node, it, _)| {
-            (!it.is_finished && !self.memory.have_served.contains(node), it.ended_at)
+        all.compact_sort_by_key(|it| {
+            let may_await_server = !it.state.is_finished && !self.memory.have_served.contains(&it.node);
+            (may_await_server, it.state.ended_at)
         });
         all
     }
 
     /// Names the other failing containers in a sentence that follows a full stop.
     fn also_failing(&self, except: Option<usize>) -> String {
-        let others = self.failing().into_iter().filter(|(node, ..)| Some(*node) != except);
-        match Vec::from_iter(others.map(|(node, _, exit)| format!("{} ({exit})", self.name(node)))) {
+        let others = self.failing().into_iter().filter(|it| Some(it.node) != except);
+        match Vec::from_iter(others.map(|it| format!("{} ({})", self.name(it.node), it.exit))) {
             none if none.is_empty() => String::new(),
             others => format!(". Also failing: {}", others.join(", ")),
         }
@@ -316,7 +355,8 @@ impl Watch<'_> {
     /// A container that keeps failing explains a failed start best, even if it happens to run at the moment.
     fn crash_loop(&self) -> Option<Obstacle> {
         const STARTS_MIN: u32 = 6;
-        let (node, state, exit) = self.failing().into_iter().find(|(_, it, _)| it.starts >= STARTS_MIN)?;
+        let FailingContainer { node, state, exit } =
+            self.failing().into_iter().find(|it| it.state.starts >= STARTS_MIN)?;
         Some(self.obstacle(
             node,
             &format!(
@@ -327,13 +367,13 @@ impl Watch<'_> {
         ))
     }
 
-    /// Fails while a container is broken, has not been started, or has not done its work.
+    /// Fails while a container is down after a failure, has not been started, or is a job that has not succeeded. The
+    /// obstacle is final if nothing will restart a failed container. A container of the application may fail, until it
+    /// has had its second start.
     fn check_containers(&self) -> Result<(), Obstacle> {
         let states = || self.subject.watched().map(|node| (node, self.world.state(node)));
-        if let Some((node, state, exit)) = self
-            .failing()
-            .into_iter()
-            .find(|(node, state, _)| !state.is_running && !self.gets_second_start(*node))
+        if let Some(FailingContainer { node, state, exit }) =
+            self.failing().into_iter().find(|it| !it.state.is_running && !self.gets_second_start(it.node))
         {
             let how = if state.is_finished { "has ended" } else { "keeps ending" };
             let obstacle = self.obstacle(

@@ -11,6 +11,8 @@ use firedrill_servers::Purpose;
 const HEALTH_WITHIN: std::time::Duration = std::time::Duration::from_secs(70);
 
 impl Watch<'_> {
+    /// Gives the world the questions that show after a fault whether the cluster is healthy again. It then waits up to
+    /// [`HEALTH_WITHIN`] for the containers' first health checks, and goes on without them after that.
     pub(super) fn prepare_recovery_checks(&mut self, formation: &Formation) -> Result<(), String> {
         let data = formation.with_role(NodeRole::Data);
         let is_manager = |it: &Server| {
@@ -35,7 +37,7 @@ impl Watch<'_> {
             let member = Member {
                 node: server.node,
                 port: server.port,
-                login: self.account(server).login(),
+                login: self.known_account(server).login(),
                 group: formation.group.clone().unwrap_or_default(),
                 environment: self.subject.instances[server.node].command_environment.clone(),
                 numbers: Some((asked.iter().filter(is_peer).count(), data.len())),
@@ -52,7 +54,7 @@ impl Watch<'_> {
         questions.extend(data.iter().filter_map(|it| {
             Some(Question::about_inventory(
                 it.node,
-                self.account(it).settings(it.protocol()?),
+                self.known_account(it).settings(it.protocol()?),
                 self.address(it),
             ))
         }));
@@ -67,7 +69,8 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Clients stay with the proxy or the sentinel that has worked, so they would not notice another one that leads elsewhere.
+    /// Returns a question that writes through each proxy or router on the route, each sentinel and each broker. Clients
+    /// stay with the proxy or the sentinel that has worked, so they would not notice another one that leads elsewhere.
     fn writes_through_each(&self, formation: &Formation) -> Vec<Question> {
         let question = |server: &Server, settings: Settings| {
             let settings = Settings { servers: vec![self.address(server)], ..settings };
@@ -95,9 +98,9 @@ impl Watch<'_> {
         let through_sentinel = |sentinel: Server| {
             let protocol = Protocol::RedisSentinel {
                 group: formation.group.clone()?,
-                login: self.account(&sentinel).login(),
+                login: self.known_account(&sentinel).login(),
             };
-            Some(question(&sentinel, self.account(primary.as_ref()?).settings(protocol)))
+            Some(question(&sentinel, self.known_account(primary.as_ref()?).settings(protocol)))
         };
         let mut questions = Vec::new();
         if let Some(client) = &formation.client
@@ -113,8 +116,9 @@ impl Watch<'_> {
         }
         // The copies of a queue cannot be compared, so each member must at least pass a write on.
         let brokers = formation.with_role(NodeRole::Data).into_iter().filter(Server::has_queue);
-        questions
-            .extend(brokers.filter_map(|it| Some(question(&it, self.account(&it).settings(it.protocol()?)))));
+        questions.extend(
+            brokers.filter_map(|it| Some(question(&it, self.known_account(&it).settings(it.protocol()?)))),
+        );
         questions
     }
 }

@@ -35,6 +35,8 @@ impl Watch<'_> {
         }
     }
 
+    /// Returns each data node's variables, options and memory limit. A node that does not tell its options is an error
+    /// only if the user has declared a size.
     fn settings_for_size(
         &mut self,
         data: &[Server],
@@ -71,7 +73,9 @@ impl Watch<'_> {
         data.iter().map(of_server).collect()
     }
 
-    /// Completes the declared figures with the hints and the server's folder, in the discovery.
+    /// Completes the declared data size and write rate from the hints and the server's profile, and adds the estimate
+    /// and its warnings to `formation`. It fails if the user has declared a size that cannot be estimated for this
+    /// server.
     pub(crate) fn discover_size(&mut self, formation: &mut Formation) -> Result<(), String> {
         let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
         let data = formation.with_role(NodeRole::Data);
@@ -99,7 +103,9 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Prepares a run. The drills of earlier releases have no size, and their bytes take no time.
+    /// Tells the world how much time the data's bytes cost, and writes the sample if the estimate needs one. It fails
+    /// if the hints about the size have changed since the discovery. Drills without a size need nothing, and their
+    /// bytes take no time.
     pub(crate) fn apply_size(&mut self, formation: &Formation) -> Result<(), String> {
         if self.subject.size.as_ref().and_then(|it| it.basis.clone()) != self.subject.hints.about_size() {
             return Err(format!(
@@ -128,7 +134,7 @@ impl Watch<'_> {
             .filter(|node| data.iter().all(|it| it.node != *node))
             .collect();
         costs.data_nodes = data.iter().map(|it| it.node).collect();
-        costs.is_encrypted = self.account(&data[0]).login().tls.is_some();
+        costs.is_encrypted = self.known_account(&data[0]).login().tls.is_some();
         if !self.world.set_costs(costs) && size.is_declared() {
             return Err(not_covered(
                 "a sample stands for more data only in virtual time, which `--real` selects",
@@ -154,8 +160,9 @@ impl Watch<'_> {
 
     /// Returns the login of the discovery at one server, with the database of the workload.
     fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
-        let own =
-            self.account(server).settings(server.protocol().expect("a server with a size has a protocol"));
+        let own = self
+            .known_account(server)
+            .settings(server.protocol().expect("a server with a size has a protocol"));
         let database = match &formation.client {
             Some(workload) if formation.route != Route::Application => workload.database.clone(),
             _ => own.database,
@@ -163,7 +170,9 @@ impl Watch<'_> {
         Settings { servers: vec![self.address(server)], database, ..own }
     }
 
-    fn insist(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
+    /// Sends a request up to [`ATTEMPTS`] times, one round apart, and returns the last reason if all fail. A missing
+    /// value counts as a failure.
+    fn request_with_retries(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
         let mut reason = String::new();
         for _ in 0..ATTEMPTS {
             reason = match self.world.request_exactly(self.clients.start, client.clone(), request.clone()) {
@@ -176,6 +185,8 @@ impl Watch<'_> {
         Err(reason)
     }
 
+    /// Writes this number of values into each shard. Without shards, it also waits until the last value has reached
+    /// each data node that has no known problem.
     fn write_sample(&mut self, data: &[Server], formation: &Formation, values: u64) -> Result<(), String> {
         let primary = data.iter().find(|it| it.node == formation.first_target()).unwrap_or(&data[0]);
         let mut client = self.direct_client(primary, formation);
@@ -198,15 +209,18 @@ impl Watch<'_> {
                 action,
             };
             for number in 0..values {
-                self.insist(&client, &Request::Perform(on(number, Action::Write(sample_value(number)))))
-                    .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
+                self.request_with_retries(
+                    &client,
+                    &Request::Perform(on(number, Action::Write(sample_value(number)))),
+                )
+                .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
             }
             if !shards.is_empty() {
                 continue;
             }
             let follows = |it: &&Server| formation.problems.iter().all(|(node, _)| *node != it.node);
             for copy in data.iter().filter(follows) {
-                self.insist(
+                self.request_with_retries(
                     &self.direct_client(copy, formation),
                     &Request::ReadAt(self.address(copy), on(values - 1, Action::Read)),
                 )
@@ -231,7 +245,7 @@ impl Watch<'_> {
                 if statement.when.as_ref().map_or(Ok(true), |it| estimate.holds(node, it))? {
                     let name = &node.name;
                     let words = &statement.send;
-                    self.insist(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
+                    self.request_with_retries(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
                         format!("--data-size needs the statement `{words}`, which {name} refuses: {why}. Give an administrator's login with the hints `user` and `password`")
                     })?;
                 }

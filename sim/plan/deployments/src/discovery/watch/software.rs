@@ -44,7 +44,8 @@ impl Watch<'_> {
         self.world.get_json(server.node, server.port, path)
     }
 
-    /// Returns the times of the database, of the group that it forms, and of its manager. Each of these overrides the one before.
+    /// Returns the timeouts of the database, of the group that it forms, and of its manager. Each of these overrides
+    /// the one before. Servers that publish their settings over HTTP are asked for them.
     pub(super) fn timing(&mut self, servers: &[Server]) -> Result<Timing, Obstacle> {
         let store = servers.iter().find(|server| server.role == NodeRole::Data).expect("one holds data");
         let is_for_members = |port: &u16| *port != store.port && store.ports.contains(port);
@@ -63,11 +64,13 @@ impl Watch<'_> {
             [Some((&store.product, store)), group.map(|it| (it, store)), manager.map(|it| (&it.product, it))];
         for (product, server) in layers.into_iter().flatten() {
             let told = product.settings_at.as_ref().map(|path| self.get_json(server, path));
-            timing.add(product, &told.unwrap_or_default()).map_err(Obstacle::in_folder)?;
+            timing.add(product, &told.unwrap_or_default()).map_err(Obstacle::new_final)?;
         }
         Ok(timing)
     }
 
+    /// Asks a server for its release, over HTTP or by running its program with a flag. Without an answer, its image
+    /// stands for the release.
     fn product_and_release(&mut self, server: &Server) -> Named {
         let own = &server.product;
         let instance = &self.subject.instances[server.node];

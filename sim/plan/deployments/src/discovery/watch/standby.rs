@@ -43,7 +43,7 @@ impl<'a> Watch<'a> {
         let words =
             ["/bin/sh".to_owned(), "-ec".to_owned(), format!("exec 2>&1\n{}\n{script}", standby.shell)];
         let mut command = self.subject.instances[node].command(words.into());
-        let account = primary.map(|it| self.account(it)).unwrap_or_default();
+        let account = primary.map(|it| self.known_account(it)).unwrap_or_default();
         let [primary, standby] = nodes.map(|it| {
             self.subject.pod_addresses.get(&it).unwrap_or(&self.subject.instances[it].address).to_string()
         });
@@ -87,7 +87,9 @@ impl<'a> Watch<'a> {
         )
     }
 
-    /// Lets the primary admit the standby, once its entry point has started the real server.
+    /// Runs the profile's command `prepare` at the primary, once, when the primary listens. It then returns an obstacle
+    /// until the standby listens too, which is final if the standby has stopped for good. Without a standby it does
+    /// nothing.
     pub(super) fn admit_standby(&mut self) -> Result<(), Obstacle> {
         let Some(([primary, standby], commands)) = self.pair() else { return Ok(()) };
         if let Some(line) =
@@ -114,7 +116,8 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// Makes the standby follow the primary. The round then fails, because the roles must be asked for again.
+    /// Makes the standby follow the primary, once both are data nodes. Each call up to and including that one fails,
+    /// because the roles must be asked for again. Without a standby it does nothing.
     pub(super) fn join_standby(&mut self, data: &[Server]) -> Result<(), Obstacle> {
         if self.memory.standby == Stage::Following {
             return Ok(());
