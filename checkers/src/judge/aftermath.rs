@@ -105,6 +105,7 @@ fn holes(terms: &Terms, records: &Records) -> Option<f64> {
     }
     let lost = lost_writes(records, &terms.meter)?;
     let operations = &records.history.operations;
+    // No two events share an instant, so the instant of its invocation identifies a write.
     let missing = BTreeSet::from_iter(lost.iter().map(|it| it.invoked));
     let kept = Vec::from_iter(
         operations.iter().filter(|it| it.is_write() && it.outcome.is_ok() && !missing.contains(&it.invoked)),

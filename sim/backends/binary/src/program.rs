@@ -145,7 +145,7 @@ pub struct Program {
     pub configuration: Vec<String>,
     /// Makes a reader for the lines that one start prints.
     pub log: Box<dyn Fn() -> Log>,
-    /// The run begins when this has been true forevery program that has one.
+    /// The run begins when this has been true for every program that has one.
     pub ready: Option<Monitor<bool>>,
     /// Finds what the log does not say. Only changes are announced.
     pub monitors: Vec<Monitor<Vec<(Shard, Observation)>>>,

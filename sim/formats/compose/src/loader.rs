@@ -138,7 +138,7 @@ impl<'a> Loader<'a> {
 
     /// Reports that a file which `include` or `extends` names is missing. That is an error for a project that will be
     /// run, and only an entry in the ledger for the importer.
-    fn report_missing(&self, at: Cursor<'_>, why: &str) -> Result<(), Error> {
+    fn fail_or_note_missing(&self, at: Cursor<'_>, why: &str) -> Result<(), Error> {
         at.reject(why);
         if self.ledger.is_exact() { Err(at.error(why, "add the file, or correct the path")) } else { Ok(()) }
     }
@@ -290,7 +290,7 @@ impl<'a> Loader<'a> {
             let files = paths(if item.is_map() { item.get("path") } else { item });
             let env_files = paths(item.get("env_file"));
             if let Some(missing) = files.iter().chain(&env_files).find(|path| !path.is_file()) {
-                self.report_missing(
+                self.fail_or_note_missing(
                     item,
                     &format!("{} is not here, so its services are missing", missing.display()),
                 )?;
@@ -328,7 +328,8 @@ impl<'a> Loader<'a> {
 
     /// Applies the `extends` of a service, after that of its base, and removes the key so that a second call does
     /// nothing. `extending` lists the services of this file that wait for this one. An unknown base or a cycle is an
-    /// error, but a cycle through several files is reported only as too deep a nesting.
+    /// error, but a cycle through several files is reported only as too deep a nesting. A missing file is an error
+    /// for a project that will be run, and otherwise leaves the service as it is.
     fn extend(
         &mut self,
         services: &mut BTreeMap<String, Node>,
@@ -349,7 +350,7 @@ impl<'a> Loader<'a> {
         let file = file.filter(|file| *file != normalized(Path::new(&*extends.place().file)));
         let other = match file {
             Some(file) if !file.is_file() => {
-                return self.report_missing(
+                return self.fail_or_note_missing(
                     extends,
                     &format!("{} is not here, so what the service takes from it is missing", file.display()),
                 );

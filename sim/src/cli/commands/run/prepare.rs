@@ -90,7 +90,7 @@ fn write_drills_and_load_jobs(
     };
 
     if !names_deployment {
-        // Drills that were written earlier may describe files that have changed since.
+        // Stored drills of a model may describe files that have changed since. Those of containers read their files at each start.
         changes::must_be_current(&jobs)?;
     } else if args.real.chosen().is_none() && jobs.iter().all(select::has_model) {
         eprintln!(

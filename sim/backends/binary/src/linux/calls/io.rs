@@ -1,4 +1,4 @@
-//! `read`, `write` and their variants, forevery kind of file.
+//! `read`, `write` and their variants, for every kind of file.
 
 use super::sync::Request;
 use super::{Call, Halt, Reply};

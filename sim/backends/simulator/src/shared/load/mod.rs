@@ -276,7 +276,7 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Asks each of these data nodes forevery key of its shard, or of all: what survived. The run ends with the last answer.
+    /// Asks each of these data nodes for every key of its shard, or of all: what survived. The run ends with the last answer.
     pub fn read_finally(&mut self, nodes: &[(NodeIndex, Option<Shard>)], world: &mut dyn World, view: &View) {
         if let Some(key) = self.generator.queue {
             return self.drain(key, nodes.len(), world);

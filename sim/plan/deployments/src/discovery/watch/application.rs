@@ -130,10 +130,13 @@ impl Watch<'_> {
         Ok(all)
     }
 
-    /// Fails for a missing variable before the application has started. The first start of a project may lack some containers.
-    pub(super) fn validate_check_requests(&mut self) -> Result<(), String> {
-        let is_complete = !self.subject.is_in_pods && self.subject.managed.is_some();
-        let mut requests = self.subject.hints.lines().filter(|it| it.is_request && is_complete);
+    /// Fails for a variable that the requests of a check need and no container has, before the application has started.
+    /// It checks only a Compose project with a managed database, because other starts may still lack some containers.
+    pub(super) fn validate_requests_if_managed(&mut self) -> Result<(), String> {
+        if self.subject.is_in_pods || self.subject.managed.is_none() {
+            return Ok(());
+        }
+        let mut requests = self.subject.hints.lines().filter(|it| it.is_request);
         requests.try_for_each(|it| self.prepare_requests(it.text).map(drop))
     }
 

@@ -36,6 +36,16 @@ fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
     .collect()
 }
 
+/// Returns the options of the URL with the weakest write concern, because that decides what the database can lose. URLs that name
+/// `database` go before all others. Returns `None` if that URL has no options.
+fn weakest_write_concern<'a>(urls: &'a [(String, String)], database: &str) -> Option<&'a String> {
+    let (_, options) = urls.iter().max_by_key(|(name, options)| {
+        let has = |option: &str| options.split('&').any(|it| it.eq_ignore_ascii_case(option));
+        (name == database, has("w=0"), has("w=1"), !has("w=majority"))
+    })?;
+    (!options.is_empty()).then_some(options)
+}
+
 impl Watch<'_> {
     /// Gives a client of PostgreSQL, MySQL or MongoDB that has no database the first usable one that the deployment's
     /// URLs or variables name. A MongoDB client also gets the weakest write concern in those URLs. It changes nothing
@@ -57,26 +67,10 @@ impl Watch<'_> {
         let texts = variables.chain(self.subject.texts.iter().map(|(_, text)| text));
         let urls = Vec::from_iter(texts.flat_map(|text| in_urls(text, &primary.product.logins.schemes)));
         if client.database.is_empty() {
-            let own = self.subject.instances[primary.node].environment.iter();
-            let of_variables = own
-                .filter(|(name, _)| name.ends_with("_DB") || name.ends_with("_DATABASE"))
-                .map(|(_, value)| value.clone());
-            let names = urls.iter().map(|(name, _)| name.clone()).chain(of_variables);
-            let usable = names
-                .filter(|name| {
-                    !OF_SERVERS.contains(&&**name)
-                        && name.chars().all(|it| it.is_alphanumeric() || "_-".contains(it))
-                })
-                .find(|name| self.can_use(&Settings { database: name.clone(), ..client.clone() }, formation));
+            let usable = self.first_usable_database(&urls, primary, &client, formation);
             client.database = usable.unwrap_or_default();
         }
-        // The weakest write concern for this database decides what it can lose.
-        let weakest = urls.iter().max_by_key(|(name, options)| {
-            let has = |option: &str| options.split('&').any(|it| it.eq_ignore_ascii_case(option));
-            (*name == client.database, has("w=0"), has("w=1"), !has("w=majority"))
-        });
-        let options = weakest.map(|(_, options)| options).filter(|it| !it.is_empty());
-        if let Some(options) = options
+        if let Some(options) = weakest_write_concern(&urls, &client.database)
             && matches!(client.protocol, Protocol::Mongodb)
             && !client.database.contains('?')
         {
@@ -92,9 +86,32 @@ impl Watch<'_> {
         formation.client = Some(client);
     }
 
+    /// Tries the databases that the URLs name, and then those of the primary's variables, with a read and a write each.
+    fn first_usable_database(
+        &mut self,
+        urls: &[(String, String)],
+        primary: &Server,
+        client: &Settings,
+        formation: &Formation,
+    ) -> Option<String> {
+        let own = self.subject.instances[primary.node].environment.iter();
+        let of_variables = own
+            .filter(|(name, _)| name.ends_with("_DB") || name.ends_with("_DATABASE"))
+            .map(|(_, value)| value.clone());
+        let names = urls.iter().map(|(name, _)| name.clone()).chain(of_variables);
+        names
+            .filter(|name| {
+                !OF_SERVERS.contains(&&**name)
+                    && name.chars().all(|it| it.is_alphanumeric() || "_-".contains(it))
+            })
+            .find(|name| {
+                self.try_read_and_write(&Settings { database: name.clone(), ..client.clone() }, formation)
+            })
+    }
+
     /// Whether a client can read at every data node, as the final reads do, and can write. The reads come first, because a write would
     /// create a database of PostgreSQL.
-    fn can_use(&mut self, client: &Settings, formation: &Formation) -> bool {
+    fn try_read_and_write(&mut self, client: &Settings, formation: &Formation) -> bool {
         formation.with_role(NodeRole::Data).iter().all(|server| {
             let read = Request::ReadAt(self.address(server), on_test_key(Action::Read));
             self.world.request_exactly(self.clients.start, client.clone(), read).is_ok()

@@ -197,7 +197,7 @@ impl Watch<'_> {
     /// final obstacle, after [`STALLED_AFTER`] without progress, at any obstacle after [`START_WITHIN`], or if the
     /// cluster never settles.
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
-        self.validate_check_requests()?;
+        self.validate_requests_if_managed()?;
         let deadline = self.world.now() + START_WITHIN;
         let mut waiting = Waiting::default();
         show_awaited(vec!["the containers".to_owned()]);

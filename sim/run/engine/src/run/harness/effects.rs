@@ -36,7 +36,7 @@ impl Harness<'_> {
 
     /// No client could notice such a fault.
     fn has_healed_before_load(&self, injection: &Injection) -> bool {
-        !injection.is_lasting && injection.healed.is_some_and(|healed| healed <= self.load_begins)
+        !injection.outlasts_healing && injection.healed.is_some_and(|healed| healed <= self.load_begins)
     }
 
     /// Returns the effects with which each injection is credited. Some repetitions of a fault share their effects.

@@ -35,9 +35,10 @@ pub(super) struct Injection {
     pub(super) record: usize,
     pub(super) began: SimTime,
     pub(super) healed: Option<SimTime>,
+    /// Whether the end of all faults leaves it in place, as it does a partition with `left_behind`.
     never_heals: bool,
     /// Whether its effect remains after it heals, like a setting that a command changed.
-    pub(super) is_lasting: bool,
+    pub(super) outlasts_healing: bool,
     /// Whether it changes what a host name resolves to.
     pub(super) renames: bool,
     /// The operator's commands that were executed for it. The world counts all other effects.
@@ -230,7 +231,7 @@ impl Harness<'_> {
             began: now,
             healed: None,
             never_heals: plan.left_behind,
-            is_lasting: fault.stays(),
+            outlasts_healing: fault.stays(),
             renames,
             commands_executed: 0,
             why_without_effect: lacks_target.then(|| Sentence::NoSuchNode.with(&[])),

@@ -155,7 +155,7 @@ impl Harness<'_> {
         }
         self.injections.iter().any(|injection| {
             let is_command = matches!(self.scenario.faults[injection.fault], Fault::Command(_));
-            injection.healed.is_none() && !injection.is_lasting && !is_command
+            injection.healed.is_none() && !injection.outlasts_healing && !is_command
         })
     }
 

@@ -100,8 +100,8 @@ impl Harness<'_> {
             if injection.fault < first_to_end || injection.healed.is_some() || is_command {
                 continue;
             }
-            // A fault that lasts forever cannot end, so the load ends instead.
-            if injection.is_lasting {
+            // Healing would not undo this fault, such as a crash without a restart, so the load ends instead.
+            if injection.outlasts_healing {
                 self.end_load_early(world);
                 return;
             }
