@@ -3,6 +3,25 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The figure that a metric belongs to. The name of the metric begins with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MetricFamily {
+    Rto,
+    Rpo,
+    Other,
+}
+
+impl MetricFamily {
+    /// Takes the name of a metric, or an expectation that begins with it.
+    pub fn of(expectation: &str) -> MetricFamily {
+        match expectation.trim_start().get(..3) {
+            Some("rto") => MetricFamily::Rto,
+            Some("rpo") => MetricFamily::Rpo,
+            _ => MetricFamily::Other,
+        }
+    }
+}
+
 /// The ways in which a run can go wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -9,6 +9,7 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{
     AllWaited, FailoverBlocker, FailoverRequirement, LoggedReason, LossCauses, Measurement, Span, Voters,
 };
+use firedrill_checkers::symptoms::MetricFamily;
 
 /// Differences below this (the usual deadline of a probe) are not worth a sentence.
 pub(crate) const WORTH_SAYING_MS: f64 = 500.0;
@@ -105,7 +106,7 @@ pub fn cause(m: &Measurement) -> Option<String> {
 
 /// Why a run broke this expectation, if that is known.
 pub fn cause_of(m: &Measurement, expectation: &str) -> Option<String> {
-    let about_loss = expectation.trim_start().starts_with("rpo");
+    let about_loss = MetricFamily::of(expectation) == MetricFamily::Rpo;
     let lost = || why_lost(m.rpo.writes.unwrap_or(0), m.rpo.causes.storage, m.rpo.everything);
     about_loss.then(lost).flatten().or_else(|| cause(m))
 }

@@ -6,6 +6,7 @@ use crate::analysis::cover::objectives::loss_in_words;
 use crate::analysis::damage;
 use crate::result::{Judgement, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, applied_twice, capitalised, count, ms, plural};
+use firedrill_checkers::symptoms::MetricFamily;
 
 /// Answers "What was lost?" with the loss that spans the longest time, followed by sentences on lost writes, duplicates
 /// and split-brain. If no run could measure the loss, the answer is unsure whatever else failed.
@@ -88,7 +89,7 @@ fn mood_of_measured_loss(scenarios: &[&ScenarioSummary]) -> Mood {
 
 /// Returns whether the scenario has an expectation on an `rpo` metric with this verdict.
 fn has_rpo_expectation(s: &ScenarioSummary, verdict: Judgement) -> bool {
-    s.expectations.iter().any(|e| e.verdict == verdict && e.expect.trim_start().starts_with("rpo"))
+    s.expectations.iter().any(|e| e.verdict == verdict && MetricFamily::of(&e.expect) == MetricFamily::Rpo)
 }
 
 /// The account names only the worst split-brain. These sentences count all runs, and name the machines that shared an address.

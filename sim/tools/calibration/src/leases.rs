@@ -3,7 +3,7 @@
 //! the other nodes record when they see its key disappear.
 
 use super::measured::Set;
-use firedrill_checkers::record::{Fact, Mark, NodeClass, NodeIndex, Records, Role};
+use firedrill_checkers::record::{Fact, FaultKind, Mark, NodeClass, NodeIndex, Records, Role};
 use firedrill_engine::scenario::{Loaded, load_text};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -114,9 +114,11 @@ impl Run<'_> {
         };
         let mut before = self.records.observations.iter().filter(|said| said.instant.at <= fault.began.at);
         let leader = before.rfind(|said| said.fact == Fact::Role(Role::Leader));
-        let right = leader.is_some_and(|said| fault.targets.contains(&said.node) == (fault.kind == "crash"));
+        let right = leader.is_some_and(|said| {
+            fault.targets.contains(&said.node) == (fault.fault_kind() == FaultKind::Crash)
+        });
         // A holder that is connected to another member gets no answer once it is cut off.
-        right && (fault.kind == "crash" || self.last_renewed().is_some_and(|at| at > 1.0))
+        right && (fault.fault_kind() == FaultKind::Crash || self.last_renewed().is_some_and(|at| at > 1.0))
     }
 
     /// A data node that is not the holder saw that the key is free.

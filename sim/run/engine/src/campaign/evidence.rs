@@ -7,6 +7,7 @@ use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::programs::Crash;
 use firedrill_checkers::record::{Sentence, roll_calls};
+use firedrill_checkers::symptoms::MetricFamily;
 use firedrill_reports::result::{ExpectationResult, RunLine, ScenarioSummary, Seed, Verdict};
 use firedrill_reports::text::plural;
 use std::collections::BTreeSet;
@@ -281,8 +282,9 @@ impl Evidence {
             found.push(Weakness::inconclusive(format!("{}. {help}", summary.shortened)));
         }
 
-        let lacks_recovery_time =
-            |result: &ExpectationResult| result.measured.is_none() && result.expect.starts_with("rto");
+        let lacks_recovery_time = |result: &ExpectationResult| {
+            result.measured.is_none() && MetricFamily::of(&result.expect) == MetricFamily::Rto
+        };
         if runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(lacks_recovery_time) {
             let note = "the scenario has no fault, so there is no recovery to measure";
             found.push(Weakness::inconclusive(note.to_owned()));

@@ -7,6 +7,7 @@ use firedrill_checkers::expect::{self, Expectation, Operator};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::meter::lost_writes;
 use firedrill_checkers::record::{Purpose, Records, SimTime};
+use firedrill_checkers::symptoms::MetricFamily;
 use firedrill_reports::result::ViolationAt;
 
 /// Returns the violations in time order. A slow recovery is marked when its target time passes. For lost writes, the
@@ -18,7 +19,7 @@ pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurem
         expectations.filter(|expectation| expectation.broken_by(measurement).is_some()).collect();
     let mut found: Vec<ViolationAt> =
         broken.iter().filter_map(|expectation| missed_deadline(expectation, records, measurement)).collect();
-    if broken.iter().any(|expectation| expectation.subject.name().starts_with("rpo.")) {
+    if broken.iter().any(|expectation| MetricFamily::of(expectation.subject.name()) == MetricFamily::Rpo) {
         found.extend(losses(scenario, records));
     }
     found.compact_sort_by_key(|violation| violation.at);
