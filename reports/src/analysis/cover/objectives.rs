@@ -99,7 +99,7 @@ impl Row<'_> {
 }
 
 /// The standby of a managed database is ours, so its copy says nothing about the user's.
-fn has_only_our_standby(s: &ScenarioSummary) -> bool {
+pub(crate) fn has_only_our_standby(s: &ScenarioSummary) -> bool {
     s.application.as_ref().is_some_and(|it| it.is_managed) && limit(s, &LOSS_METRICS).is_none()
 }
 

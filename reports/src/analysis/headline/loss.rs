@@ -2,21 +2,24 @@
 
 use super::Answer;
 use crate::analysis::account::Account;
-use crate::analysis::cover::objectives::loss_in_words;
+use crate::analysis::cover::objectives::{has_only_our_standby, loss_in_words};
 use crate::analysis::damage;
 use crate::result::{Judgement, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, applied_twice, capitalised, count, ms, plural};
 use firedrill_checkers::symptoms::MetricFamily;
 
-/// Answers "What was lost?" with the loss that spans the longest time, followed by sentences on lost writes, duplicates
-/// and split-brain. If no run could measure the loss, the answer is unsure whatever else failed.
+/// Answers "What was lost?" with the first of [`worst_losses`] that includes writes of the workload, or else with the first
+/// of all. Sentences on lost writes, duplicates and split-brain follow.
+/// If no run could measure the loss, the answer is unsure whatever else failed.
 pub(super) fn answer(account: &Account<'_>) -> Answer {
     let scenarios = Vec::from_iter(account.summaries());
     let runs: u64 = scenarios.iter().map(|s| s.runs).sum();
     let with_loss: u64 = scenarios.iter().map(|s| s.rpo.runs_with_loss).sum();
     let is_known = scenarios.iter().any(|s| s.rpo.writes_max.is_some());
     let worst = worst_losses(account, &scenarios);
-    let short = match worst.first() {
+    // A loss of probes alone must not hide a shorter one of the workload.
+    let of_workload = worst.iter().find(|s| s.rpo.writes_max > Some(0));
+    let short = match of_workload.or(worst.first()) {
         Some(s) => capitalised(&loss_in_words(s)),
         None if is_known => "No acknowledged write".to_owned(),
         None => capitalised(NOT_MEASURED),
@@ -56,7 +59,8 @@ pub(super) fn answer(account: &Account<'_>) -> Answer {
 /// scenario with the most lost writes, and then the one whose lost writes span the longest time. Each of the last two
 /// is listed only if it exceeds the earlier ones in its measure.
 fn worst_losses<'a>(account: &Account<'a>, scenarios: &[&'a ScenarioSummary]) -> Vec<&'a ScenarioSummary> {
-    let losses = || scenarios.iter().copied().filter(|s| s.rpo.runs_with_loss > 0);
+    let losses =
+        || scenarios.iter().copied().filter(|s| s.rpo.runs_with_loss > 0 && !has_only_our_standby(s));
     let writes = |s: &ScenarioSummary| (s.rpo.writes_max, s.rpo.probe_writes_max);
     let time = |s: &ScenarioSummary| s.rpo.judged_ms_max().unwrap_or(0.0);
     let mut worst = Vec::from_iter(account.largest_loss());

@@ -49,6 +49,9 @@ fn longest_recovery(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> (S
         );
     };
     let slowest = &result.summary;
+    if slowest.recovery().samples == 0 {
+        lines.push("That is the longest time between two writes that were kept, because no fault struck from which to count.".to_owned());
+    }
     lines.extend(distribution(slowest));
 
     // The outage is what clients saw, so a longer recovery only follows it.

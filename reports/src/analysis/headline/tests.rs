@@ -49,6 +49,22 @@ fn without_a_recovery_the_longest_gap_says_how_long_clients_were_out() {
     };
     assert_eq!(gap(&mut campaign, 7_550.0), "7.5 s");
     assert_eq!(gap(&mut campaign, 52.0), "Under 0.1 s", "that is how far probes are apart");
+    assert!(answers(&campaign)[1].lines.iter().any(|line| line.contains("no fault struck")));
+}
+
+#[test]
+fn a_long_loss_of_probes_does_not_hide_lost_writes_of_the_workload() {
+    let loss = |name: &str, writes, span_ms| {
+        let rpo = RpoSummary {
+            writes_max: Some(writes),
+            span_ms_max: Some(span_ms),
+            runs_with_loss: 1,
+            ..RpoSummary::default()
+        };
+        ScenarioSummary { name: name.into(), runs: 1, rpo, ..ScenarioSummary::default() }
+    };
+    let short = &answers(&campaign_of([loss("probes", 0, 2_000.0), loss("workload", 50, 300.0)]))[2].short;
+    assert!(short.contains("50 writes"), "{short}");
 }
 
 #[test]
