@@ -41,6 +41,11 @@ impl<'a> Account<'a> {
         Account { campaign, counted: counted.collect() }
     }
 
+    fn only(&self, counts: impl Fn(&ScenarioSummary) -> bool) -> Account<'a> {
+        let counted = self.counted.iter().copied().filter(|result| counts(&result.summary));
+        Account { campaign: self.campaign, counted: counted.collect() }
+    }
+
     pub fn summaries(&self) -> impl Iterator<Item = &'a ScenarioSummary> + Clone {
         self.counted.iter().map(|result| &result.summary)
     }
@@ -60,14 +65,17 @@ impl<'a> Account<'a> {
 
     /// The sentences about recovery, data loss, split-brain and consistency.
     pub fn results_in_words(&self) -> Vec<String> {
-        let is_managed = self.summaries().any(|s| s.application.as_ref().is_some_and(|it| it.is_managed));
-        let mut claims = vec![self.slowest_application()];
-        if !is_managed {
-            claims.extend([self.slowest_recovery(), self.loss(), self.split_brain(), self.consistency()]);
-        } else if self.rows().any(|row| row.loss.has_objective() || row.loss.is_default) {
-            // The standby of a managed database is ours, so only the fate of the application's writes says anything.
-            claims.extend([self.loss(), self.consistency()]);
-        }
+        // The standby of a managed database is ours, so only the fate of the application's writes says anything there.
+        let of_databases = self.only(|s| !s.application.as_ref().is_some_and(|it| it.is_managed));
+        let has_loss_limit = self.rows().any(|row| row.loss.has_objective() || row.loss.is_default);
+        let of_writes = if has_loss_limit { self } else { &of_databases };
+        let mut claims = vec![
+            self.slowest_application(),
+            of_databases.slowest_recovery(),
+            of_writes.loss(),
+            of_databases.split_brain(),
+            of_writes.consistency(),
+        ];
         claims.extend([
             self.worst_restore(),
             self.passes_beyond_rto(),

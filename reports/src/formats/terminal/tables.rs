@@ -32,9 +32,9 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
     let judged = if is_by_rule { "counted" } else { "delay" };
     let headings = ["scenario", "result", "runs", "database", "application", judged, "lost", "anomaly"];
     // The standby of a managed database is ours, so its state says nothing about the user's.
-    let is_managed =
-        scenarios.iter().any(|it| it.summary.application.as_ref().is_some_and(|it| it.is_managed));
-    let columns = if is_managed { headings.len() - 1 } else { headings.len() };
+    let are_all_managed =
+        scenarios.iter().all(|it| it.summary.application.as_ref().is_some_and(|it| it.is_managed));
+    let columns = if are_all_managed { headings.len() - 1 } else { headings.len() };
     let mut table = Table::new(&headings[..columns]).right(&Vec::from_iter(2..columns));
     let time = |span: Option<Span>| span.as_ref().map_or("-".to_owned(), waited);
     for s in scenarios.iter().map(|scenario| &scenario.summary) {
@@ -53,7 +53,9 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
             time(outage.map(|it| it.elapsed).or(it.recovery)),
             time(outage.map(|it| it.counted).or(it.delay)),
             lost.unwrap_or_else(|| "?".to_owned()),
-            if s.split_brain.runs > 0 || s.lost_to_alternating_primaries().is_some() {
+            if it.is_managed {
+                "-"
+            } else if s.split_brain.runs > 0 || s.lost_to_alternating_primaries().is_some() {
                 "split-brain"
             } else {
                 s.anomaly_in_a_cell()
