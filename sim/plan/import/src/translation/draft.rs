@@ -18,6 +18,10 @@ impl Deployment {
         let is_doubted = !self.chart.is_empty() && account.not_understood.iter().any(|item| item.may_matter);
         let closing_notes =
             is_doubted.then(|| OTHER_CHART.to_owned()).into_iter().chain(real_note(&self)).collect();
+        // The model refuses writes after a failed snapshot, so it cannot test a server that goes on.
+        if self.cannot.iter().any(|option| option.starts_with("stop-writes-on-bgsave-error")) {
+            self.snapshot_after_s = None;
+        }
         let mut draft = Draft::default();
         (draft.system, draft.summary, draft.detection_ms) =
             (self.system.clone(), take(&mut self.summary), self.detection_ms);

@@ -142,3 +142,10 @@ fn a_model_whose_disk_does_not_matter_gets_the_loss_of_a_replica_once() {
     crate::project::assert_says(&report, "notes", "replica-lost takes its place");
     assert_eq!(report["wrote"].to_string().matches("replica-lost.json").count(), 1, "{report:#}");
 }
+
+#[test]
+fn a_server_that_goes_on_after_a_failed_snapshot_gets_no_full_disk() {
+    let has_drill = |file: &str| crate::project::read(file)["wrote"].to_string().contains("disk-full.json");
+    assert!(has_drill(WITHOUT_SENTINELS));
+    assert!(!has_drill(&WITHOUT_SENTINELS.replace("60 100", "60 100 --stop-writes-on-bgsave-error no")));
+}
