@@ -306,7 +306,7 @@ fn ctrl_c_ends_comparisons_too_and_keeps_what_is_done() {
             .expect("the program is built");
     let told = BufReader::new(run.stderr.take().expect("piped")).lines().map_while(Result::ok);
     let mut compared = 0;
-    for _ in told.filter(|line| line.contains("verdicts equal")) {
+    for _ in told.filter(|line| line.contains("equal on turmoil")) {
         compared += 1;
         let process = Pid::from_raw(run.id() as i32).expect("a process");
         kill_process(process, Signal::INT).expect("it is ours");

@@ -15,7 +15,7 @@ use crate::units::Bytes;
 use clap::ValueEnum;
 use firedrill_checkers::expect;
 use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
-use firedrill_reports::text::{plural, shell_word};
+use firedrill_reports::text::{count, plural, shell_word};
 use std::path::{Path, PathBuf};
 
 /// Arguments of `sweep`.
@@ -151,7 +151,9 @@ fn race_with_progress(points: &Points, threads: usize, interrupt: &Interrupt) ->
     let mut tell = |done: usize, total: usize| {
         let part = done as f64 / total.max(1) as f64;
         // Settings that are beaten shorten the work: the bar never goes back.
-        bar.advance((part - shown).max(0.0), || format!("{} of at most {most}", plural(done as u64, "run")));
+        bar.advance((part - shown).max(0.0), || {
+            format!("{} of at most {}", plural(done as u64, "run"), count(most as u64))
+        });
         shown = part.max(shown);
     };
     Ok(race(points, threads, interrupt, &mut tell)?)

@@ -6,7 +6,7 @@ use crate::backends::Backend;
 use crate::campaign::{ENGINE, Interrupt, Job, Runs, cross_check};
 use crate::cli::Failure;
 use firedrill_reports::result::{Campaign, CrossCheck, RunLine, Verdict};
-use firedrill_reports::text::plural;
+use firedrill_reports::text::{count, plural};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -35,7 +35,7 @@ pub(crate) fn check(
         }
         eprintln!(
             "{name}: {} of {} equal on turmoil, median recovery {} against {}, {} alike{}",
-            check.agree,
+            count(check.agree as u64),
             plural(check.runs as u64, "verdict"),
             span(check.p50_here),
             span(check.p50_there),

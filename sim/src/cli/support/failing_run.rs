@@ -14,7 +14,7 @@ use crate::scenario::{Loaded, Scenario, Seeds};
 use clap::ValueEnum;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
-use firedrill_reports::text::{plural, shell_word};
+use firedrill_reports::text::{count, plural, shell_word};
 use std::path::Path;
 use std::sync::Mutex;
 
@@ -40,7 +40,7 @@ impl Progress {
         if let Ok(mut bar) = self.0.lock() {
             let text = match bar.total() {
                 0.0 => plural(runs, "run"),
-                total => format!("{runs} of about {}", plural(runs.max(total as u64), "run")),
+                total => format!("{} of about {}", count(runs), plural(runs.max(total as u64), "run")),
             };
             bar.advance(1.0, || text);
         }

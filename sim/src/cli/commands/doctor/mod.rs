@@ -11,7 +11,7 @@ use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Seeds, load};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect;
-use firedrill_reports::text::{plural, printable};
+use firedrill_reports::text::{count, plural, printable};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
@@ -289,7 +289,7 @@ fn digests(jobs: &[Job], threads: usize, shuffled: bool) -> Digests {
 
 fn difference(here: &Digests, there: &Digests) -> Option<String> {
     if here.len() != there.len() {
-        return Some(format!("{} against {}", plural(here.len() as u64, "run"), there.len()));
+        return Some(format!("{} against {}", plural(here.len() as u64, "run"), count(there.len() as u64)));
     }
     here.iter().zip(there).find(|(a, b)| a != b).map(|(a, b)| format!("{a} against {b}"))
 }

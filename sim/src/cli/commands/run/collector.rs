@@ -10,7 +10,7 @@ use crate::cli::support::{accept, real};
 use firedrill_reports::result::cause::{Cause, Symptom};
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::result::{RunLine, Verdict};
-use firedrill_reports::text::{Style, harmless, plural, printable};
+use firedrill_reports::text::{Style, count, harmless, plural, printable};
 use indicatif::HumanDuration;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -121,7 +121,11 @@ impl<'a> Collector<'a> {
             Some(_) => {
                 format!("{}, {failed} failed; new seeds until the time is up", plural(done as u64, "run"))
             }
-            None => format!("{done} of {}, {failed} failed", plural(self.runs_planned as u64, "run")),
+            None => format!(
+                "{} of {}, {failed} failed",
+                count(done as u64),
+                plural(self.runs_planned as u64, "run")
+            ),
         });
     }
 
