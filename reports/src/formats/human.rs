@@ -5,7 +5,6 @@ use super::terminal::Terminal;
 use crate::Report;
 use crate::result::Campaign;
 use crate::text::{Style, write_harmless};
-use firedrill_checkers::symptoms::MetricFamily;
 use std::io;
 
 /// The full results for people. [`super::screen::Screen`] has the same words on one screen.
