@@ -125,6 +125,7 @@ fn unproven_writer(records: &Records, seen: &Witnessed) -> Option<String> {
     })
 }
 
+/// Returns why the run shows no lag: every write to the shard during the first partition has failed, or there was none.
 fn lack_of_lag(records: &Records) -> Option<String> {
     let has_lagged = cuts(records).next().is_some_and(|(at, cut)| {
         let end = records.journal.faults.get(at as usize + 1).map(|next| next.began).or(cut.healed);

@@ -155,6 +155,7 @@ impl KnownLoop {
 
     /// Whether a run that knew only `known` is to be repeated with this loop.
     #[doc(hidden)]
+    /// No loop counts as new once the list has reached its limit.
     pub fn is_new_among(&self, known: &[KnownLoop]) -> bool {
         !known.contains(self) && known.len() < KnownLoop::MAX
     }

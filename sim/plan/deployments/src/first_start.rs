@@ -45,7 +45,7 @@ impl From<firedrill_binary::Seen> for DiscoveryState {
 
 /// Starts the containers and lets the discovery examine them, and returns the world's report and the findings with
 /// passwords masked. A cluster that does not form is no error here: it shows in the report's problems. The start is
-/// repeated for each new busy loop that the backend finds.
+/// repeated for each new busy loop that the backend finds, up to a limit of such loops.
 pub(crate) fn start(
     runtime: &dyn ContainerRuntime,
     system: &dyn RealSystem,

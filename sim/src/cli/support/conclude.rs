@@ -62,8 +62,8 @@ pub(crate) fn print_runs(jobs: &[Job], runs: &mut Runs, out: &mut dyn Write) -> 
     out.flush()
 }
 
-/// Writes a campaign's reports if it has a folder, and then prints its results, so that nothing remains to be done
-/// after the verdict. The results are printed even if writing fails, and that error is returned afterwards.
+/// Writes a campaign's reports if it has a folder, and then prints its results, so that the reports exist
+/// when the verdict appears. The results are printed even if writing fails, and that error is returned afterwards.
 pub(crate) fn conclude(
     outputs: &Outputs<'_>,
     jobs: &[Job],

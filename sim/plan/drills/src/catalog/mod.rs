@@ -72,7 +72,8 @@ struct Drill {
     on_models: OnModels,
     /// The facts that a run of real programs must show, beyond an effect of each fault.
     evidence: &'static [Evidence],
-    /// Gives its faults and its expectations. It is called only if the needs are met.
+    /// Gives its faults and its expectations. For real programs, it is called only if the needs are met. For a model,
+    /// `on_models` decides instead.
     plan: Planner,
 }
 

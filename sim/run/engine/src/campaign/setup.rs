@@ -55,7 +55,7 @@ impl Setup {
         Some(Setup { parts: [drill, files, images, shell].map(short), modes })
     }
 
-    /// Returns a setup that equals others whatever their modes are.
+    /// Returns a setup whose `differences` from another leave the modes out.
     #[must_use]
     pub fn without_modes(self) -> Setup {
         Setup { modes: None, ..self }
