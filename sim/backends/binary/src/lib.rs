@@ -153,9 +153,8 @@ impl KnownLoop {
     /// A run is repeated for at most this many loops.
     pub const MAX: usize = 12;
 
-    /// Whether a run that knew only `known` is to be repeated with this loop.
+    /// Whether a run that knew only `known` is to be repeated with this loop. That is never so once `known` has reached its limit.
     #[doc(hidden)]
-    /// No loop counts as new once the list has reached its limit.
     pub fn is_new_among(&self, known: &[KnownLoop]) -> bool {
         !known.contains(self) && known.len() < KnownLoop::MAX
     }
