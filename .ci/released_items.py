@@ -17,6 +17,7 @@ from typing import Any
 Json = dict[str, Any]
 # Each entry describes one thing that users can rely on.
 Facts = dict[str, object]
+WITH_DEFAULT = "the literal with `Default`"
 
 VALUES = ("function", "constant", "static")
 MACROS = ("macro", "proc_macro", "proc_attribute", "proc_derive")
@@ -248,7 +249,9 @@ class Description:
         if whose:
             facts[f"the form{whose}"] = form
         if len(types) == len(fields) and "non_exhaustive" not in str(release.json(item)["attrs"]):
-            facts[f"the literal{whose}"] = form if item in self.with_default and form == "plain" else [form, sorted(types)]
+            facts[f"the literal{whose}"] = [form, sorted(types)]
+            if item in self.with_default and form == "plain":
+                facts[WITH_DEFAULT] = True
         return facts
 
     def trait(self, item: Item) -> Facts:
@@ -285,6 +288,9 @@ def words(value: Any) -> str:
 
 def differences(released: Facts, current: Facts) -> Iterator[str]:
     for claim, before in released.items():
+        # A struct may gain fields only if the release already let users complete its literal.
+        if claim == "the literal" and claim in current and WITH_DEFAULT in released:
+            continue
         now = current.get(claim)
         if claim not in current:
             yield f"{claim} is missing"

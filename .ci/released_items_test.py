@@ -43,6 +43,7 @@ BREAKS = [
     ("pub port", "port", "Config: the field port is missing"),
     ("Option<Kind>", "Option<u8>", "the field kind has changed"),
     ("pub left: u8", "pub left: u8, pub right: u8", "Pair: the literal has changed"),
+    ("pub struct Pair {", "#[derive(Default)] pub struct Pair { pub right: u8,", "Pair: the literal has changed"),
     ("pub struct Pair", "#[non_exhaustive] pub struct Pair", "Pair: the literal is missing"),
     ("Clone, Default", "Default", "impl core::clone::Clone for lower::Config is missing"),
     ("From<u16> for Config { fn from(_: u16)", "From<u8> for Config { fn from(_: u8)", "From<u16> for lower::Config is missing"),
@@ -63,6 +64,7 @@ BREAKS = [
 COMPATIBLE = [
     ("", ""),
     ("pub port: u16,", "pub port: u16, pub host: u8,"),
+    ("pub struct Pair", "#[derive(Default)] pub struct Pair"),
     ("Plain, ", "Plain, Other, "),
     ("name: &str", "path: &str"),
     ("Outcome<Self>", "Result<Config, Kind>"),
