@@ -25,6 +25,28 @@ impl Report for Screen {
     }
 }
 
+impl Screen {
+    /// Writes the screen, or the full results if `in_full` is set. The verdict comes last, after the lines `more`.
+    ///
+    /// # Errors
+    /// Only those of `out`.
+    #[doc(hidden)]
+    pub fn write_with_verdict_last(
+        &self,
+        campaign: &Campaign,
+        in_full: bool,
+        more: &str,
+        out: &mut dyn io::Write,
+    ) -> io::Result<()> {
+        let (terminal, verdict) = Terminal::new(campaign, self.style, self.width).defer_verdict();
+        write_harmless(out, self.style, |out| {
+            if in_full { terminal.in_full(out) } else { terminal.screen(self.next.as_ref(), out) }
+        })?;
+        write_harmless(out, Style::Plain, |out| write!(out, "{more}"))?;
+        write_harmless(out, self.style, |out| writeln!(out, "{verdict}"))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -37,12 +37,20 @@ pub(super) struct Terminal<'a> {
     begun: Vec<&'a ScenarioResult>,
     style: Style,
     width: usize,
+    /// Whether the verdict's line is left out, because the caller prints it after lines of its own.
+    defers_verdict: bool,
 }
 
 impl<'a> Terminal<'a> {
     pub fn new(campaign: &'a Campaign, style: Style, width: usize) -> Terminal<'a> {
         let begun = campaign.scenarios.iter().filter(|result| has_begun(campaign, &result.summary)).collect();
-        Terminal { campaign, account: Account::of(campaign), begun, style, width }
+        Terminal { campaign, account: Account::of(campaign), begun, style, width, defers_verdict: false }
+    }
+
+    /// Leaves the verdict's line out of the text, and returns it beside the terminal.
+    pub fn defer_verdict(self) -> (Terminal<'a>, String) {
+        let verdict = Conclusion::of(self.campaign).last_line(self.style);
+        (Terminal { defers_verdict: true, ..self }, verdict)
     }
 
     /// Writes one screen. Up to [`DESCRIBED_MAX`] scenarios are described one by one. More get a list of the failures
@@ -251,6 +259,9 @@ impl<'a> Terminal<'a> {
         let conclusion = Conclusion::of(self.campaign);
         if conclusion.unreached() > 0 {
             writeln!(out, "without a finished run: {}", plural(conclusion.unreached(), "scenario"))?;
+        }
+        if self.defers_verdict {
+            return Ok(());
         }
         writeln!(out, "{}", conclusion.last_line(self.style))
     }

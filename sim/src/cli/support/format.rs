@@ -5,7 +5,6 @@ use clap::ValueEnum;
 use firedrill_reports::Report;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::screen::Screen;
-use firedrill_reports::text::Style;
 use std::io::Write;
 
 /// Forms of output.
@@ -65,27 +64,7 @@ pub(crate) fn show_with(
     if format != Format::Human {
         return format.write(campaign, out);
     }
-    let mut screen = Vec::new();
-    if full {
-        format.write(campaign, &mut screen)?;
-    } else {
-        Screen { style: terminal::style(), width: terminal::width(), next }.write(campaign, &mut screen)?;
-    }
-    let screen = String::from_utf8_lossy(&screen);
-    let (results, verdict) = split_off_verdict(&screen, campaign.exit());
     let advice = campaign.cover.advice.as_ref().map(|advice| advice.text(terminal::width()));
-    let more = firedrill_reports::text::harmless(&(advice.unwrap_or_default() + more), Style::Plain);
-    write!(out, "{results}{more}{verdict}")
-}
-
-/// Returns the screen without the last line that states the exit code, and that line. The line is empty if there is
-/// none.
-fn split_off_verdict(screen: &str, exit: u8) -> (String, &str) {
-    let mut lines: Vec<&str> = screen.split_inclusive('\n').collect();
-    let mark = format!("   exit {exit}");
-    let verdict = match lines.iter().rposition(|line| line.contains(&mark)) {
-        Some(index) => lines.remove(index),
-        None => "",
-    };
-    (lines.concat(), verdict)
+    let screen = Screen { style: terminal::style(), width: terminal::width(), next };
+    screen.write_with_verdict_last(campaign, full, &(advice.unwrap_or_default() + more), out)
 }
