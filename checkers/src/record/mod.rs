@@ -27,7 +27,7 @@ pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
 #[doc(hidden)]
 pub use kinds::{ClueKind, FaultKind};
 #[doc(hidden)]
-pub use parsed::{KubernetesEvent, Note, PodChange, StorageHarm, SummaryNote};
+pub use parsed::{KubernetesEvent, Note, PodChange, Reason, StorageHarm, SummaryNote};
 #[doc(hidden)]
 pub use sentence::Sentence;
 

@@ -2,7 +2,7 @@
 //!
 //! [`Sentence`] has the wordings. Each kind of stored text is parsed by one function here.
 
-use super::programs::NEW_ADDRESS;
+use super::programs::{Crash, NEW_ADDRESS};
 use super::roll_calls::Flaw;
 use super::{FAILOVER_BLOCKED, FaultKind, FaultRecord, KUBERNETES_STEP, Sentence};
 
@@ -165,6 +165,50 @@ impl SummaryNote {
             SummaryNote::NoFinalState
         } else {
             SummaryNote::Other
+        }
+    }
+}
+
+impl Crash {
+    /// Whether a signal has ended the process, which therefore did not exit by itself.
+    #[doc(hidden)]
+    pub fn is_by_signal(&self) -> bool {
+        Sentence::Signal.matches(&self.how)
+    }
+}
+
+/// The meaning of a stored reason: why a command had no effect, why a run proves nothing, why the members disagree at the end, or why a
+/// model does not stand for the deployment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Reason {
+    /// A command did not reach its node, or got no answer.
+    NotAnswered,
+    /// A signal ended a server before the first fault.
+    EarlyCrash,
+    /// A member did not answer its final reads.
+    SilentMember,
+    /// The model is of another release than the deployment.
+    UntestedRelease,
+    Other,
+}
+
+impl Reason {
+    pub fn parse(text: &str) -> Reason {
+        const NOT_ANSWERED: [Sentence; 4] =
+            [Sentence::NoAnswer, Sentence::Unreachable, Sentence::Disconnected, Sentence::NoSuchNode];
+        let has_crashed_at_start = Sentence::NotWholeAtStart.matches(text)
+            && Sentence::HasEnded.occurs_around(Sentence::Signal, text);
+        if has_crashed_at_start || Sentence::EarlyExit.occurs_around(Sentence::Signal, text) {
+            Reason::EarlyCrash
+        } else if NOT_ANSWERED.iter().any(|sentence| sentence.matches(text)) {
+            Reason::NotAnswered
+        } else if Sentence::UntestedRelease.occurs_in(text) {
+            Reason::UntestedRelease
+        } else if Sentence::SilentMember.matches(text) {
+            Reason::SilentMember
+        } else {
+            Reason::Other
         }
     }
 }

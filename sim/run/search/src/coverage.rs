@@ -10,7 +10,7 @@ use crate::setting::Setting;
 use crate::subject::Subject;
 use crate::sweep::{Classes, Purpose};
 use crate::template::{pattern, template};
-use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Sentence};
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Reason, Sentence};
 use firedrill_protocols::contract::Op;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -22,10 +22,8 @@ const SIGKILL: u8 = 9;
 
 /// Whether a fault makes any command fail for this reason, so that it says nothing about the command.
 fn is_silence(why: &str) -> bool {
-    let silences = [Sentence::NoAnswer, Sentence::Unreachable, Sentence::Disconnected, Sentence::NoSuchNode];
     let is_killed = |refusal: &str| refusal.starts_with(&Sentence::Signal.with(&[&SIGKILL]));
-    silences.iter().any(|silence| silence.matches(why))
-        || why.strip_prefix(Op::REFUSED).is_some_and(is_killed)
+    Reason::parse(why) == Reason::NotAnswered || why.strip_prefix(Op::REFUSED).is_some_and(is_killed)
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ use Proof::{AnyRun, PatientRun, SeveralSeeds};
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::programs::{Crash, Digest};
-use firedrill_checkers::record::{Fact, FaultKind, Life, Mark, NodeClass, Observation, Records, Sentence};
+use firedrill_checkers::record::{Fact, FaultKind, Life, Mark, NodeClass, Observation, Reason, Records};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -274,7 +274,9 @@ fn with_read_error(disagreement: &str, records: &Records) -> String {
         _ => None,
     });
     match error {
-        Some(error) if Sentence::SilentMember.matches(disagreement) => format!("{disagreement}: {error}"),
+        Some(error) if Reason::parse(disagreement) == Reason::SilentMember => {
+            format!("{disagreement}: {error}")
+        }
         _ => disagreement.to_owned(),
     }
 }
@@ -289,9 +291,7 @@ fn crashes(run: &Measurement) -> impl DoubleEndedIterator<Item = &Crash> {
 }
 
 fn crash_by_bug(run: &Measurement) -> Option<&Crash> {
-    crashes(run).find(|it| {
-        it.provoked_by.is_none() && (Sentence::Signal.matches(&it.how) || telling_line(it).is_some())
-    })
+    crashes(run).find(|it| it.provoked_by.is_none() && (it.is_by_signal() || telling_line(it).is_some()))
 }
 
 impl Rule {

@@ -9,7 +9,7 @@ use crate::sweep::Purpose;
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::{FaultKind, Records, Sentence};
+use firedrill_checkers::record::{FaultKind, Reason, Records, Sentence};
 use std::fmt;
 
 /// The reason why a run proves nothing.
@@ -90,9 +90,7 @@ fn has_interrupted_procedure(plan: &Plan, records: &Records) -> bool {
 
 /// Whether a run has proved nothing because a server crashed. A refused system call may be the cause, so that is no finding.
 pub(crate) fn is_early_crash(reason: &str) -> bool {
-    Sentence::EarlyExit.occurs_around(Sentence::Signal, reason)
-        || Sentence::NotWholeAtStart.matches(reason)
-            && Sentence::HasEnded.occurs_around(Sentence::Signal, reason)
+    Reason::parse(reason) == Reason::EarlyCrash
 }
 
 /// Returns the reason if the system did not work even before its first fault.

@@ -6,7 +6,7 @@ use crate::run::crashes::is_deliberate;
 use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{Sentence, roll_calls};
+use firedrill_checkers::record::{Reason, Sentence, roll_calls};
 use firedrill_checkers::symptoms::MetricFamily;
 use firedrill_reports::result::{ExpectationResult, RunLine, ScenarioSummary, Seed, Verdict};
 use firedrill_reports::text::plural;
@@ -403,7 +403,7 @@ fn weaknesses_of_coverage(job: &Job, runs: u64) -> Vec<Weakness> {
             not_simulated.join("; ")
         );
         // An entry for a release has its own next step. To remove it would let another release pass in its place.
-        if !not_simulated.iter().all(|entry| Sentence::UntestedRelease.occurs_in(entry)) {
+        if !not_simulated.iter().all(|entry| Reason::parse(entry) == Reason::UntestedRelease) {
             note += ". Correct that, then remove it from `not_simulated`";
         }
         found.push(Weakness::inconclusive(note));
