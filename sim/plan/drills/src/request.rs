@@ -1,6 +1,6 @@
 //! Defines what the user asks for, and completes it with the options that a folder of drills remembers.
 
-use crate::folder::record::{RECORD, Record, seen_from};
+use crate::folder::record::{RECORD, Record, WrittenBy, seen_from};
 use crate::servers;
 use firedrill_deployments::compose::TestedApplication;
 use firedrill_deployments::kubernetes::validate_namespace;
@@ -49,15 +49,6 @@ pub struct Request {
     /// Only a command that writes drills for its own run sets this, to the detection time of its baseline or else to 0.
     #[doc(hidden)]
     pub least_detection_ms: Option<u64>,
-}
-
-/// Who writes a folder of drills.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WrittenBy {
-    /// The user asks for the drills with `firedrill new`, and may edit them afterwards.
-    User,
-    /// A command such as `firedrill run` writes the drills only to run them, and the next such command may replace them.
-    Run,
 }
 
 impl Request {

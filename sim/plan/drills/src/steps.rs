@@ -2,8 +2,7 @@
 
 use crate::expect::{Objectives, RPO_METRICS, RTO_METRICS};
 use crate::folder::Changes;
-use crate::folder::record::Record;
-use crate::request::WrittenBy;
+use crate::folder::record::{Record, WrittenBy};
 use crate::{Draft, Files, Reader, Report, Request, Server, caveats, report, sources};
 use firedrill_input::{Account, Error, Ledger};
 

@@ -2,7 +2,6 @@
 //! repeat the import and to distinguish the user's edits from generated text.
 
 use crate::folder::COPIES;
-use crate::request::WrittenBy;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::Error;
 use firedrill_input::text::normalized;
@@ -11,6 +10,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
+
+/// Who writes a folder of drills.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WrittenBy {
+    /// The user asks for the drills with `firedrill new`, and may edit them afterwards.
+    User,
+    /// A command such as `firedrill run` writes the drills only to run them, and the next such command may replace them.
+    Run,
+}
 
 /// The file's name. It does not end in `.json`, because `firedrill run` takes every such file in a folder for a scenario.
 pub(crate) const RECORD: &str = "import.lock";
