@@ -50,7 +50,7 @@ const VERDICT_RULE_METRICS: [&str; 4] =
 /// Measures a run. If its real programs could not be simulated, the result has no figures and counts as a run whose
 /// fault had no effect.
 ///
-/// `check` gets the node of each shard whose final state counts, and should call [`linearizability`]. The caller
+/// `check` gets the node of each shard whose final state counts, and should call `linearizability`. The caller
 /// supplies it so that it can interrupt a long search. It is not called for a queue.
 pub fn measure(
     records: &Records,
