@@ -65,7 +65,7 @@ pub enum KubernetesEvent<'a> {
     Other,
 }
 
-/// What has happened to a pod.
+/// A change in the state of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum PodChange {
@@ -102,7 +102,7 @@ impl<'a> KubernetesEvent<'a> {
     }
 }
 
-/// What a fault did to the storage of its targets. Only its label records that.
+/// The harm that a fault did to the storage of its targets. Only the fault's label records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum StorageHarm {

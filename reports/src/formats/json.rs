@@ -115,7 +115,7 @@ pub fn check_line(text: &[u8]) -> Result<(), String> {
     check_version(text).map_err(|error| error.to_string())
 }
 
-/// The same as [`check_line`], with an error that has a type.
+/// Checks a line as [`check_line`] does, but returns a typed error.
 #[doc(hidden)]
 pub fn check_version(text: &[u8]) -> Result<(), LineError> {
     let named = text.trim_ascii_start().strip_prefix(b"{\"run\":");

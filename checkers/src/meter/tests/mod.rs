@@ -1300,7 +1300,7 @@ fn a_promotion_past_a_candidate_that_held_more_is_graded() {
     }
     let mut builder = choice(1);
     builder.records.truth = None;
-    assert_eq!(builder.measure().failover.wrong_candidates, None, "nobody could look inside");
+    assert_eq!(builder.measure().failover.wrong_candidates, None, "the internal state is unknown");
 }
 
 #[test]

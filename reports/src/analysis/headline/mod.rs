@@ -30,7 +30,7 @@ pub struct Answer {
     pub question: &'static str,
     /// The answer in a few words.
     pub short: String,
-    /// What stands behind it, one sentence per line.
+    /// The facts behind the answer, one sentence per line.
     pub lines: Vec<String>,
     /// How the answer reads: decides colour and sign.
     pub mood: Mood,

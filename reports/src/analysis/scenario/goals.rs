@@ -3,7 +3,7 @@
 use crate::result::{RtoSummary, ScenarioSummary};
 use crate::text::{bytes, ms};
 
-/// What was asked for and what became of it, of a scenario that states how much may be lost.
+/// The objectives and their results, for a scenario that states how much may be lost.
 pub fn asked_for(s: &ScenarioSummary) -> Option<String> {
     let asked = s.loss_target?;
     let lost = s.rpo.bytes_max?;

@@ -64,7 +64,7 @@ impl ScenarioSummary {
         }
     }
 
-    /// The same for a column of a table.
+    /// Returns the outcome in words that fit a column of a table.
     pub(crate) fn short_outcome(&self) -> (String, Mood) {
         match self.expected_damage() {
             Some(damage) => (format!("as expected: shows {damage}"), Mood::Plain),

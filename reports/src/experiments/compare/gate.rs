@@ -58,7 +58,7 @@ fn compared() -> impl Iterator<Item = &'static str> {
 }
 
 impl Gate {
-    /// The same as `from_str`, with an error that has a type.
+    /// Parses the text as `from_str` does, but returns a typed error.
     #[doc(hidden)]
     pub fn parse(text: &str) -> Result<Gate, UnknownFigure> {
         let canonical = |name: &str| registry::find(name).map(|metric| metric.name);

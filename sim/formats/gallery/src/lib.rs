@@ -33,7 +33,7 @@ const RESULTS: [&str; 4] = ["campaign.json", "cover.json", "summary.json", "code
 #[cfg(not(reads_checkout))]
 static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/gallery.rs"));
 
-/// The same list, read from the checkout, so that an edit of a server's file needs no compiling.
+/// The gallery's files, read from the checkout, so that an edit of a server's file needs no compiling.
 #[cfg(reads_checkout)]
 static FILES: std::sync::LazyLock<Vec<(&str, &str)>> = std::sync::LazyLock::new(|| {
     let files = listing::files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));

@@ -16,7 +16,7 @@ pub enum Resolution {
     BlackHole,
 }
 
-/// What is wrong with the lookups of a machine.
+/// The faults that affect a machine's DNS lookups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LookUpTrouble {
     /// Each takes so much longer.

@@ -503,7 +503,7 @@ fn drive_to_end(
     let (mut records, injected) = drive_with_plans(scenario, setup, &mut *world, seed);
 
     let report = world.report();
-    // Nobody can look into real programs, and an empty truth would be taken for a loss of all data.
+    // The internal state of a real program cannot be read, and an empty state would be taken for a loss of all data.
     records.truth = None;
     let mut programs = programs_in(&report);
     if !scenario.probe.evidence.is_empty() {

@@ -36,7 +36,7 @@ pub struct FileCosts {
     pub is_throttled: bool,
 }
 
-/// What one thread has done with the sample.
+/// One thread's use of the sample.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Progress {
     /// The new marks of its last read. Only its next call shows whether it loads them or passes them on.

@@ -75,7 +75,7 @@ impl Obstacle {
     }
 }
 
-/// What the earlier rounds of one wait for a cluster have shown.
+/// The state that one wait for a cluster keeps between its rounds.
 #[derive(Default)]
 struct Waiting {
     /// The texts of all obstacles so far.
