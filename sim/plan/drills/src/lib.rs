@@ -39,7 +39,7 @@ mod steps;
 mod upgrade;
 
 #[doc(hidden)]
-pub use catalog::{failure_rank, manual_page, title_of};
+pub use catalog::{failure_rank, is_short_race, manual_page, title_of};
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;

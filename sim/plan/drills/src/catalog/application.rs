@@ -1,7 +1,7 @@
 //! Lists the drills that test an application: the failures between any database and its users, and those of a managed database.
 
 use super::Planner::One;
-use super::{Drill, Group, Need, OnModels, Topic};
+use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -104,6 +104,7 @@ const IDLE_DROPPED: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let after = millis(fit.profile.idle_timeout);
         let lasts = after + QUIET_BEYOND_MS;
@@ -129,6 +130,7 @@ const NAME_SERVER_DOWN: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let target = users_and_witness(fit)?;
         let lasts = millis(fit.profile.away_for);
@@ -153,6 +155,7 @@ const CONNECTIONS_RESET: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let description = "All connections to the database are reset, as when a proxy fails over.";
         Ok(plan(
@@ -174,6 +177,7 @@ const DATABASE_RESTART: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
         let description = "The database restarts, as for a minor upgrade.";
@@ -190,6 +194,7 @@ const DATABASE_AWAY: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
@@ -207,6 +212,7 @@ const START_WHILE_AWAY: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
@@ -228,6 +234,7 @@ const PRIMARY_SILENT: Drill = Drill {
     needs: &[Need::Standby],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::Silent)?;
         let description = format!(
@@ -251,6 +258,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
     needs: &[Need::Standby],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
         let description = format!(
@@ -273,6 +281,7 @@ const OLD_ANSWER: Drill = Drill {
     needs: &[Need::ManagedDatabase, Need::Standby],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
         let stale = millis(fit.profile.old_answer_for);

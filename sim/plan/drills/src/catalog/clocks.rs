@@ -58,6 +58,7 @@ const CLOCK_JUMP: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
+    pitfalls: &[],
     plan: Variants(|fit| {
         let (has_replica, arbiter) = match fit.model {
             // The model of Memgraph's replica never reads its clock.
@@ -86,6 +87,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let injection = fit.platform.power_off(&Victim::primary());
         let delay = fit.objectives.first_detection_ms / 2;
@@ -112,6 +114,7 @@ const CLOCK_DRIFT: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Writer],
+    pitfalls: &[],
     plan: One(|fit| {
         let victim = if fit.model.is_some() { Target::Same.into() } else { Victim::primary() };
         let isolation = fit.isolation(&victim);

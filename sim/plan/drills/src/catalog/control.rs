@@ -23,6 +23,7 @@ const UNSAFE_SETTINGS: Drill = Drill {
     needs: &[Need::UnsafeSettings],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let risk = fit.unsafe_settings()?;
         // Such a deployment may never recover, so nothing can wait for that.

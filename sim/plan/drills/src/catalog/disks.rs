@@ -25,6 +25,7 @@ pub(super) const SLOW_DISK: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(|model| model.disk_test().is_slow_disk()),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
         let (lasts, description, outage) = match fit.model.map(ModelFacts::disk_test) {
@@ -57,6 +58,7 @@ pub(super) const DISK_FULL: Drill = Drill {
     needs: &[Need::GrowingFiles],
     on_models: OnModels::If(|model| matches!(model.disk_test(), DiskTest::FailedSnapshot { .. })),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
         let (lasts, description, loss) = match fit.model.map(ModelFacts::disk_test) {
@@ -89,6 +91,7 @@ pub(super) const DISK_HANGS: Drill = Drill {
     needs: &[Need::Peer, Need::Syncs],
     on_models: OnModels::If(|model| model.fails_over() && model.has_log && !model.is_memgraph()),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let primary = fit.primary();
         let lasts = fit.long();

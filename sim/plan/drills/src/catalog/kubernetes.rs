@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Group, Need, OnModels, Topic};
+use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -50,6 +50,7 @@ const POD_DELETED: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[Recovery, fit.lost(Loss::None)]))
     }),
@@ -64,6 +65,7 @@ const POD_FORCE_DELETED: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let description = format!(
             "The {} is deleted by force, so its successor starts without waiting for its end.",
@@ -84,6 +86,7 @@ const NODE_DRAINED: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         // A drain can take longer than the operator waits for a command.
         let drain = "kubectl cordon $NODE; \
@@ -113,6 +116,7 @@ const ZONE_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         Ok(fit.once(fit.platform.lose_zone(&fit.primary())?, None, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
@@ -127,6 +131,7 @@ const ROLLING_UPDATE: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let workloads = fit.cluster()?.workloads()?;
         let lasts = fit.cluster()?.rollout();
@@ -153,6 +158,7 @@ const API_SERVER_DOWN: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let lasts = fit.platform.outage();
         let description = format!(
@@ -178,6 +184,7 @@ const DNS_DOWN: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let cluster = fit.cluster()?;
         let Injection { fault: delete, lasts, .. } = deletion(fit)?;

@@ -61,6 +61,7 @@ const PARTIAL_CUT: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
+    pitfalls: &[],
     plan: Variants(|fit| {
         let primary = fit.primary();
         let lasts = fit.long();
@@ -95,6 +96,7 @@ const ONE_WAY_CUT: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
+    pitfalls: &[],
     plan: Variants(|fit| {
         let Victim { target, words } = fit.primary();
         let has_lease = fit.profile.manager.is_some() && fit.objectives.rto_ms.is_none();
@@ -127,6 +129,7 @@ const FLAPPING_LINK: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let primary = fit.primary();
         let other = one_replica(fit);

@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, OnModels, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::{NoFailover, OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
@@ -82,6 +82,7 @@ pub(super) const REPLICA_LOST: Drill = Drill {
     needs: &[Need::Failover],
     on_models: OnModels::If(|model| model.has_spare_replica() || model.disk_test() == DiskTest::ReplicaLost),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         if fit.model.is_some_and(ModelFacts::is_memgraph) {
             return Ok(unnoticed_loss(fit));
@@ -105,6 +106,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
     needs: &[Need::Failover],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone],
+    pitfalls: &[],
     plan: Variants(|fit| {
         require(!fit.profile.without.contains_key("volume-lost"), "`volume-lost` is left out")?;
         let plan = |(variant, victim)| {
@@ -133,6 +135,7 @@ const ARBITER_LOST: Drill = Drill {
     needs: &[Need::Arbiter],
     on_models: OnModels::If(ModelFacts::has_sentinels),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         if fit.model.is_some() {
             return Ok(loses_power(fit, &Victim::new(Target::Arbiter, "a sentinel")));
@@ -155,6 +158,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: Variants(|fit| {
         let data = if Need::Failover.check(fit).is_ok() { groups(fit, NodeRole::Data) } else { Vec::new() };
         let mut proxies = groups(fit, NodeRole::Proxy);
@@ -180,6 +184,7 @@ const COORDINATOR_DOWN: Drill = Drill {
     needs: &[Need::Coordinator],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let target = fit.profile.coordinator.as_deref().map_or(Target::Arbiters, Target::named);
         let description = format!(
@@ -204,6 +209,7 @@ const PROXY_LOST: Drill = Drill {
     needs: &[Need::Proxy],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         // With keepalived's `nopreempt`, any proxy may hold the address at the start.
         let proxies = fit.proxies();
@@ -233,6 +239,7 @@ const PROXY_KILLED: Drill = Drill {
     needs: &[Need::Proxy, Need::NoContainers],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let description = format!(
             "The process of a proxy is killed and stays down for {}, while its machine runs on.",
@@ -259,6 +266,7 @@ const ALL_RESTART: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace, Pitfall::LateFailure],
     plan: One(|fit| {
         Ok(fit.once(
             fit.platform.power_cycle_all(),
@@ -277,6 +285,7 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
     needs: &[Need::Renewal],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         const RENEWED_AFTER_MS: u64 = 30_000;
         let (words, expired) = fit.renewal()?;

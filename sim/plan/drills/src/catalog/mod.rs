@@ -72,9 +72,19 @@ struct Drill {
     on_models: OnModels,
     /// The facts that a run of real programs must show, beyond an effect of each fault.
     evidence: &'static [Evidence],
+    /// The failures that one brief run of real programs could miss, and for which the drill therefore gets more time.
+    pitfalls: &'static [Pitfall],
     /// Gives its faults and its expectations. For real programs, it is called only if the needs are met. For a model,
     /// `on_models` decides instead.
     plan: Planner,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pitfall {
+    /// The result depends on which of two close events comes first, such as a restart and a failover. The drill gets more seeds.
+    ShortRace,
+    /// A restart loop or a further outage can follow the recovery. The drill watches the recovered deployment for longer.
+    LateFailure,
 }
 
 /// The title of a drill that reports show by its name.
@@ -147,6 +157,12 @@ pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
 #[doc(hidden)]
 pub fn failure_rank(drill: &str) -> Option<usize> {
     all_entries().find(|entry| entry.drill.name == drill)?.drill.failure_rank
+}
+
+/// Whether a standard drill, or one of its variants, is a race that one seed can miss.
+#[doc(hidden)]
+pub fn is_short_race(drill: &str) -> bool {
+    find(drill).is_some_and(|entry| entry.drill.pitfalls.contains(&Pitfall::ShortRace))
 }
 
 impl Entry {

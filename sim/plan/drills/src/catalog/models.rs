@@ -45,6 +45,7 @@ const LONE_PRIMARY_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let node = fit.models()?.facts.lone_primary.as_ref().ok_or("the primaries are alike")?;
         let victim = Victim::new(Target::named(node), &format!("{node}, a primary without a replica,"));
@@ -61,6 +62,7 @@ const SHORT_STALL: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let lasts = (fit.objectives.first_detection_ms / 2).clamp(USUAL_STALL_MS, SHORT_MS);
         let description = format!(
@@ -86,6 +88,7 @@ const ROLLING_UPGRADE: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let models = fit.models()?;
         let (mut rollout, outage) = models.rollout();
@@ -109,6 +112,7 @@ const POD_LOST: Drill = Drill {
         returns_at_once && model.loses_volumes && model.has_sentinels()
     }),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let models = fit.models()?;
         let back = models.quick_return();
@@ -140,6 +144,7 @@ const ROUTING_TABLE_EXPIRES: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(|model| model.has_clients_outside),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let description = "Nothing fails, but clients need a new routing table, as they do every 5 minutes.";
         Ok(fit.plan(description, Vec::new(), 250_000, &[RecoveryWithin(5_000), fit.lost(Loss::None)]))
@@ -159,6 +164,7 @@ const PODS_START_TOGETHER: Drill = Drill {
     needs: &[],
     on_models: OnModels::If(has_several_pods),
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let model = fit.models()?.facts;
         let back = ALL_DOWN_MS + model.unseen_ms();

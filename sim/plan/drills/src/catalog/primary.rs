@@ -1,7 +1,7 @@
 //! Lists the drills that affect the primary.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need, OnModels, Topic, disks};
+use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic, disks};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed, at};
@@ -52,6 +52,7 @@ const PROCESS_KILLED: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let is_replaced = fit.model.is_some_and(ModelFacts::killed_primary_stays_down);
         let loss = if is_replaced { Loss::Failures(1) } else { Loss::None };
@@ -68,6 +69,7 @@ const MACHINE_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         Ok(take_out(
             fit,
@@ -87,6 +89,7 @@ const LONG_OUTAGE: Drill = Drill {
     needs: &[Need::Failover, Need::LongOutage],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let down = millis(fit.profile.long_outage);
         let description = format!("The primary's machine loses power for {}.", in_words(down));
@@ -108,6 +111,7 @@ const FROZEN: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let lasts = fit.long();
         let freeze = |victim: &Victim| {
@@ -132,6 +136,7 @@ const LONG_CUT: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[Evidence::Writer],
+    pitfalls: &[],
     plan: Variants(|fit| {
         let cut = |inject: &dyn Fn(&Victim) -> Injection| {
             take_out(fit, "long-cut", inject, &[Recovery, fit.lost(Loss::Isolation)])
@@ -155,6 +160,7 @@ const SHORT_CUT: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
         let longest = if fit.model.is_some() { 2 * SHORT_MS } else { SHORT_MS };
@@ -183,6 +189,7 @@ const SWITCHOVER: Drill = Drill {
     needs: &[Need::Switchover],
     on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels()),
     evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let (target, words, loss) = match (&fit.profile.switchover, &fit.profile.usual_switchover) {
             _ if fit.model.is_some() => (Target::named("sentinel-1"), SENTINEL_FAILOVER, Loss::Isolation),
@@ -221,6 +228,7 @@ const PLANNED_RESTART: Drill = Drill {
     on_models: OnModels::All,
     evidence: &[],
     // One node is enough even if no primary is known, because `rolling-restart` restarts each.
+    pitfalls: &[],
     plan: One(|fit| {
         let outage = if fit.model.is_some() { RecoveryWithin(10_000) } else { Recovery };
         let expect = [outage, fit.lost(Loss::None)];
@@ -244,6 +252,7 @@ const VOLUME_LOST: Drill = Drill {
         keeps_role && model.replicas > 0 && model.pods.is_none() && !model.loses_volumes
     }),
     evidence: &[Evidence::DataGone],
+    pitfalls: &[],
     plan: One(|fit| {
         let victims = fit.possible_primaries();
         let repair = fit.rejoin("volume-lost");
@@ -270,6 +279,7 @@ const MANAGER_HANGS: Drill = Drill {
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let program = fit.manager()?.to_owned();
         let lasts = fit.long();

@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, OnModels, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect;
 use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
@@ -93,6 +93,7 @@ const RESTORE: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| after(fit, "several backups", None)),
 };
 
@@ -106,6 +107,7 @@ const LATE: Drill = Drill {
     needs: &[Need::BackupJob],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         require(fit.platform.destroy_command().is_none(), "Kubernetes starts new data nodes at once")?;
         let wait = (10 * cycle(fit)?).min(86_400_000);
@@ -132,6 +134,7 @@ const AFTER_FAILOVER: Drill = Drill {
     needs: &[Need::Failover, Need::BackupJob],
     on_models: OnModels::Never,
     evidence: &[Evidence::Failover, Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let down = fit.long();
         after(fit, "a failover", Some((fault::host_crash(&Target::Primary, down).into(), down)))
@@ -147,6 +150,7 @@ const AFTER_OUTAGE: Drill = Drill {
     needs: &[Need::Archive],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
         let lasts = 2 * cycle(fit)?;
@@ -163,6 +167,7 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
     needs: &[Need::Archive],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let target = Target::named(fit.archive()?);
         let lasts = 2 * cycle(fit)?;
@@ -180,6 +185,7 @@ const AFTER_CRASH: Drill = Drill {
     needs: &[Need::Archive, Need::BackupJob],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         // Two cycles hold a transfer even if the job's own work lengthens its period.
         let from = fit.latest_start();
@@ -204,6 +210,7 @@ const TO_POINT: Drill = Drill {
     needs: &[Need::Mistake],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let point = fit.latest_start() + 2 * cycle(fit)?;
         let mistake = Runbook::new(fit.restore()?.mistake.clone()).starting(at::time(point + 1_000));

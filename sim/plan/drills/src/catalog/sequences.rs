@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, OnModels, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::{Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
@@ -52,6 +52,7 @@ const ROLLING_RESTART: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let mut members = fit.members();
         let description = if let Ok(cluster) = fit.cluster() {
@@ -79,6 +80,7 @@ const ROLLING_KILL: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         // In a Compose file, this drill alone tests the restart policies.
         let is_left_out = fit.profile.without.contains_key("process-killed")
@@ -107,6 +109,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     needs: &[Need::Failover, Need::Arbiter],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         // The arbiters may need an election of their own before they can decide on a failover.
         let arbiter = fit.last_arbiter()?;
@@ -142,6 +145,7 @@ const SECOND_FAILOVER: Drill = Drill {
     needs: &[Need::Failover],
     on_models: OnModels::If(|model| model.fails_over() && model.has_spare_replica()),
     evidence: &[Evidence::Failover],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let shards = fit.topology.shards;
         if shards < 2 {
@@ -168,6 +172,7 @@ const ARBITERS_RESTART: Drill = Drill {
     needs: &[Need::Failover, Need::Arbiter],
     on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels() && model.pods.is_none()),
     evidence: &[Evidence::Failover],
+    pitfalls: &[],
     plan: One(|fit| {
         let are_in_data_pods =
             fit.names(NodeRole::Arbiter).first().is_some_and(|name| fit.topology.is_in_data_pod(name));
@@ -193,6 +198,7 @@ const PROXIES_RESTART: Drill = Drill {
     needs: &[Need::Failover, Need::Proxy, Need::DockerNames, Need::UnattendedRejoin],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[],
     plan: One(|fit| {
         let down = fit.long() + 2 * RESTART_MS;
         let faults = vec![
@@ -214,6 +220,7 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedStart],
     on_models: OnModels::Never,
     evidence: &[Evidence::Failover],
+    pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let injection = fit.platform.power_cycle_all();
         let step = fit.step(fit.platform.setting().brief(injection.fault, injection.description), None);
@@ -231,6 +238,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Lag],
+    pitfalls: &[],
     plan: One(|fit| {
         // A manager must have had the time to notice the lag.
         let lag = millis(fit.profile.round) + 2_000;
@@ -261,6 +269,7 @@ const STALE_REPLICA: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin],
     on_models: OnModels::Never,
     evidence: &[Evidence::Lag],
+    pitfalls: &[],
     plan: Variants(|fit| {
         require(fit.topology.replicas() > 1, "there is no choice between replicas")?;
         let lag = fit.objectives.rpo_ms.unwrap_or(0).min(LAG_MAX_MS) + 10_000;
@@ -298,6 +307,7 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Failover],
+    pitfalls: &[],
     plan: One(|fit| {
         let first = fit.platform.outage();
         let away = 2 * fit.platform.outage();

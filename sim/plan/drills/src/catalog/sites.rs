@@ -1,7 +1,7 @@
 //! Lists the drills that affect a whole site.
 
 use super::Planner::Variants;
-use super::{Drill, Group, Need, OnModels, Topic};
+use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -67,6 +67,7 @@ const SITE_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: Variants(|fit| {
         of_each_site(fit, "loses power", Loss::Failures(1), |target, down| {
             fault::host_crash(target, down).into()
@@ -83,6 +84,7 @@ const SITE_CUT: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: Variants(|fit| {
         let cut = |target: &Target, lasts| fault::cut_with_client(target, lasts).into();
         of_each_site(fit, "is cut off with one client", Loss::Isolation, cut)

@@ -1,7 +1,7 @@
 //! Lists the drills that replace the members' release, fail over in between, and go back.
 
 use super::Planner::One;
-use super::{Drill, Evidence, Group, Need, OnModels, Topic};
+use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::{Recovery, RunbookSucceeds};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
@@ -62,6 +62,7 @@ const UPGRADE: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, Loss::None)),
 };
 
@@ -75,6 +76,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
     needs: &[Need::Failover],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Failover, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let mut steps = steps(fit, Rollout::AllButPrimary)?;
         steps.push(fit.power_loss(&Victim::primary()));
@@ -91,6 +93,7 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let mut all = steps(fit, Rollout::All)?;
         if let Some(words) = &fit.profile.checkpoint {
