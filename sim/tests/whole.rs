@@ -63,6 +63,22 @@ fn a_fault_waits_until_the_deployment_is_whole_and_the_load_then_ends_early() {
 }
 
 #[test]
+fn a_run_watches_for_a_late_reaction_to_a_short_fault_and_says_how_long() {
+    let watched = |name: &str, until_whole: Value| {
+        let changes = json!({
+            "faults": [{"pause": {"target": "replica", "at": "15s", "for": "1s"}}],
+            "workload": {"append": {"until_whole": until_whole}},
+        });
+        let (run, printed) = model(name, &changes, 0);
+        assert!(printed.contains("; then watched for "), "{printed}");
+        run["measurement"]["whole"]["watched"]["ms"].as_f64().unwrap()
+    };
+    let short = watched("whole-short", json!({"stays": "3s"}));
+    let long = watched("whole-long", json!({"stays": "3s", "at_least": "12s"}));
+    assert!((2_500.0..4_000.0).contains(&short) && (10_000.0..12_000.0).contains(&long), "{short}, {long}");
+}
+
+#[test]
 fn a_deployment_that_is_not_whole_before_the_first_fault_does_not_pass() {
     let data = json!({"requirepass": "word", "masterauth": "word", "without_masterauth": ["data-2"]});
     let system = json!({"sentinel": {"data": data, "auth-pass": "word", "client": {"password": "word"}}});
@@ -125,6 +141,22 @@ services:
         let folder = project("whole-loop", "mkdir lock || exit 3;", "");
         folder.says(&format!("{RUN} planned-restart"), 0, &[]);
         folder.says(&format!("{RUN} rolling-restart"), 4, &["a keeps restarting", "File exists"]);
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
+    fn an_outage_after_the_full_recovery_fails_a_drill() {
+        // From its second start on, the replica pauses the primary's clients for 7 s, after the given number of seconds.
+        let late = |seconds: u64| {
+            format!("mkdir known || (sleep {seconds}; redis-cli -h b client pause 7000) & sleep 0.1; sync;")
+        };
+        let outage = ["rto.longest.max <= 5"];
+        project("whole-soon", &late(2), "").says(&format!("{RUN} replica-lost"), 3, &outage);
+
+        let folder = project("whole-late", &late(15), "");
+        folder.says(&format!("{RUN} replica-lost"), 0, &["then watched for 3"]);
+        folder.says(&format!("{RUN} rolling-restart"), 3, &outage);
+        folder.says(&format!("{RUN} all-restart"), 3, &outage);
     }
 
     #[test]

@@ -250,6 +250,8 @@ pub const METRICS: &[Metric] = &[
         "at the end the deployment has its first redundancy: all members run, replicate and lead to one primary"),
     metric("whole.after", &["whole.after_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.after),
         "longest time from a fault until the deployment was whole again"),
+    metric("whole.watched", &["whole.watched_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.watched),
+        "time for which the load went on after the deployment was whole again"),
     metric("size.fits", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(m.data.as_ref()?.exceeded.is_empty()),
         "by calculation, the declared data and writes fit the limits of memory and buffers"),
     metric("application.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.recovery),

@@ -189,6 +189,9 @@ pub struct Whole {
     pub holds: Option<bool>,
     /// The longest time from a fault until it was whole again.
     pub after: Option<Span>,
+    /// How long the load went on after it was whole again. A failure after that time would not have shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watched: Option<Span>,
     /// The ways in which it was not whole at the end.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub flaws: Vec<Flaw>,

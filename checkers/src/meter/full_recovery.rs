@@ -3,8 +3,8 @@
 use super::index::Run;
 use super::ms;
 use crate::measure::{Span, Whole};
-use crate::record::roll_calls::Flaw;
-use crate::record::{FaultKind, Life, NodeClass, NodeIndex, Records, SimTime};
+use crate::record::roll_calls::{Flaw, RollCalls};
+use crate::record::{FaultKind, Life, NodeClass, NodeIndex, Purpose, Records, SimTime};
 
 /// An operator's command with one of these words may be meant to end a server.
 const ENDING_WORDS: [&str; 9] =
@@ -27,7 +27,15 @@ pub(super) fn measure(run: &Run, disagreement: Option<&String>) -> Option<Whole>
     let lengths = || checks.spells.iter().enumerate().map(length);
     let censored = lengths().any(|(is_open, _)| is_open);
     let after = lengths().map(|(_, micros)| micros).max().map(|micros| Span { ms: ms(micros), censored });
-    Some(Whole { holds, after, flaws: problems, flaws_at_start: checks.at_start.clone() })
+    let watched = if holds == Some(true) { time_watched(run.records, checks) } else { None };
+    Some(Whole { holds, after, watched, flaws: problems, flaws_at_start: checks.at_start.clone() })
+}
+
+/// Returns the time from the last recovery to the last probe.
+fn time_watched(records: &Records, checks: &RollCalls) -> Option<Span> {
+    let recovered = checks.spells.last()?.1?;
+    let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe)?;
+    Some(Span { ms: ms(last_probe.invoked.at.0.saturating_sub(recovered.0)), censored: false })
 }
 
 /// Returns a data node that has stopped by the end, although neither a fault nor an operator keeps it down.

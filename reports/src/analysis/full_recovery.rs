@@ -2,16 +2,20 @@
 
 use super::clients::largest;
 use crate::result::ScenarioSummary;
-use crate::text::{LOG_LINE, count, plural};
+use crate::text::{LOG_LINE, count, ms, plural};
 use firedrill_checkers::record::roll_calls::describe;
 
 /// Returns words that follow "whole again", or `None` if the runs did not measure that.
 pub(crate) fn when(s: &ScenarioSummary) -> Option<String> {
     let whole = s.whole.as_ref()?;
     let mark = super::data_size::mark_of_full_recovery(s);
+    let watched = whole.watched_ms.map(|figure| format!("; then watched for {}", ms(figure.min)));
+    let watched = watched.unwrap_or_default();
     Some(match (whole.runs_not_whole, s.runs) {
-        (0, 1) => format!("{} after the fault began{mark}", largest(whole.after_ms.as_ref()?)),
-        (0, _) => format!("at most {} after the fault began{mark}", largest(whole.after_ms.as_ref()?)),
+        (0, 1) => format!("{} after the fault began{mark}{watched}", largest(whole.after_ms.as_ref()?)),
+        (0, _) => {
+            format!("at most {} after the fault began{mark}{watched}", largest(whole.after_ms.as_ref()?))
+        }
         (_, 1) => "never".to_owned(),
         (some, all) => format!("never in {} of {}", count(some), plural(all, "run")),
     })

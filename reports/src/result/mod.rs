@@ -245,6 +245,9 @@ pub struct WholeSummary {
     pub first_flaws: Option<(Seed, Vec<firedrill_checkers::record::roll_calls::Flaw>)>,
     /// The longest time in each run from a fault until the deployment was whole again.
     pub after_ms: Option<Figure>,
+    /// The time in each run for which the load went on after that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watched_ms: Option<Figure>,
 }
 
 /// All runs of one scenario on one backend.

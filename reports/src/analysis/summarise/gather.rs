@@ -268,7 +268,10 @@ impl Gatherer {
             let found = gathered.figures.iter().find(|(metric, _)| metric.0.name == name);
             found.map(|(_, figure)| *figure)
         };
-        summary.whole.iter_mut().for_each(|whole| whole.after_ms = of("whole.after"));
+        if let Some(whole) = &mut summary.whole {
+            whole.after_ms = of("whole.after");
+            whole.watched_ms = of("whole.watched");
+        }
         let clients = &mut summary.clients;
         clients.no_answer_ms = of("clients.no_answer");
         clients.lost_later_ms = of("clients.lost_later");

@@ -1,7 +1,7 @@
 //! Writes the manual's page about the standard drills.
 
 use super::needs::Form;
-use super::{Entry, Evidence, GROUPS, Need};
+use super::{Entry, Evidence, GROUPS, Need, Pitfall};
 
 const INTRODUCTION: &str = "\
 # Standard drills
@@ -15,7 +15,7 @@ real programs. `new` and `run` name each drill that your deployment does not get
 Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
 [whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
 cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
-can show.
+can show. A drill that *watches long* [waits for late failures](whole.md#how-long-a-drill-waits), and a *race* gets [more seeds](speed.md).
 
 ## Evidence
 
@@ -62,16 +62,24 @@ fn fact(evidence: &Evidence) -> &'static str {
     }
 }
 
+fn remark(pitfall: &Pitfall) -> &'static str {
+    match pitfall {
+        Pitfall::ShortRace => " *It is a race.*",
+        Pitfall::LateFailure => " *It watches long.*",
+    }
+}
+
 fn row(entry: Entry) -> String {
     let possible = FORMS.iter().filter(|(form, _)| entry.all_needs().all(|need| need.is_possible_in(*form)));
     let names = Vec::from_iter(possible.map(|(_, name)| *name));
     let platforms = if names.len() == FORMS.len() { "all".to_owned() } else { names.join(", ") };
     let drill = entry.drill;
     format!(
-        "| `{}` | **{}.** {} | {} | {} | {platforms} |\n",
+        "| `{}` | **{}.** {}{} | {} | {} | {platforms} |\n",
         drill.name,
         drill.title,
         drill.about,
+        String::from_iter(drill.pitfalls.iter().map(remark)),
         in_words(drill.needs),
         Vec::from_iter(drill.evidence.iter().map(fact)).join(" ")
     )

@@ -203,6 +203,7 @@ impl Entry {
             }
             let is_possible = |it: &Evidence| *it != Evidence::Writer || !plan.lacks_writer;
             plan.evidence = self.drill.evidence.iter().copied().filter(is_possible).collect();
+            plan.can_fail_late = self.drill.pitfalls.contains(&Pitfall::LateFailure);
             plan.patches.extend(fit.profile.drills.get(&name).cloned());
             (name, plan)
         };

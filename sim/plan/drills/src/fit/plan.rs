@@ -27,6 +27,8 @@ pub(crate) struct Plan {
     pub expect: Vec<Expect>,
     /// The catalogue adds the evidence of the plan's entry.
     pub evidence: Vec<firedrill_scenario::Evidence>,
+    /// Whether a restart loop or a further outage can follow the recovery. The catalogue sets this from the plan's entry.
+    pub can_fail_late: bool,
     /// Whether its cut takes the victim from all writers. Another variant must then test a writer.
     pub lacks_writer: bool,
     pub load: Load,

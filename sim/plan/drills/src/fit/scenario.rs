@@ -14,8 +14,10 @@ use serde_json::{Value, json};
 
 /// A run lets its first fault wait this long for a deployment that is still forming.
 const START_WITHIN_MS: u64 = 30_000;
-/// A drill ends when the deployment has been healthy for this long.
-const HEALTHY_FOR_MS: u64 = 20_000;
+/// A drill ends when the deployment has been healthy for this long, which takes two recovery checks.
+const SHORT_WATCH_MS: u64 = 3_000;
+/// This time replaces it where a restart loop or a further outage can follow the recovery.
+const LONG_WATCH_MS: u64 = 20_000;
 /// If the members may need longer for their data, a run costs ten times as much as usual, and a drill gets only one seed.
 const LONG_REBUILD_MS: u64 = 600_000;
 /// An experiment begins at this time or earlier.
@@ -69,9 +71,8 @@ impl Fit<'_> {
         let mut heal_at = self.latest_start() + plan.lasts + 1_000;
         let mut time_after_healing = millis(self.profile.rejoins) + self.rebuild();
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
-            let recoveries_between_faults = plan.waits();
-            heal_at += START_WITHIN_MS + recoveries_between_faults * (self.healthy_within() + 2_000);
-            let (terms, longest_wait) = self.until_healthy(recoveries_between_faults);
+            heal_at += START_WITHIN_MS + plan.waits() * (self.healthy_within() + 2_000);
+            let (terms, longest_wait) = self.until_healthy(plan);
             load["until_whole"] = terms;
             time_after_healing = longest_wait;
         }
@@ -112,18 +113,26 @@ impl Fit<'_> {
 
     /// Returns the value of `until_whole`, which says when a run ends, and the longest time in ms that the run may then
     /// take after its last fault.
-    fn until_healthy(&self, recoveries_between_faults: u64) -> (Value, u64) {
+    fn until_healthy(&self, plan: &Plan) -> (Value, u64) {
         let mut within = self.healthy_within();
-        let mut terms = json!({ "within": ms(within), "stays": ms(HEALTHY_FOR_MS) });
+        let mut terms = json!({ "within": ms(within) });
+        // An application finds a dead connection of its pool only when it next uses that one.
+        if plan.can_fail_late || self.topology.application.is_some() {
+            terms["stays"] = json!(ms(LONG_WATCH_MS));
+        } else {
+            terms["stays"] = json!(ms(SHORT_WATCH_MS));
+            // The deployment may look whole after a short fault, while the timers that the fault has started still run.
+            terms["at_least"] = json!(ms(self.recovery.min(LONG_WATCH_MS)));
+        }
         // One long wait shows how late the application is, so a drill with several faults need not repeat it.
-        if self.topology.application.is_some() && recoveries_between_faults == 0 {
+        if self.topology.application.is_some() && plan.waits() == 0 {
             within = within.max(millis(self.profile.application_within));
             terms["application"] = json!(ms(within));
         }
         if let Some(lag) = self.profile.lag {
             terms["lag"] = json!(ms(millis(lag) + 1_000));
         }
-        (terms, within + HEALTHY_FOR_MS)
+        (terms, within + LONG_WATCH_MS)
     }
 
     /// Returns the pause of a load that only writes now and then.

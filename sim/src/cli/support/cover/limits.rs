@@ -7,6 +7,7 @@ use crate::faults::{Direction, Fault};
 use crate::scenario::{Scenario, Span};
 use crate::systems::SystemConfig;
 use firedrill_reports::text::number;
+use std::collections::BTreeSet;
 
 const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is cut off and killed, but keeps the data that it has not \
     synced. The drill starts a killed container when its restart policy would. Other work on this machine lengthens all times.";
@@ -37,7 +38,19 @@ pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
         clients
     };
     let docker = if jobs.iter().any(|job| job.backend == Backend::Docker) { ON_DOCKER } else { "" };
-    distinct(clients.into_iter().chain(hardware).chain([docker, machines, end].map(str::to_owned)))
+    let others = [docker, machines, end].map(str::to_owned);
+    distinct(clients.into_iter().chain(hardware).chain(others).chain(time_watched(jobs)))
+}
+
+/// Says how long the runs go on after the recovery, if that decides their end.
+fn time_watched(jobs: &[Job]) -> Option<String> {
+    let limits = jobs.iter().filter_map(|job| job.loaded.scenario.workload.load().until_whole);
+    let seconds = BTreeSet::from_iter(limits.map(|limits| limits.stays.0));
+    let [shortest, longest] = [seconds.first()?, seconds.last()?].map(|time| number(time.as_secs_f64()));
+    let range = if shortest == longest { shortest } else { format!("{shortest} to {longest}") };
+    Some(format!(
+        "A run watches the deployment for {range} s after its full recovery, and misses a later failure."
+    ))
 }
 
 /// Whether a model meets a fault whose effect on Linux comes from lost acknowledgements.

@@ -101,6 +101,9 @@ pub struct UntilWhole {
     pub within: Span,
     /// The load ends when the deployment has been whole for this long after the last fault.
     pub stays: Span,
+    /// A deployment that is whole gets the load for at least this long after the last fault began, so that a late reaction can show.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at_least: Option<Span>,
     /// The time by which a copy may be behind the primary.
     pub lag: Span,
     /// The time that takes the place of `within` while only the checks of an application fail.
@@ -116,6 +119,7 @@ impl Default for UntilWhole {
         UntilWhole {
             within: Span::secs(120),
             stays: Span::secs(20),
+            at_least: None,
             lag: Span::secs(1),
             application: None,
             after_failover: None,

@@ -176,12 +176,18 @@ impl Harness<'_> {
         let awaits_probes = recovery.may_end_between_checks()
             && now < fault_ended.later_by(recovery.limits.within.0)
             && !self.have_last_probes_succeeded(fault_ended);
-        if has_stayed_healthy && !awaits_probes {
+        if has_stayed_healthy && !awaits_probes && !self.awaits_reaction(now) {
             self.end_load_early(world);
         } else {
             // Commands heal only now, because their consequences have lasted until now.
             self.heal_all(world);
         }
+    }
+
+    /// Whether the last fault began so recently that the deployment may still react to it, as after a short cut.
+    fn awaits_reaction(&self, now: SimTime) -> bool {
+        let Some(at_least) = self.recovery().limits.at_least else { return false };
+        self.injections.last().is_some_and(|last| now < last.began.later_by(at_least.0))
     }
 
     /// Gives up on a recovery that has taken longer than `limit`, unless a further fault begins without that recovery.
