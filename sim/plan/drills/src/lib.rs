@@ -39,12 +39,14 @@ mod steps;
 mod upgrade;
 
 #[doc(hidden)]
-pub use catalog::{failure_rank, is_short_race, manual_page, title_of};
+pub use catalog::{SAMPLE_DRILL, failure_rank, is_short_race, manual_page, title_of};
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;
 #[doc(hidden)]
 pub use firedrill_deployments::size::ByteRate;
+#[doc(hidden)]
+pub use fit::model_on_programs;
 pub use folder::{COPIES, Files};
 #[doc(hidden)]
 pub use model::{HookFailover, ModelFacts, ModelKind, NEW_POD_MS, NO_HOOK, Pods};

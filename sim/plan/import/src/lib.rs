@@ -9,7 +9,7 @@ mod sorted;
 mod translation;
 
 #[doc(hidden)]
-pub use firedrill_drills::{ByteRate, failure_rank, is_short_race};
+pub use firedrill_drills::{ByteRate, SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
 pub use firedrill_input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};

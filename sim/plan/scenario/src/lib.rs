@@ -312,7 +312,17 @@ pub struct Targets {
     pub rpo: Option<Bytes>,
 }
 
+/// The tag of a scenario that lets a real certificate expire before its first fault, and renews it with its second one.
+#[doc(hidden)]
+pub const CERTIFICATE_EXPIRES: &str = "certificate-expires";
+
 impl Scenario {
+    /// Whether it has the tag [`CERTIFICATE_EXPIRES`].
+    #[doc(hidden)]
+    pub fn lets_certificate_expire(&self) -> bool {
+        self.tags.iter().any(|tag| tag == CERTIFICATE_EXPIRES)
+    }
+
     /// Returns the time at which all remaining faults heal.
     pub fn heal_at(&self) -> Span {
         self.heal_at.unwrap_or(Span(self.duration.0 * 2 / 3))

@@ -300,6 +300,6 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
         let plan = fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
-        Ok(Plan { tags: &["certificate-expires"], ..plan })
+        Ok(Plan { tags: &[firedrill_scenario::CERTIFICATE_EXPIRES], ..plan })
     }),
 };

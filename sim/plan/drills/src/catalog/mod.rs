@@ -47,6 +47,10 @@ const GROUPS: [Group; 12] = [
     control::GROUP,
 ];
 
+/// The name of a drill that every kind of deployment gets, for a quick check that one can run at all.
+#[doc(hidden)]
+pub const SAMPLE_DRILL: &str = primary::FROZEN.name;
+
 /// The drills that share a section of the manual.
 struct Group {
     title: &'static str,
@@ -86,9 +90,6 @@ enum Pitfall {
     /// A restart loop or a further outage can follow the recovery. The drill watches the recovered deployment for longer.
     LateFailure,
 }
-
-/// The title of a drill that reports show by its name.
-const UNTITLED: &str = "";
 
 /// The models that get a drill. They are frozen, so a new drill is for none.
 enum OnModels {
@@ -150,7 +151,7 @@ fn find(name: &str) -> Option<Entry> {
 #[doc(hidden)]
 pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
     let drill = all_entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?.drill;
-    (drill.title != UNTITLED).then_some((drill.title, drill.topic))
+    Some((drill.title, drill.topic))
 }
 
 /// Returns the place of a standard drill among those that fail most often, from 0. Its variants and all other drills have none.

@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::members::REPLICA_LOST;
-use super::{Drill, Group, OnModels, Topic, UNTITLED, disks};
+use super::{Drill, Group, OnModels, Topic, disks};
 use crate::expect::Expect::{NoFailover, OnePrimary, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed};
@@ -157,7 +157,7 @@ fn has_several_pods(model: &ModelFacts) -> bool {
 
 const PODS_START_TOGETHER: Drill = Drill {
     name: "pods-start-together",
-    title: UNTITLED,
+    title: "All pods start together",
     topic: Topic::Operations,
     failure_rank: None,
     about: "All pods end at the same moment, and their successors start together.",

@@ -102,7 +102,7 @@ const LONG_OUTAGE: Drill = Drill {
     }),
 };
 
-const FROZEN: Drill = Drill {
+pub(super) const FROZEN: Drill = Drill {
     name: "frozen",
     title: "The primary hangs",
     topic: Topic::Crashes,

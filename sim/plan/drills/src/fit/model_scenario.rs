@@ -62,6 +62,8 @@ fn stale_routing_s(model: &ModelFacts, faults: &[Fault], lasts: u64) -> u64 {
     if keeps_connections && is_replaced { ROUTING_TABLE_S } else { 0 }
 }
 
+pub(super) const SEEDS_OF_MODELS: &str = "1..20";
+
 impl Fit<'_> {
     /// Returns the scenario of a plan with the name of its file.
     pub fn file_of_model(
@@ -108,7 +110,7 @@ impl Fit<'_> {
             "duration": format!("{}s", timeline.duration_s),
             "faults": Vec::from_iter(plan.faults.iter().map(fault::to_json)),
             "expect": self.expectations_of_model(plan),
-            "seeds": "1..20",
+            "seeds": SEEDS_OF_MODELS,
         });
         if let Some(heal) = timeline.heal_at_s {
             scenario["heal_at"] = json!(format!("{heal}s"));

@@ -51,9 +51,6 @@ const REAL_SCENARIOS: [&str; 2] = ["sentinel/primary-crash", "cluster/primary-ki
 /// The scenario of the short check.
 const SHORT_SCENARIO: &str = "raft/leader-killed-in-nine-seconds";
 
-/// The drill with which a deployment is checked. Every kind of deployment has it.
-const DRILL: &str = "frozen";
-
 const SNAPSHOTS: &str = "the same runs from a snapshot and from their beginning";
 
 /// Threads of the processes whose runs are compared with those made here.
@@ -76,7 +73,13 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     let has_deployment = args.names.iter().any(|name| compose::is_deployment_file(name));
     let drills = has_deployment
-        .then(|| ComposeArgs::only(DRILL).discover_and_write_drills(&args.names, &args.real, None))
+        .then(|| {
+            ComposeArgs::only(firedrill_import::SAMPLE_DRILL).discover_and_write_drills(
+                &args.names,
+                &args.real,
+                None,
+            )
+        })
         .transpose()?;
     let mut args = args.clone();
     // A folder of the user's own scenarios lacks the short one, and is checked as a whole.

@@ -77,7 +77,7 @@ fn kinds(scenario: &Scenario) -> Vec<String> {
         _ => "",
     };
     let of_faults = scenario.faults.iter().flat_map(|fault| [fault.kind(), finer(fault)]);
-    let expires = scenario.tags.iter().any(|tag| tag == "certificate-expires");
+    let expires = scenario.lets_certificate_expire();
     distinct(of_faults.chain(expires.then_some("certificates")).map(str::to_owned))
 }
 

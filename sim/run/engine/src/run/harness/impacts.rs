@@ -7,9 +7,6 @@ use firedrill_checkers::record::impacts::{Impact, Withheld};
 use firedrill_checkers::record::{NodeIndex, SimTime};
 use std::collections::BTreeSet;
 
-/// A scenario with this tag lets a real certificate expire before its first fault, and renews it with its second one.
-const CERTIFICATE_EXPIRES: &str = "certificate-expires";
-
 impl Harness<'_> {
     /// Describes what the fault with this index takes away from now on: the nodes that it stops or isolates, the links
     /// between data nodes that it blocks, and a service such as DNS. [`Self::impacts`] adds its end.
@@ -26,9 +23,7 @@ impl Harness<'_> {
                 Some(Withheld::Dns)
             }
             Fault::Idle(_) => Some(Withheld::Requests),
-            Fault::Reset(_)
-                if index == 0 && self.scenario.tags.iter().any(|tag| tag == CERTIFICATE_EXPIRES) =>
-            {
+            Fault::Reset(_) if index == 0 && self.scenario.lets_certificate_expire() => {
                 Some(Withheld::Certificate)
             }
             _ => None,
