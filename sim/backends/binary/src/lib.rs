@@ -23,6 +23,8 @@ mod fingerprint;
 #[doc(hidden)]
 pub mod host;
 pub mod orchestration;
+#[doc(hidden)]
+pub mod profile;
 mod program;
 #[doc(hidden)]
 pub mod real_time;

@@ -14,7 +14,7 @@ use std::path::Path;
 /// Arguments of `bench`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The sections to measure. Default: all but `programs`, `drills`, `bugs` and `defects`.
+    /// The sections to measure. Default: all but `programs`, `drills`, `bugs`, `defects` and `causes`.
     #[arg(value_enum)]
     sections: Vec<Section>,
     /// Runs of each figure of `speed`, of which the median counts.
@@ -28,7 +28,7 @@ pub(crate) struct Args {
     against: Option<std::path::PathBuf>,
     #[command(flatten)]
     images: crate::cli::support::images::ImageArgs,
-    /// `speed` and `programs`: these scenarios in place of the usual ones.
+    /// `speed` and `programs`: these scenarios in place of the usual ones. `causes`: the scenarios to profile.
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
     /// `checkers`: histories of 10^7 operations too.
@@ -56,7 +56,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     // Real programs start only if the command line asks for them.
     let usual = Section::value_variants().iter().filter(|section| {
-        ![Section::Drills, Section::Bugs, Section::Defects].contains(section)
+        ![Section::Drills, Section::Bugs, Section::Defects, Section::Causes].contains(section)
             && (**section != Section::Programs || args.run.is_some())
     });
     let sections: Vec<Section> =

@@ -62,6 +62,8 @@ pub enum Section {
     Bugs,
     /// The share of weak deployments that the standard drills fail, while they pass the cured ones.
     Defects,
+    /// The CPU time of the drills of `--scenario`, by phase, program and system call.
+    Causes,
 }
 
 /// An error of the program that runs the benchmarks.
@@ -146,6 +148,7 @@ impl Bench<'_> {
                 Section::Drills => programs::measure_drills(other, table)?,
                 Section::Bugs => bugs::measure(self, bugs, table)?,
                 Section::Defects => defects::measure(defects, other, table)?,
+                Section::Causes => programs::causes::measure(self, table)?,
                 Section::Memory => memory::measure(self, table)?,
                 Section::Reports => reports::measure(self, table)?,
                 Section::Gossip => gossip::measure(self, table)?,

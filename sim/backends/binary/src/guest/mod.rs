@@ -52,7 +52,7 @@ pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
 pub use memory::{Buffer, Memory, range_of_mapping};
 pub use page::Page;
-pub use raw::CpuTimes;
+pub use raw::{CpuTimes, ProcessClock};
 pub use regions::Region;
 pub use symbols::function_at;
 pub use template::Template;

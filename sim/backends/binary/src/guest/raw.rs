@@ -24,6 +24,27 @@ impl CpuTimes {
     }
 }
 
+/// The exact CPU time of a process.
+#[derive(Clone, Copy)]
+pub struct ProcessClock(libc::clockid_t);
+
+impl ProcessClock {
+    pub(super) fn of(process: Pid) -> Option<ProcessClock> {
+        let mut clock = 0;
+        // SAFETY: the call writes only to the variable.
+        let error = unsafe { libc::clock_getcpuclockid(process.as_raw(), &raw mut clock) };
+        (error == 0).then_some(ProcessClock(clock))
+    }
+
+    /// Returns `None` once the process is gone.
+    pub fn read(self) -> Option<Duration> {
+        let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+        // SAFETY: the call writes only to the variable.
+        let result = unsafe { libc::clock_gettime(self.0, &raw mut time) };
+        (result == 0).then(|| Duration::new(time.tv_sec as u64, time.tv_nsec as u32))
+    }
+}
+
 /// Lets a thread run to its next system call, which neither runs nor meets a seccomp filter. `nix` lacks this request with musl.
 pub(super) fn continue_to_call(thread: Pid) -> nix::Result<()> {
     // SAFETY: the request takes no pointer.

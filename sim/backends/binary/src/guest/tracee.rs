@@ -227,6 +227,10 @@ impl Tracee {
         CpuTimes::of(self.process)
     }
 
+    pub fn process_clock(&self) -> Option<raw::ProcessClock> {
+        raw::ProcessClock::of(self.process)
+    }
+
     /// The process's share of the memory that it uses, in bytes.
     pub fn proportional_memory(&self) -> Option<u64> {
         let text = std::fs::read_to_string(format!("/proc/{}/smaps_rollup", self.thread)).ok()?;

@@ -37,6 +37,7 @@ mod passwords;
 mod permissions;
 mod pipes;
 mod processes;
+mod profiling;
 mod scheduler;
 mod signals;
 mod snapshot;

@@ -98,6 +98,7 @@ impl Linux {
     pub fn run_slice(&mut self, until: Option<u64>) -> bool {
         let Some(id) = self.next_thread() else { return false };
         let node = self.threads[id].node;
+        let profiled = self.begin_profiling(id);
         self.begin_slice(id);
         self.time_readings(id);
         self.allow_naps(id, until);
@@ -105,6 +106,9 @@ impl Linux {
             self.abandon(id, &error.to_string());
         }
         self.end_slice(id, node);
+        if let Some(start) = profiled {
+            self.end_profiling(start);
+        }
         self.take_census_if_due();
         true
     }
@@ -233,6 +237,7 @@ impl Linux {
         match stop? {
             Stop::Call { number: CALL_YIELD, .. } => self.threads[id].call = Some(self.yield_for_clock(id)),
             Stop::Call { number, arguments } => {
+                self.profile_call(id, number);
                 self.set_now(self.now + CALL_NANOS);
                 self.spend(field::CALLS_LEFT);
                 let call = Call::new(&self.threads[id], id, number, arguments);

@@ -1,6 +1,7 @@
 //! Benchmarks real programs in virtual time: their speed, the cost of their start, their memory, and where the CPU time goes.
 
 mod builds;
+pub(super) mod causes;
 mod systems;
 
 pub(super) use builds::{children_seconds, measure_drills};
