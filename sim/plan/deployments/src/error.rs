@@ -1,6 +1,5 @@
 //! Defines the errors that other crates get from this one. Each is displayed as a complete message for the user.
 
-use firedrill_checkers::record::Sentence;
 use std::path::{Path, PathBuf};
 
 /// This machine cannot simulate real programs.
@@ -44,7 +43,21 @@ pub enum DiscoveryError {
 }
 
 fn line_about_logs(folder: Option<&Path>) -> String {
-    folder.map(|folder| Sentence::LogsKept.with(&[&"", &folder.display()])).unwrap_or_default()
+    let Some(folder) = folder else { return String::new() };
+    format!("\n  help: the log of each container is in {}/NAME.log", folder.display())
+}
+
+/// The containers of a Compose project or of manifests cannot be prepared for a simulated start.
+#[derive(Debug, thiserror::Error)]
+pub enum ContainersError {
+    #[error(transparent)]
+    Input(#[from] InputError),
+    /// A container, its upgrade, a standby or the control plane cannot be created.
+    #[error("{0}")]
+    Containers(String),
+    /// The clients, or the watch over the start, cannot be prepared.
+    #[error("{0}")]
+    Clients(String),
 }
 
 /// A real engine cannot run a Compose project.
@@ -87,6 +100,13 @@ pub enum ProgramError {
     NotInstalled { name: String, package: String },
 }
 
+/// A text of a description names a file, which only the loading of a scenario's file replaces with its content.
+#[derive(Debug, thiserror::Error)]
+#[error("`{path}` can only be read for a scenario that is loaded from a file")]
+pub struct UnreadFile {
+    pub path: String,
+}
+
 /// Kubernetes would refuse this name for a namespace.
 #[derive(Debug, thiserror::Error)]
 #[error(
@@ -110,8 +130,10 @@ convert_to_text!(
     HostError,
     InputError,
     DiscoveryError,
+    ContainersError,
     EngineError,
     CheckOptionError,
     ProgramError,
+    UnreadFile,
     InvalidNamespace
 );

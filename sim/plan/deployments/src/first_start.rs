@@ -1,7 +1,7 @@
 //! Starts the containers of a deployment once, without load or faults, to see what runs in them.
 
 use crate::discovery::watch::{Formation, Memory};
-use crate::error::DiscoveryError;
+use crate::error::{ContainersError, DiscoveryError};
 use crate::runtime::ContainerRuntime;
 use crate::{Findings, RealPrograms, RealSystem};
 use firedrill_binary::activity::{self, Activity};
@@ -49,7 +49,7 @@ impl From<firedrill_binary::Seen> for DiscoveryState {
 pub(crate) fn start(
     runtime: &dyn ContainerRuntime,
     system: &dyn RealSystem,
-    programs: &dyn Fn(&Layout<NoModel>) -> Result<RealPrograms, String>,
+    programs: &dyn Fn(&Layout<NoModel>) -> Result<RealPrograms, ContainersError>,
 ) -> Result<(Report, Findings), DiscoveryError> {
     runtime.check_host()?;
     let name = format!("survey seed {}", TwoWatchers::SEED);
@@ -60,7 +60,8 @@ pub(crate) fn start(
     loop {
         // The discovery asks its questions from the machine of the first client.
         let layout = system.layout(SIMULATED, &[Client::new("client-1", NodeClass::Client)]);
-        let RealPrograms { mut deployment, findings, .. } = programs(&layout).map_err(not_set_up)?;
+        let RealPrograms { mut deployment, findings, .. } =
+            programs(&layout).map_err(|error| not_set_up(error.to_string()))?;
         findings.borrow().mask_passwords();
         deployment.known_loops.clone_from(&loops);
         let mut report = runtime.start(layout, deployment).map_err(|error| not_set_up(error.to_string()))?;

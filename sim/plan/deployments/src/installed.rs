@@ -1,6 +1,6 @@
 //! Finds a program on this machine, and makes it visible to simulated nodes.
 
-use firedrill_binary::{Command, Program};
+use firedrill_binary::{Command, LoneFailure, Program};
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -61,9 +61,15 @@ impl Installed {
 
     /// What a command prints in a simulated machine that has these programs.
     pub fn output_of(programs: &[Installed], command: Command) -> Result<String, String> {
+        Installed::result_of(programs, command).map_err(|why| why.to_string())
+    }
+
+    /// Does the same as [`output_of`](Self::output_of), with a typed error.
+    #[doc(hidden)]
+    pub fn result_of(programs: &[Installed], command: Command) -> Result<String, LoneFailure> {
         let mut program = Program::new(command);
         programs.iter().for_each(|installed| installed.show_to(&mut program));
-        firedrill_binary::result_of(&program).map_err(|why| why.to_string())
+        firedrill_binary::result_of(&program)
     }
 
     /// Whether it is no script, as the wrappers of version managers are.

@@ -3,6 +3,7 @@
 
 mod agent;
 pub mod cluster;
+mod error;
 mod memgraph;
 mod own;
 mod raft;
@@ -13,6 +14,8 @@ mod sentinel;
 #[doc(hidden)]
 pub mod servers;
 
+#[doc(hidden)]
+pub use error::ProgramsError;
 #[doc(hidden)]
 pub use firedrill_deployments::{Containers, topology};
 pub use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
@@ -76,8 +79,14 @@ pub trait SystemUnderTest {
     /// A program is missing, or a setting exists in the model only.
     #[doc(hidden)]
     fn programs(&self, layout: &Layout<Self::System>) -> Result<RealPrograms, String> {
+        self.try_programs(layout).map_err(|error| error.to_string())
+    }
+
+    /// Does the same as [`programs`](Self::programs), with a typed error. A system implements this one, which the engine calls.
+    #[doc(hidden)]
+    fn try_programs(&self, layout: &Layout<Self::System>) -> Result<RealPrograms, ProgramsError> {
         let _ = layout;
-        Err(format!("no real program can run the system `{}`: run its model", Self::System::NAME))
+        Err(ProgramsError::OnlyModel(Self::System::NAME))
     }
 
     /// What is wrong with its settings, before anything is built from them.

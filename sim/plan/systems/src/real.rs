@@ -1,7 +1,8 @@
 //! Lets a scenario name a deployment of real programs as its system.
 
 use crate::{
-    Client, Network, OwnCode, Problem, RealPrograms, SystemUnderTest, Visit, compose, kubernetes, programs,
+    Client, Network, OwnCode, Problem, ProgramsError, RealPrograms, SystemUnderTest, Visit, compose,
+    kubernetes, programs,
 };
 use firedrill_checkers::measure::Voters;
 use firedrill_deployments::RealSystem;
@@ -20,8 +21,9 @@ macro_rules! systems_under_test {
                 with_other_type(&RealSystem::layout(self, network, clients))
             }
 
-            fn programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, String> {
-                RealSystem::programs(self, &with_other_type(layout))
+            fn try_programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, ProgramsError> {
+                // This is the method that each of these types has of its own.
+                Ok(<$config>::try_programs(self, &with_other_type(layout))?)
             }
 
             fn problems(&self) -> Vec<Problem> {

@@ -207,7 +207,7 @@ pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
         if is_main && release_in(&programs.software).is_some() {
             continue;
         }
-        let output = Installed::output_of(std::slice::from_ref(program), program.command([flag]));
+        let output = Installed::result_of(std::slice::from_ref(program), program.command([flag]));
         let release = output.as_deref().ok().and_then(release_in).unwrap_or("of an unknown release");
         match is_main {
             true => programs.software += &format!(" {release}"),

@@ -84,7 +84,8 @@ impl Config {
         let plan = || Plan::read_on(runtime, self).ok()?.only_databases();
         let config = Config { containers: plan()?.nodes(), shards: Vec::new(), ..self.clone() };
         let (_, findings) = first_start::start(runtime, &config, &|layout| {
-            config.programs_of(plan().ok_or("a file has changed")?, layout)
+            let plan = plan().ok_or_else(|| InputError::Outdated("a file has changed".to_owned()))?;
+            config.programs_of(plan, layout)
         })
         .ok()?;
         Some(findings.discovered_project?.config)

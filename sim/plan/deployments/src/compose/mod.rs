@@ -19,7 +19,7 @@ pub use crate::programs::application::TestedApplication;
 pub use description::Config;
 pub use discovered::{DiscoveredProject, DiscoveredProject as Survey};
 
-use crate::error::InputError;
+use crate::error::{ContainersError, InputError};
 use crate::runtime::{ContainerRuntime, Simulation};
 use crate::{RealPrograms, RealSystem};
 use firedrill_binary::Container;
@@ -44,21 +44,28 @@ pub const MODE: &str = "the mode of ";
 const CONTAINERS_MAX: usize = 100;
 
 impl Config {
+    /// Does the same as [`RealSystem::programs`], with a typed error.
+    #[doc(hidden)]
+    pub fn try_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
+        self.programs_on(&Simulation, layout)
+    }
+
     fn programs_on(
         &self,
         runtime: &dyn ContainerRuntime,
         layout: &Layout<NoModel>,
-    ) -> Result<RealPrograms, String> {
+    ) -> Result<RealPrograms, ContainersError> {
         let plan = Plan::read_on(runtime, self)?;
         plan.check_against(self)?;
         self.programs_of(plan, layout)
     }
 
-    fn programs_of(&self, plan: Plan, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
+    fn programs_of(&self, plan: Plan, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
         let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
-        plan.add_containers(&mut real.deployment)?;
-        plan.add_upgrade(self, &mut real.deployment)?;
-        start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
+        plan.add_containers(&mut real.deployment).map_err(ContainersError::Containers)?;
+        plan.add_upgrade(self, &mut real.deployment).map_err(ContainersError::Containers)?;
+        start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)
+            .map_err(ContainersError::Clients)?;
         Ok(real)
     }
 
@@ -157,7 +164,7 @@ impl RealSystem for Config {
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        self.programs_on(&Simulation, layout)
+        Ok(self.try_programs(layout)?)
     }
 
     fn mistakes(&self) -> Vec<String> {

@@ -107,9 +107,14 @@ pub fn split_off_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], Inp
 /// # Errors
 /// Its hints are invalid.
 pub fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
+    Ok(try_reason_to_skip(object)?)
+}
+
+/// Does the same as [`reason_to_skip`], with a typed error.
+pub fn try_reason_to_skip(object: &Value) -> Result<Option<&'static str>, InputError> {
     let hook = object["metadata"]["annotations"]["helm.sh/hook"].as_str();
     Ok(match object["apiVersion"].text().split('/').next() {
-        _ if hints::is_ignored(object)? => Some("it has the hint `ignore`"),
+        _ if hints::is_ignored(object).map_err(InputError::Hints)? => Some("it has the hint `ignore`"),
         _ if hook.is_some_and(|events| !events.contains("install")) => {
             Some("`helm install` does not apply this hook")
         }
@@ -167,7 +172,7 @@ impl Manifests {
                 line: document.line,
             };
             let object = &document.object;
-            let skipped = reason_to_skip(&document.object)?;
+            let skipped = try_reason_to_skip(&document.object)?;
             self.left_out.extend(skipped.or(reason_for_no_effect(object)).map(|why| {
                 format!("the {} {} has no effect, because {why}", object["kind"].text(), object.name())
             }));

@@ -22,12 +22,12 @@ mod start;
 pub use description::{Config, Container};
 pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
 #[doc(hidden)]
-pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets};
+pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets, try_reason_to_skip};
 #[doc(hidden)]
 pub use namespace::{check_namespace, validate_namespace};
 
 use super::discovery::nodes::NodeRole;
-use crate::error::{DiscoveryError, InputError};
+use crate::error::{ContainersError, DiscoveryError, InputError};
 use crate::first_start;
 use crate::runtime::Simulation;
 use crate::slots::shard_of_key;
@@ -64,8 +64,22 @@ impl Config {
     #[doc(hidden)]
     pub fn discover(&self) -> Result<DiscoveredCluster, DiscoveryError> {
         let config = self.before_discovery()?;
-        let (report, findings) = first_start::start(&Simulation, &config, &|layout| config.programs(layout))?;
+        let (report, findings) =
+            first_start::start(&Simulation, &config, &|layout| config.try_programs(layout))?;
         first_start::unless_failed(report, findings.discovered_pods)
+    }
+
+    /// Does the same as [`RealSystem::programs`], with a typed error.
+    #[doc(hidden)]
+    pub fn try_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
+        let mut manifests = Manifests::read(self)?;
+        programs::check_images(self, &manifests).map_err(|why| InputError::Images(vec![why]))?;
+        manifests.services_of_pair =
+            standby::add(self, &mut manifests).map_err(ContainersError::Containers)?;
+        let mut real = programs::of(self, &manifests).map_err(ContainersError::Containers)?;
+        let clients = real.deployment.programs.len()..layout.processes.len();
+        start::prepare(manifests, self, clients, &mut real).map_err(ContainersError::Clients)?;
+        Ok(real)
     }
 
     /// Returns the system with the containers that can be foreseen, and with the size of the cluster that the hints ask for.
@@ -199,13 +213,7 @@ impl RealSystem for Config {
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        let mut manifests = Manifests::read(self)?;
-        programs::check_images(self, &manifests)?;
-        manifests.services_of_pair = standby::add(self, &mut manifests)?;
-        let mut real = programs::of(self, &manifests)?;
-        let clients = real.deployment.programs.len()..layout.processes.len();
-        start::prepare(manifests, self, clients, &mut real)?;
-        Ok(real)
+        Ok(self.try_programs(layout)?)
     }
 
     fn mistakes(&self) -> Vec<String> {

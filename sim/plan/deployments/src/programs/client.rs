@@ -1,10 +1,11 @@
 //! Sets up the client program, which either comes with Firedrill or is the user's own.
 
+use super::SetUpError;
 use super::description::{ClientProgram, OwnClient, ShippedClient};
 use super::mistake::Mistake;
 use super::templates::Variables;
 use crate::installed::Installed;
-use firedrill_binary::{Command, Deployment, Exit, HOME, LoneFailure, Program};
+use firedrill_binary::{Command, Deployment, Exit, HOME, Program};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -71,7 +72,7 @@ impl ShippedClient {
         self,
         installed: &[Installed],
         environment: &BTreeMap<String, String>,
-    ) -> Result<Program, String> {
+    ) -> Result<Program, SetUpError> {
         let (file, text, library, remedy) = self.parts();
         let (name, check) = match self {
             ShippedClient::Ioredis => {
@@ -97,29 +98,25 @@ impl ShippedClient {
         let mut is_installed = false;
         let mut other_failure = None;
         let has_library = |interpreter: &Installed| {
-            let Err(LoneFailure { exit, why, .. }) =
-                firedrill_binary::result_of(&with_libraries(interpreter, &check))
-            else {
+            let Err(failure) = firedrill_binary::result_of(&with_libraries(interpreter, &check)) else {
                 return true;
             };
             is_installed = true;
-            if exit != Some(Exit::Code(NO_LIBRARY)) {
+            if failure.exit != Some(Exit::Code(NO_LIBRARY)) {
                 let path = interpreter.path();
-                other_failure.get_or_insert(format!("the client cannot load `{library}`: {path} {why}"));
+                other_failure.get_or_insert(SetUpError::BrokenLibrary { library, path, failure });
             }
             false
         };
         let beside = installed.iter().filter_map(|other| Installed::in_folder(other.folder(), name));
         let interpreter = beside.chain(Installed::all(name)).filter(Installed::is_compiled).find(has_library);
-        let interpreter = interpreter.ok_or_else(|| match other_failure {
-            Some(failure) => failure,
-            None if is_installed => {
-                format!("the client needs `{name}` with the library `{library}`: install {remedy}")
-            }
-            None => {
-                format!("the client needs `{name}`, which is not on the `PATH`: install it, and {remedy}")
-            }
-        })?;
+        let Some(interpreter) = interpreter else {
+            return Err(match other_failure {
+                Some(failure) => failure,
+                None if is_installed => SetUpError::NoLibrary { name, library, remedy },
+                None => SetUpError::NoInterpreter { name, remedy },
+            });
+        };
         let mut program = with_libraries(&interpreter, &[file.to_owned()]);
         program.files =
             [(file, text), PYTHON_LOOP].map(|(name, text)| (format!("{HOME}/{name}"), text.into())).into();
@@ -157,8 +154,22 @@ impl ClientProgram {
         more: Vec<(&'static str, String)>,
         place: &str,
     ) -> Result<(), String> {
+        Ok(self.try_add_beside_servers(deployment, nodes, servers, more, place)?)
+    }
+
+    /// Does the same as [`add_beside_servers`](Self::add_beside_servers), with a typed error.
+    #[doc(hidden)]
+    pub fn try_add_beside_servers(
+        &self,
+        deployment: &mut Deployment,
+        nodes: Vec<usize>,
+        servers: Vec<String>,
+        more: Vec<(&'static str, String)>,
+        place: &str,
+    ) -> Result<(), SetUpError> {
         let setting = ClientSetting { servers, more, ..ClientSetting::default() };
-        self.check(&setting).map_err(|why| format!("{place}: {why}"))?;
+        self.check(&setting)
+            .map_err(|mistake| SetUpError::ClientSettings { place: place.to_owned(), mistake })?;
         self.add_to(deployment, nodes.into_iter(), &setting)
     }
 
@@ -193,7 +204,7 @@ impl ClientProgram {
         Deployment { programs, additions, .. }: &mut Deployment,
         nodes: impl Iterator<Item = usize>,
         setting: &ClientSetting<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), SetUpError> {
         if let ClientProgram::BuiltIn(client) = self {
             for (turn, node) in nodes.enumerate() {
                 additions.entry(node).or_default().built_in = Some(client.settings_in_turn(setting, turn)?);

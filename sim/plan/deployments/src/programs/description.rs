@@ -3,6 +3,7 @@
 pub use super::built_in_description::{
     BuiltInClient, ClientOperation, ClientTls, HttpPattern, HttpRequest, HttpResponse, Protocol,
 };
+use crate::error::UnreadFile;
 use firedrill_contract::settings;
 use firedrill_contract::units::Span;
 use schemars::JsonSchema;
@@ -338,12 +339,16 @@ impl Text {
     /// The content, unless it is in a file that was not read.
     #[doc(hidden)]
     pub fn content(&self) -> Result<String, String> {
+        Ok(self.try_content()?)
+    }
+
+    /// Does the same as [`content`](Self::content), with a typed error.
+    #[doc(hidden)]
+    pub fn try_content(&self) -> Result<String, UnreadFile> {
         match self {
             Text::Whole(text) => Ok(text.clone()),
             Text::Lines(lines) => Ok(lines.iter().flat_map(|line| [line, "\n"]).collect()),
-            Text::File { from } => {
-                Err(format!("`{from}` can only be read for a scenario that is loaded from a file"))
-            }
+            Text::File { from } => Err(UnreadFile { path: from.clone() }),
         }
     }
 }

@@ -41,6 +41,8 @@ impl fmt::Display for Mistake {
     }
 }
 
+impl std::error::Error for Mistake {}
+
 impl From<Mistake> for String {
     fn from(mistake: Mistake) -> String {
         mistake.to_string()

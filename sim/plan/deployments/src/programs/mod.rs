@@ -14,6 +14,7 @@ mod mistake;
 mod observations;
 mod processes;
 mod search_path;
+mod set_up_error;
 mod shards;
 mod template_errors;
 mod templates;
@@ -22,6 +23,8 @@ mod upgrade;
 pub use description::Config;
 pub(crate) use mistake::{Mistake, path_step};
 pub(crate) use observations::{Patterns, facts_of_role, role_among};
+#[doc(hidden)]
+pub use set_up_error::SetUpError;
 pub(crate) use templates::Variables;
 
 use crate::{RealPrograms, RealSystem};
@@ -106,7 +109,7 @@ impl RealSystem for Config {
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        self.real_programs(layout)
+        Ok(self.try_programs(layout)?)
     }
 
     fn mistakes(&self) -> Vec<String> {

@@ -6,7 +6,7 @@ use super::description::{Capability, Command, Event, ProcessRole, Status};
 use super::mistake::Mistake;
 use super::observations::{MakeCommand, Patterns};
 use super::templates::Variables;
-use super::{Config, Instance};
+use super::{Config, Instance, SetUpError};
 use crate::installed::{Installed, release_in};
 use crate::passwords::holds_password;
 use crate::{RealPrograms, RealSystem};
@@ -215,7 +215,9 @@ impl Config {
         self.variables_of_all(layout).enumerate().map(program).collect()
     }
 
-    pub(super) fn real_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
+    /// Does the same as [`RealSystem::programs`], with a typed error.
+    #[doc(hidden)]
+    pub fn try_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, SetUpError> {
         self.mistake().map_or(Ok(()), Err)?;
         let installed = self.find_installed()?;
         let environment = Installed::search_path(&installed);
@@ -250,12 +252,16 @@ impl Config {
         }
     }
 
-    fn software_and_release(&self, installed: &[Installed], variables: &Variables) -> Result<String, String> {
+    fn software_and_release(
+        &self,
+        installed: &[Installed],
+        variables: &Variables,
+    ) -> Result<String, SetUpError> {
         let name = if self.software.is_empty() { self.instances()[0].kind } else { &self.software };
         let Some(command) = &self.version_command else { return Ok(name.to_owned()) };
         let output =
-            Installed::output_of(installed, variables.command(command, &Installed::search_path(installed))?);
-        let output = output.map_err(|why| format!("`version_command` {why}"))?;
+            Installed::result_of(installed, variables.command(command, &Installed::search_path(installed))?);
+        let output = output.map_err(SetUpError::VersionCommand)?;
         Ok(release_in(&output).map_or_else(|| name.to_owned(), |release| format!("{name} {release}")))
     }
 }

@@ -60,7 +60,7 @@ impl Variables {
             return Err(Mistake { help, ..Mistake::new(format!("`{path}` is not a plain path of a file")) });
         }
         let path = if path.starts_with('/') { path } else { format!("{HOME}/{path}") };
-        let content = self.fill(&text.content().map_err(Mistake::new)?).map_err(|mistake| {
+        let content = self.fill(&text.try_content().map_err(Mistake::new)?).map_err(|mistake| {
             let (Text::Lines(items), Some(line)) = (text, mistake.line) else { return mistake };
             // One item can hold several lines.
             let mut item_of_line =

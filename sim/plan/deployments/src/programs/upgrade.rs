@@ -1,7 +1,7 @@
 //! Adds the programs that replace a description's processes in an upgrade.
 
-use super::Config;
 use super::description::ProcessRole;
+use super::{Config, SetUpError};
 use crate::installed::Installed;
 use firedrill_binary::{Deployment, Upgrade};
 use firedrill_simulator::layout::NoModel;
@@ -28,16 +28,14 @@ impl Config {
         &self,
         layout: &Layout<NoModel>,
         deployment: &mut Deployment,
-    ) -> Result<(), String> {
+    ) -> Result<(), SetUpError> {
         let Some(path) = &self.upgrade_to else { return Ok(()) };
         let new = Config { run: Some(path.clone()), ..self.clone() }.find_installed();
-        let new = new.map_err(|why| format!("the upgrade to {path} is not possible: {why}"))?;
+        let new = new.map_err(|why| SetUpError::NoUpgrade { path: path.clone(), why })?;
         let new = Vec::from_iter(new.into_iter().map(Installed::beside_another));
         let file_of = |program: &Installed| Path::new(&program.path()).canonicalize().ok();
         if self.find_installed()?.iter().any(|old| file_of(old) == file_of(&new[0])) {
-            return Err(format!(
-                "{path} runs already: give `--upgrade-to` another program, or `--run` the old one"
-            ));
+            return Err(SetUpError::UpgradeToItself { path: path.clone() });
         }
         let instances = self.instances();
         let members = self.upgraded();

@@ -35,15 +35,18 @@ impl ByteRate {
     }
 }
 
-impl std::str::FromStr for ByteRate {
-    type Err = String;
+/// This text is no [`ByteRate`].
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("`{0}` is no rate: write bytes in each second, above 0, as in 20MB/s")]
+pub struct InvalidRate(String);
 
-    fn from_str(text: &str) -> Result<ByteRate, String> {
+impl std::str::FromStr for ByteRate {
+    type Err = InvalidRate;
+
+    fn from_str(text: &str) -> Result<ByteRate, InvalidRate> {
         let bytes =
             text.trim().strip_suffix("/s").and_then(|size| size.parse::<Bytes>().ok()).filter(|it| it.0 > 0);
-        bytes
-            .map(|it| ByteRate(it.0))
-            .ok_or_else(|| format!("`{text}` is no rate: write bytes in each second, above 0, as in 20MB/s"))
+        bytes.map(|it| ByteRate(it.0)).ok_or_else(|| InvalidRate(text.to_owned()))
     }
 }
 
@@ -58,9 +61,9 @@ impl std::fmt::Display for ByteRate {
 }
 
 impl TryFrom<String> for ByteRate {
-    type Error = String;
+    type Error = InvalidRate;
 
-    fn try_from(text: String) -> Result<ByteRate, String> {
+    fn try_from(text: String) -> Result<ByteRate, InvalidRate> {
         text.parse()
     }
 }

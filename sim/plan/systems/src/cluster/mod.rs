@@ -6,7 +6,9 @@
 
 use super::redis_server::Real;
 use super::release::Release;
-use super::{Builder, Client, Mention, Network, Problem, RealPrograms, Servers, SystemUnderTest};
+use super::{
+    Builder, Client, Mention, Network, Problem, ProgramsError, RealPrograms, Servers, SystemUnderTest,
+};
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
 use firedrill_node::cluster_bus::ClusterWire;
@@ -373,7 +375,7 @@ impl SystemUnderTest for Config {
         self.real_servers()
     }
 
-    fn programs(&self, layout: &Layout<Cluster>) -> Result<RealPrograms, String> {
+    fn try_programs(&self, layout: &Layout<Cluster>) -> Result<RealPrograms, ProgramsError> {
         self.real_programs(layout, self.run.as_deref().unwrap_or_default())
     }
 

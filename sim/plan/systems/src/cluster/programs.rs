@@ -3,10 +3,10 @@
 
 use super::servers::{cluster_log, members, nodes_conf};
 use super::{Config, PORT_CLIENT};
-use crate::RealPrograms;
 use crate::redis_server::programs::{
     Server, accepts_writes, add_clients, blocks_writes_after, process_lines, question, refuse_settings,
 };
+use crate::{ProgramsError, RealPrograms};
 use firedrill_binary::{Command, HOME, Program, Start};
 use firedrill_protocols::cluster::Cluster;
 use firedrill_protocols::cluster::bus::NodeId;
@@ -18,7 +18,7 @@ const HAND_OVER: &str = include_str!("hand-over.sh");
 
 impl Config {
     /// No release asks a replica for an ordinary manual failover on SIGTERM, so a hook does it, as in Kubernetes.
-    fn add_hand_over(&self, server: &Server, program: &mut Program) -> Result<(), String> {
+    fn add_hand_over(&self, server: &Server, program: &mut Program) -> Result<(), ProgramsError> {
         let cli = server.cli("hand_over")?;
         let path = "/etc/redis/hand_over";
         cli.show_to(program);
@@ -33,7 +33,11 @@ impl Config {
         Ok(())
     }
 
-    pub(super) fn real_programs(&self, layout: &Layout<Cluster>, run: &str) -> Result<RealPrograms, String> {
+    pub(super) fn real_programs(
+        &self,
+        layout: &Layout<Cluster>,
+        run: &str,
+    ) -> Result<RealPrograms, ProgramsError> {
         let server = Server::find(run, &self.real, &["node"])?;
         self.real.check_release(run, &server.software())?;
         let mut settings = self.only_modelled(&|line| !server.has(line));
@@ -88,7 +92,7 @@ impl Config {
             programs.insert(at, program);
         }
         if self.real.haproxy.is_some() {
-            return Err("a cluster has no HAProxy: leave `real.haproxy` out".to_owned());
+            return Err(ProgramsError::HaproxyInCluster);
         }
         let mut real = server.deployment(programs);
         let servers = layout.processes[..specs.len()]

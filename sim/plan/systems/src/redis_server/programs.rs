@@ -2,7 +2,7 @@
 
 use super::own_files::{Merged, merged};
 use super::{Real, Release, bulk, field, program, quoted};
-use crate::RealPrograms;
+use crate::{ProgramsError, RealPrograms};
 use firedrill_binary::{Command, Launch, Monitor, Program, Query, Start};
 use firedrill_deployments::installed::Installed;
 use firedrill_deployments::programs::description::ClientProgram;
@@ -46,32 +46,19 @@ pub(crate) struct Server {
 
 impl Server {
     /// Finds the program of a setting `run`, and asks it for its release. The names of nodes begin with one of `kinds`.
-    pub(crate) fn find(run: &str, real: &Real, kinds: &[&str]) -> Result<Server, String> {
+    pub(crate) fn find(run: &str, real: &Real, kinds: &[&str]) -> Result<Server, ProgramsError> {
         let words = program(run);
-        let (name, arguments) =
-            words.split_first().ok_or("`run` names no program: write it like `redis-server`")?;
-        let installed = Installed::find(name).ok_or_else(|| {
-            let package = match name.as_str() {
-                "redis-server" => " (the package `redis-server` of Debian, Ubuntu or conda-forge)",
-                "valkey-server" => {
-                    " (the package `valkey-server` of conda-forge, or of newer Debian and Ubuntu)"
-                }
-                _ => "",
-            };
-            format!("there is no program `{name}`: install it{package}, or name its file with --run")
-        })?;
+        let (name, arguments) = words.split_first().ok_or(ProgramsError::EmptyRun)?;
+        let installed = Installed::find(name).ok_or_else(|| ProgramsError::NoServer(name.clone()))?;
         if let Some(name) = real.files.keys().find(|name| !kinds.contains(&kind_and_number(name).0)) {
-            return Err(format!(
-                "`{name}` in `real.files` is no node: write a name such as `{}-1`",
-                kinds[0]
-            ));
+            return Err(ProgramsError::FileOfNoNode { name: name.clone(), kind: kinds[0].to_owned() });
         }
         let files = real
             .files
             .iter()
-            .map(|(name, text)| Ok((name.clone(), text.content()?)))
-            .collect::<Result<_, String>>()?;
-        let said = Installed::output_of(std::slice::from_ref(&installed), installed.command(["--version"]));
+            .map(|(name, text)| Ok((name.clone(), text.try_content()?)))
+            .collect::<Result<_, ProgramsError>>()?;
+        let said = Installed::result_of(std::slice::from_ref(&installed), installed.command(["--version"]));
         Ok(Server {
             release: said.ok().and_then(|said| Release::read(&said)),
             installed,
@@ -92,11 +79,9 @@ impl Server {
     }
 
     /// The command-line client of the same installation, for scripts.
-    pub(crate) fn cli(&self, needed_by: &str) -> Result<Installed, String> {
+    pub(crate) fn cli(&self, needed_by: &str) -> Result<Installed, ProgramsError> {
         let found = ["redis-cli", "valkey-cli"].into_iter().find_map(|name| self.installed.neighbour(name));
-        found.ok_or_else(|| {
-            format!("`{needed_by}` needs `redis-cli`: install it (Debian's package `redis-tools`)")
-        })
+        found.ok_or_else(|| ProgramsError::NoCli { needed_by: needed_by.to_owned() })
     }
 
     pub(crate) fn command(&self, is_sentinel: bool) -> Command {
@@ -177,10 +162,10 @@ pub(crate) fn add_clients<S: System>(
     (wanted, layout): (&Real, &Layout<S>),
     servers: Vec<String>,
     more: Vec<(&'static str, String)>,
-) -> Result<(), String> {
+) -> Result<(), ProgramsError> {
     let Some(client) = &wanted.client else { return Ok(()) };
     let nodes = (0..layout.processes.len()).filter(|node| layout.processes[*node].class.is_client());
-    client.add_beside_servers(&mut real.deployment, nodes.collect(), servers, more, "real.client")?;
+    client.try_add_beside_servers(&mut real.deployment, nodes.collect(), servers, more, "real.client")?;
     let unnamed =
         if matches!(client, ClientProgram::BuiltIn(_)) { "the built-in client" } else { "a real client" };
     real.software += &format!(" with {}", serde_json::json!(client).as_str().unwrap_or(unnamed));
@@ -210,14 +195,11 @@ pub(crate) fn blocks_writes_after(durability: &Durability) -> Option<Duration> {
     durability.file_system.write_blocks_after().map(|span| span.mul_f64(0.95))
 }
 
-/// The message for settings that only the model has.
-pub(crate) fn refuse_settings(settings: &[&str]) -> Result<(), String> {
+/// Fails if there are settings that only the model has.
+pub(crate) fn refuse_settings(settings: &[&str]) -> Result<(), ProgramsError> {
     match settings {
         [] => Ok(()),
-        _ => Err(format!(
-            "real servers have no setting `{}`: leave that out, or run the model",
-            settings.join("`, `")
-        )),
+        _ => Err(ProgramsError::SettingsOfModel(settings.iter().map(|name| (*name).to_owned()).collect())),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Defines the setting `real` of the Sentinel and cluster systems, which only the backend `binary` uses. It holds the
 //! user's own configuration files, and names the client program and the HAProxy that run beside the real servers.
 
+use crate::ProgramsError;
 use firedrill_deployments::programs::description::{ClientProgram, Text};
 use firedrill_protocols::settings;
 use std::collections::BTreeMap;
@@ -37,17 +38,18 @@ impl Real {
 
     /// Fails unless `software`, such as `Redis 7.0.15`, is of the wanted release. Otherwise the installed program would pass
     /// in the place of the user's.
-    pub(crate) fn check_release(&self, run: &str, software: &str) -> Result<(), String> {
+    pub(crate) fn check_release(&self, run: &str, software: &str) -> Result<(), ProgramsError> {
         let Some(wanted) = &self.release else { return Ok(()) };
         let mut found = software.split([' ', '.']);
         let is_next = |part: &str| found.next().is_some_and(|own| own.eq_ignore_ascii_case(part));
         if wanted.split([' ', '.']).take(3).all(is_next) {
             return Ok(());
         }
-        Err(format!(
-            "the deployment has {wanted}, but `{run}` is {software}: name the program of your release with --run, or remove \
-             `real.release` from the deployment to test this one in its place"
-        ))
+        Err(ProgramsError::OtherRelease {
+            wanted: wanted.clone(),
+            run: run.to_owned(),
+            found: software.to_owned(),
+        })
     }
 }
 
@@ -68,6 +70,6 @@ mod tests {
                 && !fits("Redis 9", "Valkey 9.1.0")
                 && !fits("Valkey 1", "Valkey 10.0.0")
         );
-        assert_eq!(Real::default().check_release("server", "Redis 7.0.15"), Ok(()));
+        assert!(Real::default().check_release("server", "Redis 7.0.15").is_ok());
     }
 }

@@ -1,6 +1,7 @@
 //! Runs real HAProxy instead of its model, with a configuration that is generated from the same settings.
 
 use super::{Config, PORT_DATA};
+use crate::ProgramsError;
 use firedrill_binary::Program;
 use firedrill_deployments::installed::{Installed, release_in};
 use firedrill_protocols::contract::{Observation, Shard};
@@ -18,15 +19,12 @@ impl Config {
         &self,
         layout: &Layout<SentinelSystem>,
         programs: &mut BTreeMap<usize, Program>,
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<String>, ProgramsError> {
         let Some(name) = &self.real.haproxy else { return Ok(None) };
         let Some(Proxy::Haproxy(settings)) = self.proxy else {
-            return Err(
-                "it has no HAProxy to run: add `\"proxy\": {\"haproxy\": {}}` to its system".to_owned()
-            );
+            return Err(ProgramsError::UnexpectedHaproxy);
         };
-        let haproxy = Installed::find(name)
-            .ok_or(format!("there is no program `{name}`: the package `haproxy` provides it"))?;
+        let haproxy = Installed::find(name).ok_or_else(|| ProgramsError::NoHaproxy(name.clone()))?;
         for (node, process) in
             layout.processes.iter().enumerate().filter(|(_, it)| it.name.starts_with("haproxy"))
         {
@@ -41,7 +39,7 @@ impl Config {
             programs.insert(node, program);
         }
         let said =
-            Installed::output_of(std::slice::from_ref(&haproxy), haproxy.command(["-v"])).unwrap_or_default();
+            Installed::result_of(std::slice::from_ref(&haproxy), haproxy.command(["-v"])).unwrap_or_default();
         Ok(Some(format!("HAProxy {}", release_in(&said).unwrap_or_default())))
     }
 

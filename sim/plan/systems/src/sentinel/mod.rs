@@ -3,7 +3,8 @@
 use super::redis_server::Real;
 use super::release::Release;
 use super::{
-    Builder, Client, Mention, Network, Problem, RealPrograms, Servers, SystemUnderTest, redis_server,
+    Builder, Client, Mention, Network, Problem, ProgramsError, RealPrograms, Servers, SystemUnderTest,
+    redis_server,
 };
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
@@ -493,7 +494,7 @@ impl SystemUnderTest for Config {
         })
     }
 
-    fn programs(&self, layout: &Layout<SentinelSystem>) -> Result<RealPrograms, String> {
+    fn try_programs(&self, layout: &Layout<SentinelSystem>) -> Result<RealPrograms, ProgramsError> {
         self.real_programs(layout, self.run.as_deref().unwrap_or_default())
     }
 

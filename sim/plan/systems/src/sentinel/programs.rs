@@ -3,11 +3,11 @@
 use super::real_pika::{self, Pika};
 use super::servers::sentinel_log;
 use super::{Announced, Config, PORT_DATA, PORT_SENTINEL, StartScript, group_name};
-use crate::RealPrograms;
 use crate::redis_server::programs::{
     CONFIG, Server, accepts_writes, add_clients, blocks_writes_after, process_lines, refuse_settings,
 };
 use crate::redis_server::{self as real, data_log};
+use crate::{ProgramsError, RealPrograms};
 use firedrill_binary::{Command, HOME, Launch, Program, Start};
 use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_protocols::contract::{Shard, SocketAddrV4};
@@ -41,7 +41,7 @@ impl Config {
         &self,
         layout: &Layout<SentinelSystem>,
         run: &str,
-    ) -> Result<RealPrograms, String> {
+    ) -> Result<RealPrograms, ProgramsError> {
         let (server, pika) = self.find_servers(run)?;
         let software = pika.as_ref().map_or_else(|| server.software(), |pika| pika.software.clone());
         self.real.check_release(run, &software)?;
@@ -94,15 +94,10 @@ impl Config {
     }
 
     /// Finds the program of the sentinels, which also runs the data nodes unless these are Pika.
-    fn find_servers(&self, run: &str) -> Result<(Server, Option<Pika>), String> {
+    fn find_servers(&self, run: &str) -> Result<(Server, Option<Pika>), ProgramsError> {
         let pika = match (self.version().is_pika(), Pika::is_named(run)) {
             (true, _) => Some(Pika::find(run)?),
-            (false, true) => {
-                return Err(format!(
-                    "the scenario describes {}: set `version` to `pika-4` to run Pika",
-                    self.version()
-                ));
-            }
+            (false, true) => return Err(ProgramsError::UnexpectedPika(self.version())),
             (false, false) => None,
         };
         let run = pika.as_ref().map_or_else(|| Ok(run.to_owned()), Pika::sentinel)?;
@@ -118,9 +113,9 @@ impl Config {
         &self,
         real: &mut RealPrograms,
         layout: &Layout<SentinelSystem>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProgramsError> {
         if self.real.client.is_some() && self.groups() > 1 {
-            return Err("a real client knows one group: leave out `groups`".to_owned());
+            return Err(ProgramsError::SeveralGroups);
         }
         let address = |node: usize| layout.address(NodeIndex(node as u16)).to_string();
         let named = |prefix: &str| -> Vec<String> {
@@ -232,7 +227,7 @@ impl Config {
         program: &mut Program,
         node: (usize, SocketAddrV4),
         hosts: &Hosts,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProgramsError> {
         let patience = self.data.options.hand_over_on_term.0;
         if !patience.is_zero() {
             let mut hook = self.script(server, program, ("hand_over_on_term", HAND_OVER), node.0)?;
@@ -250,7 +245,7 @@ impl Config {
         (at, me): (usize, SocketAddrV4),
         hosts: &Hosts,
         is_sentinel: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProgramsError> {
         let Some(kind) = self.data.start_script else { return Ok(()) };
         let mut script = self.script(server, program, ("start_script", START), at)?;
         let real = server.command(is_sentinel);
@@ -274,7 +269,7 @@ impl Config {
         program: &mut Program,
         (name, text): (&str, &str),
         at: usize,
-    ) -> Result<Command, String> {
+    ) -> Result<Command, ProgramsError> {
         let cli = server.cli(name)?;
         let path = format!("/etc/redis/{name}");
         cli.show_to(program);

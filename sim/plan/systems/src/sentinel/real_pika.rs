@@ -1,6 +1,7 @@
 //! Runs real Pika as the data nodes on the backend `binary`. Pika has no sentinel of its own, so those are `redis-server`.
 
 use super::{Config, DataNodes, PORT_DATA};
+use crate::ProgramsError;
 use crate::redis_server::programs::{CONFIG, Server, blocks_writes_after, question};
 use crate::redis_server::{field, program};
 use firedrill_binary::{Command, Launch, Program, Start};
@@ -59,29 +60,21 @@ impl Pika {
             .is_some_and(|name| name.starts_with("pika"))
     }
 
-    pub fn find(run: &str) -> Result<Pika, String> {
-        let [name] = &program(run)[..] else {
-            return Err("Pika takes no arguments: name only its file with --run".to_owned());
-        };
-        let installed = Installed::find(name).ok_or_else(|| {
-            format!(
-                "there is no program `{name}`: build Pika, which has no package, and name its file with --run"
-            )
-        })?;
-        let said = Installed::output_of(std::slice::from_ref(&installed), installed.command(["-v"]));
-        let said = said.map_err(|why| format!("`{name} -v` {why}"))?;
+    pub fn find(run: &str) -> Result<Pika, ProgramsError> {
+        let [name] = &program(run)[..] else { return Err(ProgramsError::PikaWithArguments) };
+        let installed = Installed::find(name).ok_or_else(|| ProgramsError::NoPika(name.clone()))?;
+        let said = Installed::result_of(std::slice::from_ref(&installed), installed.command(["-v"]));
+        let said =
+            said.map_err(|failure| ProgramsError::UnknownReleaseOfPika { name: name.clone(), failure })?;
         let release = said.split_once("pika_version:").and_then(|(_, rest)| release_in(rest));
-        let release = release.ok_or_else(|| {
-            format!("the scenario describes Pika, and `{name}` is another server: use `--run pika`")
-        })?;
+        let release = release.ok_or_else(|| ProgramsError::NotPika(name.clone()))?;
         Ok(Pika { software: format!("Pika {release}"), installed })
     }
 
     /// Returns the program of the sentinels.
-    pub fn sentinel(&self) -> Result<String, String> {
+    pub fn sentinel(&self) -> Result<String, ProgramsError> {
         let found = self.installed.neighbour("redis-server").map(|installed| installed.path());
-        found
-            .ok_or_else(|| "Pika's sentinels are `redis-server`: install the package of that name".to_owned())
+        found.ok_or(ProgramsError::NoSentinelForPika)
     }
 }
 

@@ -88,7 +88,7 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
     impl Visit for Find<'_> {
         type Out = Result<RealPrograms, String>;
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            system.programs(&layout_of(self.0, system, SIMULATED))
+            system.try_programs(&layout_of(self.0, system, SIMULATED)).map_err(|error| error.to_string())
         }
     }
     let _masking = masking::begin(scenario);
@@ -389,7 +389,8 @@ fn start_and_drive<T: SystemUnderTest>(
 ) -> Result<FinishedRun, String> {
     let RunRequest { scenario, seed, detail } = request;
     let layout = layout_of(scenario, system, SIMULATED);
-    let RealPrograms { software, changes, mut deployment, findings, .. } = system.programs(&layout)?;
+    let RealPrograms { software, changes, mut deployment, findings, .. } =
+        system.try_programs(&layout).map_err(|error| error.to_string())?;
     fit_to_scenario(&mut deployment, scenario, &layout);
     options.add_to(&mut deployment, &layout)?;
 

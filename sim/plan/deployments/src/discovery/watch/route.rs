@@ -64,7 +64,7 @@ pub(crate) fn add_clients(
         Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
         Some(program) => {
             program.check(&setting).map_err(placed)?;
-            return program.add_to(deployment, nodes, &setting);
+            return Ok(program.add_to(deployment, nodes, &setting)?);
         }
         None => {}
     }

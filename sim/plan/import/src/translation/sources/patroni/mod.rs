@@ -121,7 +121,7 @@ fn place_with_disasters(
     let of_archive = archive.map(|archive| archive.add_machine(found));
     let fields = upstream.map(|upstream| standby::add_site(upstream, placement, found)).or(of_archive);
     if let Some((profile, fields)) = found.profile.as_mut().zip(fields) {
-        profile.set_disasters(Profile::of_value(fields).map_err(Error::BadInput)?);
+        profile.set_disasters(Profile::of_fields(fields).map_err(|why| Error::BadInput(why.to_string()))?);
     }
     Ok(())
 }
