@@ -15,6 +15,7 @@ mod api;
 mod compose;
 mod copies;
 mod engine;
+mod error;
 mod events;
 mod harmless;
 mod leftovers;
@@ -23,7 +24,11 @@ mod project;
 
 pub use agent::serve as serve_as_agent;
 pub use engine::Engine;
+#[doc(hidden)]
+pub use error::StartError;
 pub use project::{check, is_busy, start};
+#[doc(hidden)]
+pub use project::{try_check, try_start};
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -33,7 +38,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub const AGENT_COMMAND: &str = "docker-agent";
 
 /// An error is a sentence without its full stop.
-type Result<T> = std::result::Result<T, String>;
+type Result<T, E = String> = std::result::Result<T, E>;
 
 /// A project as the drills know it.
 #[derive(Clone, Default)]

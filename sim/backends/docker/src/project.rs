@@ -6,7 +6,7 @@ use crate::compose::Compose;
 use crate::copies::Copies;
 use crate::events::{self, Known};
 use crate::leftovers::{self, NAME_PREFIX};
-use crate::{Container, Engine, Request, Result, harmless, locked};
+use crate::{Container, Engine, Request, Result, StartError, harmless, locked};
 use firedrill_binary::activity::{self, Phase};
 use serde_json::Value;
 use std::hash::BuildHasher;
@@ -72,20 +72,17 @@ fn random_name() -> String {
     format!("{:08x}", std::hash::RandomState::new().hash_one(Instant::now()) as u32)
 }
 
-fn prepare(request: &Request, name: &str) -> Result<(Api, Compose, Value)> {
-    let api = Api::find()?;
-    let compose = Compose::find(&api, request)?;
-    let project = harmless::rewrite(&compose.read(request)?, request, name)?;
-    let system = api.get("/version")?;
+fn prepare(request: &Request, name: &str) -> Result<(Api, Compose, Value), StartError> {
+    let api = Api::find().map_err(StartError::Engine)?;
+    let compose = Compose::find(&api, request).map_err(StartError::Compose)?;
+    let original = compose.read(request).map_err(StartError::Compose)?;
+    let project = harmless::rewrite(&original, request, name).map_err(StartError::UnfitProject)?;
+    let system = api.get("/version").map_err(StartError::Engine)?;
     if system["Os"] != "linux" || !cfg!(target_os = "linux") {
-        return Err("drills on Docker need an engine that runs on this machine's own Linux".to_owned());
+        return Err(StartError::NotLinux);
     }
     for Container { image, service, .. } in &request.containers {
-        let missing = |_| {
-            format!(
-                "the Docker engine lacks the image `{image}`. Get it with `docker compose pull {service}`, `docker compose build {service}` or `docker load`"
-            )
-        };
+        let missing = |_| StartError::MissingImage { image: image.clone(), service: service.clone() };
         api.get(&format!("/images/{image}/json")).map_err(missing)?;
     }
     Ok((api, compose, project))
@@ -96,6 +93,12 @@ fn prepare(request: &Request, name: &str) -> Result<(Api, Compose, Value)> {
 /// # Errors
 /// There is no local engine or no Compose, an image is missing, or the project reaches into the host.
 pub fn check(request: &Request) -> Result<()> {
+    try_check(request).map_err(|error| error.to_string())
+}
+
+/// Does the same as [`check`], with a typed error.
+#[doc(hidden)]
+pub fn try_check(request: &Request) -> Result<(), StartError> {
     prepare(request, NAME_PREFIX).map(drop)
 }
 
@@ -104,6 +107,12 @@ pub fn check(request: &Request) -> Result<()> {
 /// # Errors
 /// [`check`] fails, a fixed subnet is in use, or Compose fails.
 pub fn start(request: &Request) -> Result<Engine> {
+    try_start(request).map_err(|error| error.to_string())
+}
+
+/// Does the same as [`start`], with a typed error.
+#[doc(hidden)]
+pub fn try_start(request: &Request) -> Result<Engine, StartError> {
     let name = format!("{NAME_PREFIX}{}", random_name());
     let (api, compose, original) = prepare(request, &name)?;
     let subnets = Vec::from_iter(subnets_in(
@@ -113,13 +122,13 @@ pub fn start(request: &Request) -> Result<Engine> {
     activity::enter(Phase::Starting(vec!["its turn on Docker".to_owned()]));
     let turn = Turn::wait(if subnets.is_empty() { 1 } else { PROJECTS_MAX });
     activity::enter(Phase::Starting(vec!["Docker".to_owned()]));
-    leftovers::remove_abandoned(&api)?;
+    leftovers::remove_abandoned(&api).map_err(StartError::Engine)?;
     check_subnets(&api, &subnets)?;
     let folder = std::env::temp_dir().join(&name);
     std::fs::DirBuilder::new()
         .mode(0o700)
         .create(&folder)
-        .map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
+        .map_err(|source| StartError::Folder { folder: folder.clone(), source })?;
     let image = request.containers.first().map_or("", |first| &first.image);
     let project = Arc::new(Project {
         launcher: Launcher::new(&api, &name, image, &request.program),
@@ -140,11 +149,12 @@ pub fn start(request: &Request) -> Result<Engine> {
     });
     let (sender, receiver) = mpsc::channel();
     // An engine on another machine would lack this folder, and so refuses here.
-    let observer = project.launcher.start(&Place::Observer(&project.folder))?;
-    let events = events::follow(&project.api, &project.name, request, project.known.clone(), sender.clone())?;
+    let observer = project.launcher.start(&Place::Observer(&project.folder)).map_err(StartError::Agent)?;
+    let events = events::follow(&project.api, &project.name, request, project.known.clone(), sender.clone())
+        .map_err(StartError::Engine)?;
     let mut engine = Engine::new(project.clone(), observer, events, (sender, receiver));
-    let networks = project.up()?;
-    engine.add_clients(&networks, request.clients)?;
+    let networks = project.up().map_err(StartError::Containers)?;
+    engine.add_clients(&networks, request.clients).map_err(StartError::Agent)?;
     Ok(engine)
 }
 
@@ -158,18 +168,18 @@ fn subnets_in<'a>(
     })
 }
 
-fn check_subnets(api: &Api, wanted: &[(Ipv4Addr, u32)]) -> Result<()> {
-    for network in api.get("/networks")?.as_array().into_iter().flatten() {
+fn check_subnets(api: &Api, wanted: &[(Ipv4Addr, u32)]) -> Result<(), StartError> {
+    for network in api.get("/networks").map_err(StartError::Engine)?.as_array().into_iter().flatten() {
         for (used, length) in subnets_in([&network["IPAM"]["Config"]].into_iter(), "Subnet") {
             let overlaps = |(own, prefix): &&(Ipv4Addr, u32)| {
                 (own.to_bits() ^ used.to_bits()).leading_zeros() >= length.min(*prefix)
             };
-            if let Some((own, prefix)) = wanted.iter().find(overlaps) {
-                return Err(format!(
-                    "the project's fixed subnet {own}/{prefix} is in use by the Docker network `{}`. Stop the project that has that network, \
-                     or test a copy of the file with another subnet",
-                    text(&network["Name"])
-                ));
+            if let Some(&(address, prefix)) = wanted.iter().find(overlaps) {
+                return Err(StartError::SubnetInUse {
+                    address,
+                    prefix,
+                    network: text(&network["Name"]).to_owned(),
+                });
             }
         }
     }

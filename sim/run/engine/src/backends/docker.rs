@@ -102,7 +102,8 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
         return Err("its client is a program of this machine, and only built-in clients run on Docker. Simulate with --real".to_owned());
     }
     let _masking = masking::begin(scenario);
-    request_of(config).and_then(|request| firedrill_docker::check(&request)).map_err(|why| mask(&why))
+    let request = request_of(config).map_err(|why| mask(&why))?;
+    firedrill_docker::try_check(&request).map_err(|error| mask(&error.to_string()))
 }
 
 /// Returns the processes of each container in a simulated start, which is made once for each project.
@@ -139,7 +140,7 @@ fn attempt(
     let mut request = request_of(planned)?;
     request.clients = layout_of(scenario, planned, SIMULATED).processes.len() - request.containers.len();
     request.containers.iter_mut().zip(processes).for_each(|(container, own)| container.processes = own);
-    let engine = firedrill_docker::start(&request)?;
+    let engine = firedrill_docker::try_start(&request).map_err(|error| error.to_string())?;
     let config = planned.at_addresses(&engine.addresses());
     let releases = engine.releases().to_owned();
     let layout = layout_of(scenario, &config, SIMULATED);
