@@ -1,6 +1,6 @@
 //! Connects the protocols' async code with the driver, through buffers that both can reach.
 
-use crate::failure::{Cause, Failure, Result, TlsProblem, text};
+use crate::failure::{Cause, Failure, Result, text};
 use crate::tls::Channel;
 use crate::{Address, Login};
 use sha2::{Digest, Sha256};
@@ -196,8 +196,7 @@ impl Connection {
     pub(crate) async fn secure(&self, to: &Address, login: &Login) -> Result<()> {
         let Some(tls) = &login.tls else { return Ok(()) };
         let now = self.io.0.borrow().date + self.io.0.borrow().now;
-        let cause = if cfg!(feature = "tls") { Cause::Mistake } else { Cause::Tls(TlsProblem::NotBuilt) };
-        let channel = Channel::new(tls, &to.host, now).map_err(|why| cause.because(why))?;
+        let channel = Channel::open(tls, &to.host, now)?;
         self.io.0.borrow_mut().streams.entry(self.id).or_default().channel = Some(channel);
         self.send(Vec::new());
         self.wait(|stream| stream.channel.as_ref().is_some_and(Channel::is_ready).then_some(())).await

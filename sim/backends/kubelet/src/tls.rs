@@ -57,7 +57,7 @@ impl Session {
             // The real kubelet accepts any certificate in its probes too.
             let mut tls = firedrill_clients::tls::Tls::default();
             tls.is_unchecked = true;
-            End::Client(Channel::new(&tls, "", EPOCH).expect(VALID))
+            End::Client(Channel::open(&tls, "", EPOCH).expect(VALID))
         };
         Session { end, inputs: Vec::new() }
     }
@@ -68,7 +68,8 @@ impl Session {
         match (&mut self.end, input) {
             (End::Client(channel), Input::ToSend(bytes)) => Ok(channel.encrypt(&bytes)),
             (End::Client(channel), Input::FromPeer(bytes)) => {
-                channel.decrypt(&bytes, plain).map(|()| channel.encrypt(&[]))
+                channel.receive(&bytes, plain).map_err(|failure| failure.reason)?;
+                Ok(channel.encrypt(&[]))
             }
             (End::Server(connection), input) => {
                 serve(connection, input, plain).map_err(|why| format!("TLS has failed: {why}"))

@@ -27,6 +27,12 @@ impl Channel {
     /// # Errors
     /// The client's key cannot be used.
     pub fn new(tls: &Tls, host: &str, now: Duration) -> Result<Channel, String> {
+        Channel::open(tls, host, now).map_err(|failure| failure.reason)
+    }
+
+    /// As [`Channel::new`], with the cause of an error.
+    #[doc(hidden)]
+    pub fn open(tls: &Tls, host: &str, now: Duration) -> Result<Channel, Failure> {
         let builder = ClientConfig::builder_with_details(provider(), Arc::new(Clock(now)))
             .with_safe_default_protocol_versions()
             .expect("the provider has suites for both versions")
@@ -34,7 +40,8 @@ impl Channel {
             .with_custom_certificate_verifier(Arc::new(Verifier(tls.clone())));
         let mut config = match &tls.identity {
             Some(identity) => {
-                let key = Key::of(&identity.key).ok_or("the client's key is of an unknown kind")?;
+                let key = Key::of(&identity.key)
+                    .ok_or_else(|| Cause::Mistake.because("the client's key is of an unknown kind"))?;
                 let chain = identity.chain.iter().map(|it| it.der.clone().into()).collect();
                 let own = SingleCertAndKey::from(CertifiedKey::new(chain, Arc::new(key)));
                 builder.with_client_cert_resolver(Arc::new(own))
@@ -43,7 +50,8 @@ impl Channel {
         };
         config.resumption = rustls::client::Resumption::disabled();
         let name = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
-        let mut connection = ClientConnection::new(config.into(), name).map_err(|why| why.to_string())?;
+        let mut connection = ClientConnection::new(config.into(), name)
+            .map_err(|why| Cause::Mistake.because(why.to_string()))?;
         connection.set_buffer_limit(None);
         Ok(Channel(connection.into()))
     }
@@ -70,7 +78,8 @@ impl Channel {
     }
 
     /// As [`Channel::decrypt`], with the cause of an error.
-    pub(crate) fn receive(&mut self, mut bytes: &[u8], plain: &mut Vec<u8>) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn receive(&mut self, mut bytes: &[u8], plain: &mut Vec<u8>) -> Result<(), Failure> {
         let unreadable = |why: std::io::Error| Cause::Denied.because(why.to_string());
         while !bytes.is_empty() && self.0.read_tls(&mut bytes).map_err(unreadable)? > 0 {
             self.0.process_new_packets().map_err(failure)?;

@@ -1,14 +1,20 @@
 //! Takes the place of `channel.rs` in a build without the feature `tls`.
 
 use super::{PrivateKey, Tls};
-use crate::Failure;
+use crate::{Cause, Failure, TlsProblem};
 use std::time::Duration;
 
 pub enum Channel {}
 
 impl Channel {
-    pub fn new(_: &Tls, _: &str, _: Duration) -> Result<Channel, String> {
-        Err("this build has no TLS: build Firedrill with the feature `tls`".to_owned())
+    pub fn new(tls: &Tls, host: &str, now: Duration) -> Result<Channel, String> {
+        Channel::open(tls, host, now).map_err(|failure| failure.reason)
+    }
+
+    #[doc(hidden)]
+    pub fn open(_: &Tls, _: &str, _: Duration) -> Result<Channel, Failure> {
+        Err(Cause::Tls(TlsProblem::NotBuilt)
+            .because("this build has no TLS: build Firedrill with the feature `tls`"))
     }
 
     pub fn is_ready(&self) -> bool {
@@ -19,7 +25,8 @@ impl Channel {
         match *self {}
     }
 
-    pub(crate) fn receive(&mut self, _: &[u8], _: &mut Vec<u8>) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn receive(&mut self, _: &[u8], _: &mut Vec<u8>) -> Result<(), Failure> {
         match *self {}
     }
 
