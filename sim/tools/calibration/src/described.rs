@@ -4,6 +4,7 @@
 //! If a setting is not understood, this module reports it and the set is skipped, because a guessed setting would make
 //! the comparison worthless.
 
+use super::UnusableSet;
 use super::measured::{Disk, Noise, Set};
 use firedrill_engine::scenario::{Loaded, Scenario, load_text};
 use firedrill_engine::systems::SystemConfig;
@@ -79,6 +80,12 @@ const FAULTS: [(&str, Fault); 18] = [
 
 /// The scenario that the set describes, or what is not understood.
 pub fn scenario(set: &Set, noise: &Noise) -> Result<Loaded, String> {
+    try_scenario(set, noise).map_err(|why| why.to_string())
+}
+
+/// Does the same as [`scenario`], with a typed error.
+#[doc(hidden)]
+pub fn try_scenario(set: &Set, noise: &Noise) -> Result<Loaded, UnusableSet> {
     if let Some(whole) = &set.scenario {
         let mut whole = whole.clone();
         whole["timer_lateness"] = noise.lateness();
@@ -121,9 +128,9 @@ pub fn scenario(set: &Set, noise: &Noise) -> Result<Loaded, String> {
     made(&scenario, &set.id)
 }
 
-fn made(scenario: &Value, id: &str) -> Result<Loaded, String> {
+fn made(scenario: &Value, id: &str) -> Result<Loaded, UnusableSet> {
     let text = serde_json::to_string_pretty(scenario).expect("a value is JSON");
-    load_text(&text, id).map_err(|error| format!("its settings make no scenario: {error}"))
+    Ok(load_text(&text, id)?)
 }
 
 /// The scenario once for each age of the sentinels, with the fault at that age. They send their PINGs nearly together, so the
@@ -151,7 +158,7 @@ struct Stated<'a> {
 }
 
 impl<'a> Stated<'a> {
-    fn read(set: &'a Set) -> Result<Self, String> {
+    fn read(set: &'a Set) -> Result<Self, UnusableSet> {
         let text = plain_numbers(&format!("{} {}", set.id, set.description).to_lowercase());
         let word = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
         let words: Vec<String> = text
@@ -159,7 +166,7 @@ impl<'a> Stated<'a> {
             .map(|word| word.trim_matches(['.', '-']).to_owned())
             .filter(|word| !word.is_empty())
             .collect();
-        let fault = fault_of(&text, &words).ok_or("it does not say which fault")?;
+        let fault = fault_of(&text, &words).ok_or(UnusableSet::NoFault)?;
         Ok(Stated { set, words, directives: directives(&set.description), fault })
     }
 
@@ -228,8 +235,8 @@ impl<'a> Stated<'a> {
 
     // --- systems ---
 
-    fn sentinel(&self) -> Result<Value, String> {
-        let down_after = self.timeout().ok_or("it does not state down-after-milliseconds")?;
+    fn sentinel(&self) -> Result<Value, UnusableSet> {
+        let down_after = self.timeout().ok_or(UnusableSet::NoTimeout("down-after-milliseconds"))?;
         let failover_timeout = self.time(&["failover-timeout"], "failover_timeout_ms").unwrap_or(6000.0);
         let mut directives = self.directives.clone();
         let mut data =
@@ -276,8 +283,8 @@ impl<'a> Stated<'a> {
         Ok(json!({"sentinel": system}))
     }
 
-    fn cluster(&self) -> Result<Value, String> {
-        let timeout = self.timeout().ok_or("it does not state cluster-node-timeout")?;
+    fn cluster(&self) -> Result<Value, UnusableSet> {
+        let timeout = self.timeout().ok_or(UnusableSet::NoTimeout("cluster-node-timeout"))?;
         let mut directives = self.directives.clone();
         let mut system = json!({
             "shards": self.count(&["primaries", "masters", "shards"]).unwrap_or(3),
@@ -469,9 +476,9 @@ fn plain_numbers(text: &str) -> String {
     chars.iter().enumerate().filter_map(plain).collect()
 }
 
-fn all_understood(directives: &BTreeMap<String, String>) -> Result<(), String> {
+fn all_understood(directives: &BTreeMap<String, String>) -> Result<(), UnusableSet> {
     match directives.keys().next() {
-        Some(name) => Err(format!("the model has no setting `{name}`")),
+        Some(name) => Err(UnusableSet::UnknownSetting(name.clone())),
         None => Ok(()),
     }
 }

@@ -2,6 +2,7 @@
 //! measured set and computes the figures of a run. In the model, the primary of the system `agent` holds the lease, and
 //! the other nodes record when they see its key disappear.
 
+use super::UnusableSet;
 use super::measured::Set;
 use firedrill_checkers::record::{Fact, FaultKind, Mark, NodeClass, NodeIndex, Records, Role};
 use firedrill_engine::scenario::{Loaded, load_text};
@@ -26,16 +27,22 @@ pub fn names() -> impl Iterator<Item = String> {
 
 /// The scenario of a set of leases; `None` if it is a set of something else.
 pub fn scenario(set: &Set) -> Option<Result<Loaded, String>> {
+    Some(try_scenario(set)?.map_err(|why| why.to_string()))
+}
+
+/// Does the same as [`scenario`], with a typed error.
+#[doc(hidden)]
+pub fn try_scenario(set: &Set) -> Option<Result<Loaded, UnusableSet>> {
     let service = set.text("service")?;
     let fault = set.text("fault")?;
     Some(stated(set, service, fault))
 }
 
-fn stated(set: &Set, service: &str, fault: &str) -> Result<Loaded, String> {
+fn stated(set: &Set, service: &str, fault: &str) -> Result<Loaded, UnusableSet> {
     let semantics = match service {
         "etcd" => json!("etcd"),
         "zookeeper" => json!({"zoo_keeper": {}}),
-        _ => return Err(format!("the service `{service}` is unknown")),
+        _ => return Err(UnusableSet::UnknownService(service.to_owned())),
     };
     let asked = set.number("ttl_s");
     let (faults, asks_often) = match fault {
@@ -45,7 +52,7 @@ fn stated(set: &Set, service: &str, fault: &str) -> Result<Loaded, String> {
         "leader-silent" => (json!([{"pause": {"target": "leader", "at": STRUCK, "for": "30s"}}]), true),
         // The first primary is a client of the member with its number.
         "follower-cut" => (json!([{"cut": {"target": "agent-1+coord-1", "at": STRUCK, "for": "30s"}}]), true),
-        _ => return Err(format!("the fault `{fault}` is unknown")),
+        _ => return Err(UnusableSet::UnknownFault(fault.to_owned())),
     };
     let granted = asked.unwrap_or(30.0).max(if service == "zookeeper" { 4.0 } else { 2.0 });
     let every = if asks_often { 0.2 } else { granted / 3.0 };
@@ -67,8 +74,7 @@ fn stated(set: &Set, service: &str, fault: &str) -> Result<Loaded, String> {
         "linearizability_budget": 0,
         "seeds": "1..100",
     });
-    load_text(&scenario.to_string(), &set.id)
-        .map_err(|error| format!("its settings make no scenario: {error}"))
+    Ok(load_text(&scenario.to_string(), &set.id)?)
 }
 
 /// When the fault strikes: at any moment between two renewals and between two ticks.

@@ -9,11 +9,15 @@
 #[doc(hidden)]
 pub mod agreement;
 pub mod described;
+mod error;
 pub mod figures;
 pub mod fit;
 pub mod leases;
 pub mod measured;
 pub mod runs;
+
+#[doc(hidden)]
+pub use error::UnusableSet;
 
 /// The page with the results for the project's own measurements.
 pub const RESULTS: &str = include_str!("../results.md");
