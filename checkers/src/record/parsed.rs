@@ -136,6 +136,15 @@ impl FaultRecord {
         }
         Sentence::Command.read(&self.label)?.pop()
     }
+
+    /// Returns the words of an operator's command alone. `reason` says why it had no effect, if it had none.
+    #[doc(hidden)]
+    pub fn command_without(&self, reason: Option<&str>) -> Option<&str> {
+        let label = self.command()?;
+        // Passwords may be hidden in only one of the two texts, so only the reason's beginning is sure to be in the label.
+        let Some(beginning) = reason.and_then(|why| why.split(':').next()) else { return Some(label) };
+        Some(label.split_once(&format!(" ({beginning}")).map_or(label, |(words, _)| words))
+    }
 }
 
 impl Flaw {
@@ -184,6 +193,8 @@ impl Crash {
 pub enum Reason {
     /// A command did not reach its node, or got no answer.
     NotAnswered,
+    /// SIGKILL ended a command, as it does when a fault kills the command's node.
+    CommandKilled,
     /// A signal ended a server before the first fault.
     EarlyCrash,
     /// A member did not answer its final reads.
@@ -199,7 +210,9 @@ impl Reason {
             [Sentence::NoAnswer, Sentence::Unreachable, Sentence::Disconnected, Sentence::NoSuchNode];
         let has_crashed_at_start = Sentence::NotWholeAtStart.matches(text)
             && Sentence::HasEnded.occurs_around(Sentence::Signal, text);
-        if has_crashed_at_start || Sentence::EarlyExit.occurs_around(Sentence::Signal, text) {
+        if Sentence::CommandKilled.matches(text) {
+            Reason::CommandKilled
+        } else if has_crashed_at_start || Sentence::EarlyExit.occurs_around(Sentence::Signal, text) {
             Reason::EarlyCrash
         } else if NOT_ANSWERED.iter().any(|sentence| sentence.matches(text)) {
             Reason::NotAnswered

@@ -78,8 +78,8 @@ pub enum Sentence {
     UntestedRelease,
     /// The name of a child process that has crashed, with its program and its node.
     ChildProcess,
-    /// The failure of a first start, and the folder that keeps its logs.
-    LogsKept,
+    /// The reason why a command had no effect, if SIGKILL has ended it, with any words that follow.
+    CommandKilled,
     /// The note of a scenario, with the runs that lack evidence, all runs and the reason.
     StoryUnproven,
     /// A part of the flaw of a member whose inventory lacks something.
@@ -127,7 +127,7 @@ impl Sentence {
             Sentence::NoFinalState => "in {} of {} there is no final state: {}",
             Sentence::UntestedRelease => "{} (to test {})",
             Sentence::ChildProcess => "{} on {}",
-            Sentence::LogsKept => "{}\n  help: the log of each container is in {}/NAME.log",
+            Sentence::CommandKilled => "refused: signal 9{}",
         }
     }
 
@@ -184,13 +184,6 @@ impl Sentence {
         process.rsplit_once(&between).map_or(process, |(_, node)| node)
     }
 
-    /// Returns the folder that keeps the logs of a failed start.
-    pub fn folder_of_logs(failure: &str) -> Option<&str> {
-        // Notes may follow that line.
-        let mut ends = failure.match_indices('\n').map(|(at, _)| at).chain([failure.len()]);
-        ends.find_map(|end| Sentence::LogsKept.read(&failure[..end]))?.pop()
-    }
-
     /// Returns a failure without the log that follows it.
     pub fn without_last_lines(text: &str) -> &str {
         Sentence::LastLines.read(text).map_or(text, |values| values[0])
@@ -237,6 +230,7 @@ mod tests {
             (Sentence::NoAnswer, "no answer in time"),
             (Sentence::Unreachable, "the node could not be reached"),
             (Sentence::Disconnected, "the connection broke before an answer came"),
+            (Sentence::CommandKilled, "refused: signal 9: a"),
             (Sentence::NoSuchNode, "there was no such node at that moment"),
             (Sentence::SilentMember, "db-2 did not say what it holds"),
             (Sentence::NoFinalState, "in 1 of 3 runs there is no final state: a"),
@@ -255,10 +249,8 @@ mod tests {
     }
 
     #[test]
-    fn a_node_and_a_folder_are_found_among_other_words() {
+    fn a_node_is_found_among_other_words() {
         assert_eq!(["db-1", "sh on db-1", "go on on db-1"].map(Sentence::node_of), ["db-1"; 3]);
-        let failure = Sentence::LogsKept.with(&[&"db has ended\n  | panic", &"/logs"]) + "\n  note: a";
-        assert_eq!([&*failure, "db has ended"].map(Sentence::folder_of_logs), [Some("/logs"), None]);
     }
 
     #[test]

@@ -12,6 +12,14 @@ pub enum Error {
     /// An input is invalid, exceeds a limit, or describes a system that is not supported.
     #[error("{0}")]
     BadInput(String),
+    /// The containers have formed no cluster. Users of the library get this as [`BadInput`](Self::BadInput).
+    #[doc(hidden)]
+    #[error("{message}")]
+    NoCluster {
+        message: String,
+        /// The folder with the containers' logs, as the message shows it.
+        logs: String,
+    },
     /// The options contradict each other, the input files or the output folder.
     #[error("{0}")]
     Usage(String),
@@ -26,6 +34,15 @@ pub enum Error {
 }
 
 impl Error {
+    /// Replaces a hidden variant with the documented one that covers it, which is what users of the library compare with.
+    #[doc(hidden)]
+    pub fn documented(self) -> Error {
+        match self {
+            Error::NoCluster { message, .. } => Error::BadInput(message),
+            other => other,
+        }
+    }
+
     /// Returns the error with its message changed by `clean`, and with control characters made visible.
     #[doc(hidden)]
     pub fn cleaned(self, clean: impl Fn(&str) -> String) -> Error {
@@ -35,6 +52,9 @@ impl Error {
         match self {
             Error::Missing(message) => Error::Missing(lines(message)),
             Error::BadInput(message) => Error::BadInput(lines(message)),
+            Error::NoCluster { message, logs } => {
+                Error::NoCluster { message: lines(message), logs: lines(logs) }
+            }
             Error::Usage(message) => Error::Usage(lines(message)),
             Error::Unwritable { .. } => self,
         }

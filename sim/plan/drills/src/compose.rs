@@ -1,11 +1,13 @@
 //! Drafts the deployment that runs the containers of a Compose project as they are. It starts them once to find their roles.
 
 use crate::Request;
+use crate::containers::failed_discovery;
 use crate::draft::Draft;
 use crate::folder::record::seen_from;
 use crate::read_profile::checked_catalog;
 use firedrill_compose::{Omission, Project};
 use firedrill_deployments::compose::Config;
+use firedrill_deployments::error::DiscoveryError;
 use firedrill_input::Error;
 use firedrill_input::{Ledger, Place};
 use std::path::{Path, PathBuf};
@@ -46,7 +48,7 @@ pub fn draft(
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
     set_paths(&mut config, &Path::to_owned);
-    let mut discovered = config.discover().map_err(|why| not_started(&why.to_string(), &project))?;
+    let mut discovered = config.discover().map_err(|why| not_started(&why, &project))?;
     let out = without_links(&inputs.out);
     set_paths(&mut discovered.config, &|path| seen_from(&out, path));
     let hints = format!("{}: x-firedrill", project.hints_place);
@@ -84,11 +86,12 @@ fn check_inputs(files: &[PathBuf], env_files: &[PathBuf], inputs: &Request) -> R
 }
 
 /// Returns the error of a discovery, with the parts of the input that may be its cause.
-fn not_started(why: &str, project: &Project) -> Error {
+fn not_started(error: &DiscoveryError, project: &Project) -> Error {
     let omitted = project.not_honoured.iter().take(5).map(|item| format!("not simulated: {item}"));
     let notes = unset_variables(project).into_iter().chain(omitted).map(|text| format!("note: {text}"));
+    let why = error.to_string();
     let lines = why.lines().map(|line| line.strip_prefix("  ").unwrap_or(line).to_owned());
-    Error::BadInput(lines.chain(notes).collect::<Vec<_>>().join("\n  "))
+    failed_discovery(error, lines.chain(notes).collect::<Vec<_>>().join("\n  "))
 }
 
 fn unset_variables(project: &Project) -> Option<String> {

@@ -2,6 +2,7 @@
 
 use crate::draft::Draft;
 use crate::profile::{Profile, millis};
+use firedrill_deployments::error::DiscoveryError;
 use firedrill_deployments::topology::FirstStart;
 use firedrill_input::{Error, Ledger};
 use serde_json::{Value, json};
@@ -28,6 +29,16 @@ impl Draft {
             profile,
             ..Draft::default()
         })
+    }
+}
+
+/// Returns the error of an import whose discovery has failed. It has this message, and the folder of the logs if they were kept.
+pub(crate) fn failed_discovery(error: &DiscoveryError, message: String) -> Error {
+    match error {
+        DiscoveryError::NoCluster { logs: Some(folder), .. } => {
+            Error::NoCluster { message, logs: folder.display().to_string() }
+        }
+        _ => Error::BadInput(message),
     }
 }
 

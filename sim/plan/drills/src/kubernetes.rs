@@ -2,6 +2,7 @@
 
 use crate::Request;
 use crate::compose::without_links;
+use crate::containers::failed_discovery;
 use crate::draft::Draft;
 use crate::folder::COPIES;
 use crate::folder::record::seen_from;
@@ -51,7 +52,7 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
     set_paths(&mut config, staging.path(), &Path::to_owned);
-    let mut discovered = config.discover().map_err(|why| Error::BadInput(why.to_string()))?;
+    let mut discovered = config.discover().map_err(|why| failed_discovery(&why, why.to_string()))?;
     let out = without_links(&inputs.out);
     set_paths(&mut discovered.config, Path::new(COPIES), &|path| seen_from(&out, path));
     let mut deployment = Draft::of_containers(ledger, discovered.into(), "firedrill/hints")?;

@@ -22,6 +22,12 @@ use firedrill_input::{Ledger, yaml};
 /// # Errors
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn import(options: &Options) -> Result<Report, Error> {
+    import_in_detail(options).map_err(Error::documented)
+}
+
+/// Does the same as [`import`], but the error of a failed start has the folder of its logs.
+#[doc(hidden)]
+pub fn import_in_detail(options: &Options) -> Result<Report, Error> {
     firedrill_drills::write(&options.request(), draft_deployment)
 }
 
@@ -31,7 +37,7 @@ pub fn import(options: &Options) -> Result<Report, Error> {
 /// A file has changed.
 #[doc(hidden)]
 pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
-    firedrill_drills::check_sources(&options.request(), draft_deployment)
+    firedrill_drills::check_sources(&options.request(), draft_deployment).map_err(Error::documented)
 }
 
 /// Drafts the deployment of a request's files. A Compose project that is to run as it is, and manifests with `--real`,

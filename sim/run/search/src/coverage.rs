@@ -10,20 +10,17 @@ use crate::setting::Setting;
 use crate::subject::Subject;
 use crate::sweep::{Classes, Purpose};
 use crate::template::{pattern, template};
-use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Reason, Sentence};
-use firedrill_protocols::contract::Op;
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Reason};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
 const TEMPLATES_MAX: usize = 5_000;
-const SIGKILL: u8 = 9;
 
 /// Whether a fault makes any command fail for this reason, so that it says nothing about the command.
 fn is_silence(why: &str) -> bool {
-    let is_killed = |refusal: &str| refusal.starts_with(&Sentence::Signal.with(&[&SIGKILL]));
-    Reason::parse(why) == Reason::NotAnswered || why.strip_prefix(Op::REFUSED).is_some_and(is_killed)
+    matches!(Reason::parse(why), Reason::NotAnswered | Reason::CommandKilled)
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -75,13 +72,6 @@ fn name_of(words: &str) -> String {
     Vec::from_iter(words.split('{').map(keeps_names)).join("{")
 }
 
-/// Returns the label of a command without the reason for its failure, which follows in parentheses.
-fn without_reason<'a>(label: &'a str, reason: Option<&String>) -> &'a str {
-    // Passwords may be hidden in only one of the two texts, so only the reason's beginning is sure to be in the label.
-    let Some(beginning) = reason.and_then(|why| why.split(':').next()) else { return label };
-    label.split_once(&format!(" ({beginning}")).map_or(label, |(words, _)| words)
-}
-
 impl Coverage {
     pub fn of(plan: &Plan, ran: &JudgedRun) -> Coverage {
         let mut own = Coverage {
@@ -127,12 +117,12 @@ impl Coverage {
                 continue;
             }
             let effects = u64::from(fault.effects > 0);
-            let Some(label) = fault.command() else {
+            let reason = journal.without_effect.get(&number);
+            let Some(words) = fault.command_without(reason.map(String::as_str)) else {
                 *self.faults.entry(fault.kind.clone()).or_default() += effects;
                 continue;
             };
-            let reason = journal.without_effect.get(&number);
-            let name = name_of(plan.source_of(without_reason(label, reason)));
+            let name = name_of(plan.source_of(words));
             if let Some(why) = reason
                 && !is_silence(why)
             {
@@ -224,6 +214,17 @@ impl Coverage {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use firedrill_checkers::record::Sentence;
+    use firedrill_protocols::contract::Op;
+
+    #[test]
+    fn a_killed_command_is_told_from_one_that_has_crashed_or_was_refused() {
+        let ended_by = |signal: u8| format!("{}{}", Op::REFUSED, Sentence::Signal.with(&[&signal]));
+        assert!(is_silence(&ended_by(9)));
+        assert!(is_silence(&format!("{}: its last words", ended_by(9))));
+        assert!(!is_silence(&ended_by(11)));
+        assert!(!is_silence(&format!("{}unknown command", Op::REFUSED)));
+    }
 
     #[test]
     fn the_name_of_a_command_hides_its_numbers_but_not_the_names_of_its_arguments() {

@@ -16,6 +16,35 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 use tempfile::TempDir;
 
+/// The reason why no drill can run with changed copies of the files.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CopyError {
+    #[error(transparent)]
+    NoFolder(io::Error),
+    #[error("cannot copy {}: {source}", path.display())]
+    NotCopied { path: PathBuf, source: io::Error },
+    /// No drills can be written for the copies. If their containers have started, `logs` is the folder with their output.
+    #[error("{message}")]
+    Import { message: String, logs: Option<String> },
+    #[error("the drill {0} does not apply then")]
+    DrillIsGone(String),
+    #[error("{} is mounted by its absolute path, so a copy cannot take its place", .0.display())]
+    AbsoluteMount(PathBuf),
+}
+
+impl CopyError {
+    /// The message names the user's own files, so it leaves out the `root` of their copies.
+    fn of_import(error: firedrill_import::Error, root: &Path) -> CopyError {
+        let message = error.to_string().replace(&*root.to_string_lossy(), "");
+        match error {
+            firedrill_import::Error::NoCluster { logs, .. } => {
+                CopyError::Import { message, logs: Some(logs) }
+            }
+            _ => CopyError::Import { message, logs: None },
+        }
+    }
+}
+
 /// A larger file is no configuration.
 const TEXT_MAX: u64 = 4 << 20;
 /// The copies of the mounted folders may take this many bytes.
@@ -147,35 +176,35 @@ impl Files {
     }
 
     /// Copies the files into a temporary folder, and returns the same jobs for those copies.
-    pub fn jobs(&self, jobs: &[Job]) -> Result<(TempDir, Vec<Job>), String> {
-        let root = TempDir::with_prefix("firedrill-advice-").map_err(|error| error.to_string())?;
+    pub fn jobs(&self, jobs: &[Job]) -> Result<(TempDir, Vec<Job>), CopyError> {
+        let root = TempDir::with_prefix("firedrill-advice-").map_err(CopyError::NoFolder)?;
         let moved = |path: &Path| root.path().join(path.strip_prefix("/").unwrap_or(path));
         let mut room = COPY_MAX;
         for path in self.needed.iter().filter(|path| path.exists()) {
             copy(path, &moved(path), &mut room)
-                .map_err(|error| format!("cannot copy {}: {error}", path.display()))?;
+                .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
         }
         for (path, text) in &self.texts {
             fs::write(moved(path), text)
-                .map_err(|error| format!("cannot copy {}: {error}", path.display()))?;
+                .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
         }
-        let hide_root = |text: String| text.replace(&*root.path().to_string_lossy(), "");
         if let Some(mut options) = self.import.clone() {
             options.from.iter_mut().chain(&mut options.env_files).for_each(|path| *path = moved(path));
             options.out = moved(&self.drills);
             options.environment = environment();
-            firedrill_import::import(&options).map_err(|error| hide_root(error.to_string()))?;
+            firedrill_import::import_in_detail(&options)
+                .map_err(|error| CopyError::of_import(error, root.path()))?;
         }
         let job = |job: &Job| {
             let path = moved(&self.drills).join(Path::new(&job.loaded.path).file_name().unwrap_or_default());
             let mut loaded = crate::scenario::load(&path)
-                .map_err(|_| format!("the drill {} does not apply then", job.loaded.scenario.name))?;
+                .map_err(|_| CopyError::DrillIsGone(job.loaded.scenario.name.clone()))?;
             let system = &job.loaded.scenario.system;
             system.program().into_iter().for_each(|program| _ = loaded.scenario.system.run(program));
             system.companions().iter().for_each(|name| _ = loaded.scenario.system.run_with(name));
             Ok(Job { loaded, own_seeds: false, ..job.clone() })
         };
-        let jobs: Vec<Job> = jobs.iter().map(job).collect::<Result<_, String>>()?;
+        let jobs: Vec<Job> = jobs.iter().map(job).collect::<Result<_, CopyError>>()?;
         if let Some(SystemConfig::Compose(config)) = jobs.first().map(|job| &job.loaded.scenario.system) {
             let is_original = |path: &PathBuf| {
                 self.texts.iter().any(|(own, text)| {
@@ -183,10 +212,7 @@ impl Files {
                 })
             };
             if let Some(path) = config.host_paths().iter().find(|path| is_original(path)) {
-                return Err(format!(
-                    "{} is mounted by its absolute path, so a copy cannot take its place",
-                    path.display()
-                ));
+                return Err(CopyError::AbsoluteMount(path.clone()));
             }
         }
         Ok((root, jobs))
@@ -257,6 +283,21 @@ fn excerpts(lines: [String; 2]) -> [String; 2] {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_failed_start_of_the_copies_keeps_the_folder_of_its_logs() {
+        let error = firedrill_import::Error::NoCluster {
+            message: "/copies/a.yaml: no primary".to_owned(),
+            logs: "/logs".to_owned(),
+        };
+        let super::CopyError::Import { message, logs } =
+            super::CopyError::of_import(error, "/copies".as_ref())
+        else {
+            panic!("the import has failed")
+        };
+        assert_eq!(message, "/a.yaml: no primary");
+        assert_eq!(logs.as_deref(), Some("/logs"));
+    }
+
     #[test]
     fn words_at_the_start_of_a_long_line_are_shown_with_their_successors() {
         let old = format!("--save 60{}", " --other 1".repeat(10));

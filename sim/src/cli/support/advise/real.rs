@@ -3,13 +3,12 @@
 //! Runs are expensive, so a change is first tried on the failed runs that it should help. Only the best one is then run with all
 //! scenarios and seeds, which also shows what it makes worse. The next change is sought among the failures that remain.
 
-use super::files::Files;
+use super::files::{CopyError, Files};
 use super::{Candidate, expects_damage, fitting_changes, step_of};
 use crate::backends::activity;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::{self, ProgressBar};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::Sentence;
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::{Advice, Figures};
@@ -180,14 +179,18 @@ impl Search<'_> {
         Some(Promising { candidate, files, jobs, folder, gain })
     }
 
-    /// Records that no scenario can run with a change. The advice quotes the first sentence of the error `why`.
-    fn reject_as_unmeasured(&mut self, candidate: &Candidate, why: &str) {
+    /// Records that no scenario can run with a change. The advice quotes the first sentence of the error.
+    fn reject_as_unmeasured(&mut self, candidate: &Candidate, error: &CopyError) {
         let change = &candidate.advice.change;
+        let why = error.to_string();
         let first = why.lines().next().unwrap_or_default();
         let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
-        let logs = Sentence::folder_of_logs(why)
-            .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
-        let logs = logs.unwrap_or_default();
+        let logs = match error {
+            CopyError::Import { logs: Some(folder), .. } => {
+                format!(" The log of each container is in {folder}/NAME.log.")
+            }
+            _ => String::new(),
+        };
         // The reader may still make a change that could not be measured.
         let rollout = step_of(&candidate.advice, Vec::new()).rollout_in_words();
         let rollout = rollout.map(|text| format!(" {text}")).unwrap_or_default();
