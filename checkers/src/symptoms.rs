@@ -3,23 +3,12 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The figure that a metric belongs to. The name of the metric begins with it.
+/// The figure that a metric belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricFamily {
     Rto,
     Rpo,
     Other,
-}
-
-impl MetricFamily {
-    /// Takes the name of a metric, or an expectation that begins with it.
-    pub fn of(expectation: &str) -> MetricFamily {
-        match expectation.trim_start().get(..3) {
-            Some("rto") => MetricFamily::Rto,
-            Some("rpo") => MetricFamily::Rpo,
-            _ => MetricFamily::Other,
-        }
-    }
 }
 
 /// The ways in which a run can go wrong.
@@ -56,59 +45,6 @@ impl Symptom {
             Symptom::Inconsistency => "inconsistency",
             Symptom::Failover => "failover",
         }
-    }
-
-    /// Returns the symptom of a run that breaks this expectation, if it is one of these.
-    pub fn of(expectation: &str) -> Option<Symptom> {
-        const METRICS: [(Symptom, &[&str]); 7] = [
-            (
-                Symptom::Loss,
-                &[
-                    "rpo",
-                    "clients.lost_later",
-                    "split_brain.divergent_writes",
-                    "split_brain.lost_writes",
-                    "restore.loss",
-                    "restore.holes",
-                    "runbook.",
-                ],
-            ),
-            (
-                Symptom::Outage,
-                &[
-                    "rto",
-                    "write_gap",
-                    "unavail",
-                    "clients.",
-                    "phases.",
-                    "stuck",
-                    "missed_failovers",
-                    "restore.rto",
-                    "restore.least_time",
-                ],
-            ),
-            (Symptom::Redundancy, &["whole", "converged", "sentinels.", "crashes", "size."]),
-            (Symptom::SplitBrain, &["split_brain"]),
-            (
-                Symptom::Inconsistency,
-                &[
-                    "linearizable",
-                    "reads.",
-                    "stale_reads",
-                    "dirty_reads",
-                    "sessions.",
-                    "application.violations",
-                ],
-            ),
-            (Symptom::Application, &["application."]),
-            (
-                Symptom::Failover,
-                &["failover", "false_failovers", "needless_failovers", "unwanted_failovers", "flaps"],
-            ),
-        ];
-        let is_about =
-            |metrics: &[&str]| metrics.iter().any(|name| expectation.trim_start().starts_with(name));
-        METRICS.into_iter().find(|(_, metrics)| is_about(metrics)).map(|(symptom, _)| symptom)
     }
 }
 

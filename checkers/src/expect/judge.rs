@@ -1,6 +1,6 @@
 //! Evaluates an expectation over the runs of a scenario.
 
-use super::probes::{ProbeCount, counterpart};
+use super::probes::ProbeCount;
 use super::registry::{DefaultAggregation, Unit, WhenMissing};
 use super::{Aggregation, ExitClass, Expectation, Operator, Share, Subject};
 use crate::measure::Measurement;
@@ -477,7 +477,7 @@ impl Expectation {
 
     /// Returns the probes' count that matches the metric, if the probes can break this expectation.
     fn probe_counterpart(&self) -> Option<ProbeCount> {
-        if self.forbids_any() { counterpart(&self.subject) } else { None }
+        if self.forbids_any() { self.subject.facts().of_probes } else { None }
     }
 
     /// Returns a key that orders samples from best to worst for this expectation.

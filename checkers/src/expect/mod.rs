@@ -28,6 +28,7 @@
 //! ```
 
 pub mod aggregate;
+mod facts;
 mod judge;
 mod open_ended;
 mod parse;
@@ -38,6 +39,8 @@ mod share;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use facts::Need;
 pub use judge::{Judged, Judging, Verdict};
 pub use parse::{ParseError, parse};
 pub use share::Share;
@@ -94,7 +97,7 @@ impl Subject {
     /// Returns whether the metric counts only the workload, but includes the probes in stored runs without
     /// [`Measurement::probes_apart`].
     pub fn once_counted_probes(&self) -> bool {
-        probes::counterpart(self).is_some()
+        self.facts().of_probes.is_some()
     }
 
     /// Returns the metric's value in one run, or `None` if the run did not measure it.
@@ -216,7 +219,7 @@ impl Expectation {
         let less = match self.operator {
             _ if is_flag => {
                 let wanted = (self.bound != 0.0) == (self.operator == Operator::Equal);
-                wanted != (self.subject.name() == "rto.outage")
+                wanted != self.subject.facts().is_harmful_if_true
             }
             Operator::AtMost | Operator::Below => true,
             Operator::Equal => self.bound == 0.0,
@@ -233,8 +236,7 @@ impl Expectation {
     pub fn forbids_any(&self) -> bool {
         match self.operator {
             Operator::Equal | Operator::AtMost => self.bound == 0.0,
-            // The share of stale reads is a fraction, so `< 1` still allows some stale reads.
-            Operator::Below => self.bound <= 1.0 && self.subject.name() != "reads.stale_share",
+            Operator::Below => self.bound <= 1.0 && !self.subject.facts().is_fraction,
             Operator::AtLeast | Operator::Above | Operator::Unequal => false,
         }
     }

@@ -144,6 +144,16 @@ fn subject(name: Word) -> Result<(Subject, Option<Aggregation>), ParseError> {
     Err(unknown_metric(name))
 }
 
+/// Returns the name or alias of the metric with which a text begins, as it is written there but without an aggregation.
+pub(super) fn leading_metric(text: &str) -> Option<&str> {
+    let name = Words { text, at: 0 }.name().text;
+    if find(name).is_some() {
+        return Some(name);
+    }
+    let (stem, last) = name.rsplit_once(['.', '_'])?;
+    (aggregation(last).is_some() && find(stem).is_some()).then_some(stem)
+}
+
 /// Returns the names and aliases of all metrics.
 fn names() -> Vec<&'static str> {
     METRICS.iter().flat_map(|metric: &Metric| metric.aliases.iter().copied().chain([metric.name])).collect()

@@ -1,9 +1,8 @@
-//! Maps each metric that counts an anomaly of the workload to the matching count of the probes.
+//! Counts the anomalies of the probes. The registry gives each metric that counts an anomaly of the workload the matching count.
 //!
 //! A probe is a client too. If one of its acknowledged writes is lost, the system does lose writes, even if the workload was too
 //! slow to have one in flight. An expectation that forbids an anomaly is therefore broken by the probes as well.
 
-use super::Subject;
 use crate::measure::Measurement;
 
 /// A function that reads the probes' count from a run, and the name of what it counts.
@@ -13,30 +12,24 @@ pub(super) struct ProbeCount {
     pub what: &'static str,
 }
 
-/// Returns the probes' count that matches a metric, if there is one.
-pub(super) fn counterpart(subject: &Subject) -> Option<ProbeCount> {
-    let Subject::Known(metric) = subject else { return None };
-    let lost = "lost writes";
-    let (count, what): (fn(&Measurement) -> u64, _) = match metric.0.name {
-        "rpo.writes" | "rpo.bytes" | "rpo.visible_writes" => (|m| m.rpo.probe_writes.unwrap_or(0), lost),
-        "rpo.unreplicated" => (|m| m.rpo.probe_causes.unreplicated, lost),
-        "rpo.stale_primary" => (|m| m.rpo.probe_causes.stale_primary, lost),
-        "rpo.storage" => (|m| m.rpo.probe_causes.storage, lost),
-        "rpo.other" => (|m| m.rpo.probe_causes.other, lost),
-        "rpo.phantom_writes" => (|m| m.rpo.probe_phantom_writes, "phantom writes"),
-        "rpo.duplicates" => (|m| m.rpo.probe_duplicates, "duplicates"),
-        "split_brain.divergent_writes" => (|m| m.split_brain.probe_divergent_writes, "divergent writes"),
-        "reads.stale" | "reads.stale_share" | "reads.versions_behind" => {
-            (|m| m.reads.probe_stale, "stale reads")
-        }
-        "reads.dirty" => (|m| m.reads.probe_dirty, "dirty reads"),
-        "backup.restore_rpo_writes" | "backup.restore_rpo_bytes" => {
-            (|m| m.backup.as_ref().and_then(|backup| backup.restore_rpo_probe_writes).unwrap_or(0), lost)
-        }
-        "backup.disaster_writes" | "backup.disaster_bytes" => {
-            (|m| m.backup.as_ref().and_then(|backup| backup.disaster_probe_writes).unwrap_or(0), lost)
-        }
-        _ => return None,
-    };
-    Some(ProbeCount { count, what })
+const fn lost(count: fn(&Measurement) -> u64) -> ProbeCount {
+    ProbeCount { count, what: "lost writes" }
 }
+
+pub(super) const LOST_WRITES: ProbeCount = lost(|m| m.rpo.probe_writes.unwrap_or(0));
+pub(super) const UNREPLICATED: ProbeCount = lost(|m| m.rpo.probe_causes.unreplicated);
+pub(super) const LOST_BY_STALE_PRIMARY: ProbeCount = lost(|m| m.rpo.probe_causes.stale_primary);
+pub(super) const LOST_BY_STORAGE: ProbeCount = lost(|m| m.rpo.probe_causes.storage);
+pub(super) const LOST_OTHERWISE: ProbeCount = lost(|m| m.rpo.probe_causes.other);
+pub(super) const LOST_BY_RESTORE: ProbeCount =
+    lost(|m| m.backup.as_ref().and_then(|backup| backup.restore_rpo_probe_writes).unwrap_or(0));
+pub(super) const LOST_BY_DISASTER: ProbeCount =
+    lost(|m| m.backup.as_ref().and_then(|backup| backup.disaster_probe_writes).unwrap_or(0));
+pub(super) const PHANTOM_WRITES: ProbeCount =
+    ProbeCount { count: |m| m.rpo.probe_phantom_writes, what: "phantom writes" };
+pub(super) const DUPLICATES: ProbeCount =
+    ProbeCount { count: |m| m.rpo.probe_duplicates, what: "duplicates" };
+pub(super) const DIVERGENT_WRITES: ProbeCount =
+    ProbeCount { count: |m| m.split_brain.probe_divergent_writes, what: "divergent writes" };
+pub(super) const STALE_READS: ProbeCount = ProbeCount { count: |m| m.reads.probe_stale, what: "stale reads" };
+pub(super) const DIRTY_READS: ProbeCount = ProbeCount { count: |m| m.reads.probe_dirty, what: "dirty reads" };

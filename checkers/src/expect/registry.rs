@@ -1,8 +1,11 @@
 //! Lists every metric that an expectation can name. To add a metric, add one entry to this list.
 
+use super::facts::{Entry, Facts, Need};
 use super::open_ended::{alert, at_least_if, is_losing, is_open, is_unanswered, is_unavailable, phase};
+use super::probes;
 use crate::measure::{Linearizability, Measurement, Span};
 use crate::stats::Sample;
+use crate::symptoms::{MetricFamily, Symptom};
 
 /// A metric of a run.
 #[derive(Clone, Copy, Debug)]
@@ -71,7 +74,9 @@ pub enum DefaultAggregation {
 }
 
 use DefaultAggregation::{EachRun, Sum};
+use Need::{Queue, RecoveryChecks, RepeatedReads};
 use Severity::{NoProgress, Safety, SafetyIfForbidden, Target};
+use Symptom::{Application, Failover, Inconsistency, Loss, Outage, Redundancy, SplitBrain};
 use Unit::{Bytes, Count, Flag, Time};
 use WhenMissing::{Inconclusive, LeftOut};
 
@@ -83,205 +88,234 @@ pub const SHORTENED: &str = "faults.shortened";
 pub const UNWRITTEN: &str = "reads.unwritten";
 
 /// All metrics that expectations can name.
+pub const METRICS: &[Metric] = &{
+    let mut metrics = [ENTRIES[0].metric; ENTRIES.len()];
+    let mut at = 0;
+    while at < ENTRIES.len() {
+        metrics[at] = ENTRIES[at].metric;
+        at += 1;
+    }
+    metrics
+};
+
+/// Each metric with its [`Facts`], which the methods after its description set.
 #[rustfmt::skip]
-pub const METRICS: &[Metric] = &[
+const ENTRIES: &[Entry] = &[
     metric("rto", &["rto.first", "rto_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.rto.first),
-        "fault to the first good write after the first bad one, worst shard, clients not on the cut side"),
+        "fault to the first good write after the first bad one, worst shard, clients not on the cut side").of_rto(),
     metric("rto.longest", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.longest.map(|it| it.counted)),
-        "longest time after a fault in which no probe of a shard was acknowledged and survived, as the verdict rule counts it"),
+        "longest time after a fault in which no probe of a shard was acknowledged and survived, as the verdict rule counts it").of_rto(),
     metric("rto.elapsed", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.longest.map(|it| it.elapsed)),
-        "the same, including the time that the verdict rule leaves out"),
+        "the same, including the time that the verdict rule leaves out").of_rto(),
     metric("rto.client", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.client),
-        "longest outage of a single client of the workload that could reach the deployment"),
+        "longest outage of a single client of the workload that could reach the deployment").of_rto(),
     metric("rto.stable", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.stable),
-        "fault to the end of the last bad window"),
+        "fault to the end of the last bad window").of_rto(),
     metric("rto.read", &[], Time, Target, LeftOut, EachRun, |m| span(m.rto.read),
-        "the same as rto for reads"),
+        "the same as rto for reads").of_rto().needs(RepeatedReads),
     metric("rto.cut_side", &[], Time, Target, LeftOut, EachRun, |m| span(m.rto.cut_side),
-        "the same as rto for clients on the cut side"),
+        "the same as rto for clients on the cut side").of_rto(),
     metric("rto.write_gap", &["write_gap"], Time, Target, Inconclusive, EachRun, |m| span(m.rto.write_gap),
-        "longest gap between two good writes around or after the fault: the figure of a planned switch"),
+        "longest gap between two good writes around or after the fault: the figure of a planned switch").of_rto(),
     metric("rto.unavail_total", &["unavail_total"], Time, Target, Inconclusive, EachRun, |m| at_least_if(is_unavailable(m), m.rto.unavail_total),
-        "sum of all bad windows of the worst shard"),
+        "sum of all bad windows of the worst shard").of_rto(),
     metric("rto.unavail_max", &["unavail_max"], Time, Target, Inconclusive, EachRun, |m| at_least_if(is_unavailable(m), m.rto.unavail_max),
-        "longest bad window"),
+        "longest bad window").of_rto(),
     metric("rto.weighted_mean", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.weighted_mean),
-        "rto of every shard, weighted by its traffic"),
+        "rto of every shard, weighted by its traffic").of_rto(),
     metric("rto.after_heal", &[], Time, Target, LeftOut, EachRun, |m| span(m.rto.after_heal),
-        "heal of the fault to the same good write, where service came back only then"),
+        "heal of the fault to the same good write, where service came back only then").of_rto(),
     metric("rto.redundancy", &[], Time, Target, LeftOut, EachRun, |m| span(m.rto.redundancy),
-        "fault until every replica was in step again, an old primary's own data replaced"),
+        "fault until every replica was in step again, an old primary's own data replaced").of_rto(),
     metric("rto.resolution", &[], Time, Target, LeftOut, EachRun, |m| exact(m.rto.resolution_ms),
-        "mean distance of the probes: the figures are good to about this much"),
+        "mean distance of the probes: the figures are good to about this much").of_rto(),
     metric("rto.censored", &[], Count, Target, LeftOut, Sum, |m| count(m.rto.first.is_some_and(|s| s.censored)),
-        "number of runs that had not recovered when they ended"),
+        "number of runs that had not recovered when they ended").of_rto(),
     metric("rto.outage", &["outage"], Flag, Target, LeftOut, EachRun, |m| count(m.rto.outage),
-        "some write probe failed after the fault; without a fault, at any time"),
+        "some write probe failed after the fault; without a fault, at any time").of_rto().harmful_if_true(),
     metric("clients.no_answer", &["clients.no_answer_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.clients.no_answer),
-        "longest time without an acknowledged write, worst shard, or with all clients of the workload waiting; not on the cut side"),
+        "longest time without an acknowledged write, worst shard, or with all clients of the workload waiting; not on the cut side")
+        .shows(Outage),
     metric("clients.lost_later", &["clients.lost_later_ms"], Time, Target, Inconclusive, EachRun,
-        |m| time_of_loss(m, m.clients.lost_later_ms), "the same as rpo.span, and 0 if nothing was lost"),
+        |m| time_of_loss(m, m.clients.lost_later_ms), "the same as rpo.span, and 0 if nothing was lost").shows(Loss),
     metric("clients.longest_wait", &["clients.longest_wait_ms"], Time, Target, Inconclusive, EachRun,
-        |m| span(m.clients.longest_wait), "longest time that one client of the workload waited for an answer"),
+        |m| span(m.clients.longest_wait), "longest time that one client of the workload waited for an answer").shows(Outage),
     metric("clients.longest_call", &["clients.longest_call_ms"], Time, Target, Inconclusive, EachRun,
-        |m| span(m.clients.longest_call), "longest time that a single call of the workload took to succeed or fail"),
+        |m| span(m.clients.longest_call), "longest time that a single call of the workload took to succeed or fail").shows(Outage),
     metric("clients.unprovoked", &["clients.unprovoked_ms"], Time, Target, Inconclusive, EachRun,
-        |m| span(m.clients.unprovoked), "longest time without an acknowledged write that began while no fault was active or unfolding"),
+        |m| span(m.clients.unprovoked), "longest time without an acknowledged write that began while no fault was active or unfolding")
+        .shows(Outage),
     metric("clients.unserved", &["clients.unserved_ms"], Time, Target, LeftOut, EachRun, |m| at_least_if(is_unanswered(m) || is_open(m.rto.read), m.clients.unserved_ms),
-        "total time without answers to reads and writes, on average over several shards"),
+        "total time without answers to reads and writes, on average over several shards").shows(Outage),
     metric("phases.detect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.detect)),
-        "fault to the verdict that the primary is dead"),
+        "fault to the verdict that the primary is dead").shows(Outage),
     metric("phases.elect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.elect)),
-        "verdict to the won election"),
+        "verdict to the won election").shows(Outage),
     metric("phases.fence", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.fence)),
-        "election to the old primary being known harmless"),
+        "election to the old primary being known harmless").shows(Outage),
     metric("phases.promote", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.promote)),
-        "until the new primary would acknowledge a write"),
+        "until the new primary would acknowledge a write").shows(Outage),
     metric("phases.redirect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.redirect)),
-        "until a client's write was acknowledged"),
+        "until a client's write was acknowledged").shows(Outage),
     metric("phases.stabilise", &[], Time, Target, LeftOut, EachRun, |m| phase(m, span(m.rto.stabilise)),
-        "from there until service was steady; beyond rto"),
+        "from there until service was steady; beyond rto").shows(Outage),
     metric("rpo.writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.writes),
-        "acknowledged writes of the workload that are missing from the authoritative final state"),
+        "acknowledged writes of the workload that are missing from the authoritative final state").of_rpo().of_probes(probes::LOST_WRITES),
     metric("rpo.bytes", &[], Bytes, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.bytes),
-        "their payload"),
+        "their payload").of_rpo().of_probes(probes::LOST_WRITES),
     metric("rpo.probe_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.probe_writes),
-        "lost writes of the probes; they also break an expectation that forbids any loss"),
+        "lost writes of the probes; they also break an expectation that forbids any loss").of_rpo(),
     metric("rpo.time", &["rpo.time_ms"], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| loss_window(m, m.rpo.time_ms),
-        "age of the oldest lost write at the fault"),
+        "age of the oldest lost write at the fault").of_rpo(),
     metric("rpo.age", &["rpo.age_ms"], Time, Target, LeftOut, EachRun, |m| loss_window(m, age_of_loss(m)),
-        "age of the oldest lost write when the new primary became writable"),
+        "age of the oldest lost write when the new primary became writable").of_rpo(),
     metric("rpo.before_faults", &[], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.before_faults").copied()),
-        "age of the oldest lost write when the first of all faults began"),
+        "age of the oldest lost write when the first of all faults began").of_rpo(),
     metric("rpo.holes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.holes").copied()),
-        "lost appends after which a surviving one was made before any node stopped; a log that only loses its end has none"),
+        "lost appends after which a surviving one was made before any node stopped; a log that only loses its end has none").of_rpo(),
     metric("rpo.post", &["rpo.post_ms"], Time, Target, LeftOut, EachRun, |m| at_least_if(is_losing(m), m.rpo.post_ms),
-        "fault to the last acknowledgement of a lost write: how long a stale primary went on"),
+        "fault to the last acknowledgement of a lost write: how long a stale primary went on").of_rpo(),
     metric("rpo.span", &["rpo.span_ms"], Time, Target, Inconclusive, EachRun,
         |m| time_of_loss(m, m.rpo.span_ms.or((m.rpo.writes == Some(0)).then_some(0.0))),
-        "for how long writes were acknowledged that were lost: the loss as a time"),
+        "for how long writes were acknowledged that were lost: the loss as a time").of_rpo(),
     metric("rpo.longest", &[], Time, Target, Inconclusive, EachRun, longest_loss,
-        "longest time from the last surviving write before a loss to its last lost write or its fault, as the verdict rule counts it"),
+        "longest time from the last surviving write before a loss to its last lost write or its fault, as the verdict rule counts it")
+        .of_rpo(),
     metric("rpo.survived_between", &[], Count, Target, LeftOut, EachRun, |m| lost(m, m.rpo.survived_between),
-        "surviving writes acknowledged after the first lost one: the loss has holes"),
+        "surviving writes acknowledged after the first lost one: the loss has holes").of_rpo(),
     metric("rpo.visible_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.visible_writes),
-        "lost writes that a final read can miss"),
+        "lost writes that a final read can miss").of_rpo().of_probes(probes::LOST_WRITES),
     metric("rpo.unreplicated", &[], Count, SafetyIfForbidden, LeftOut, EachRun, |m| lost(m, m.rpo.causes.unreplicated),
-        "writes lost because they were acknowledged before the fault and not replicated"),
+        "writes lost because they were acknowledged before the fault and not replicated").of_rpo().of_probes(probes::UNREPLICATED),
     metric("rpo.stale_primary", &[], Count, SafetyIfForbidden, LeftOut, EachRun, |m| lost(m, m.rpo.causes.stale_primary),
-        "writes lost because a doomed primary acknowledged them after the fault"),
+        "writes lost because a doomed primary acknowledged them after the fault").of_rpo().of_probes(probes::LOST_BY_STALE_PRIMARY),
     metric("rpo.storage", &[], Count, SafetyIfForbidden, LeftOut, EachRun, |m| lost(m, m.rpo.causes.storage),
-        "writes lost because the primary was restarted without what it had stored"),
+        "writes lost because the primary was restarted without what it had stored").of_rpo().of_probes(probes::LOST_BY_STORAGE),
     metric("rpo.other", &[], Count, SafetyIfForbidden, LeftOut, EachRun, |m| lost(m, m.rpo.causes.other),
-        "writes that the surviving line of primaries acknowledged and lost"),
+        "writes that the surviving line of primaries acknowledged and lost").of_rpo().of_probes(probes::LOST_OTHERWISE),
     metric("rpo.unknown_survived", &[], Count, Target, LeftOut, EachRun, |m| number(Some(m.rpo.unknown_survived)),
-        "writes of unknown outcome that took effect"),
+        "writes of unknown outcome that took effect").of_rpo(),
     metric("rpo.unknown_vanished", &[], Count, Target, LeftOut, EachRun, |m| number(Some(m.rpo.unknown_vanished)),
-        "writes of unknown outcome that did not"),
+        "writes of unknown outcome that did not").of_rpo(),
     metric("rpo.phantom_writes", &["phantom_writes"], Count, SafetyIfForbidden, LeftOut, EachRun,
-        |m| number(Some(m.rpo.phantom_writes)), "writes reported as failed that took effect all the same"),
+        |m| number(Some(m.rpo.phantom_writes)), "writes reported as failed that took effect all the same")
+        .of_rpo().of_probes(probes::PHANTOM_WRITES),
     metric("rpo.duplicates", &["duplicates"], Count, SafetyIfForbidden, LeftOut, EachRun,
-        |m| number(Some(m.rpo.duplicates)), "writes that were applied twice"),
+        |m| number(Some(m.rpo.duplicates)), "writes that were applied twice").of_rpo().of_probes(probes::DUPLICATES),
     metric("rpo.unexpected", &[], Count, Safety, Inconclusive, EachRun, |m| number(m.rpo.unexpected),
-        "values in a queue that no client sent; the workload `queue` expects none unless the scenario names this metric"),
+        "values in a queue that no client sent; the workload `queue` expects none unless the scenario names this metric")
+        .of_rpo().needs(Queue),
     metric("rpo.runs_with_loss", &[], Count, SafetyIfForbidden, Inconclusive, Sum,
-        |m| m.rpo.writes.and(count(m.rpo.lost_any())), "number of runs that lost an acknowledged write of the workload or the probes"),
+        |m| m.rpo.writes.and(count(m.rpo.lost_any())), "number of runs that lost an acknowledged write of the workload or the probes")
+        .of_rpo(),
     metric("split_brain.grade", &[], Count, Safety, LeftOut, EachRun, |m| number(Some(u64::from(m.split_brain.grade))),
-        "0 none, 1 two roles, 2 two writable or two holders of an address, 3 both acknowledged, 4 diverged"),
+        "0 none, 1 two roles, 2 two writable or two holders of an address, 3 both acknowledged, 4 diverged").shows(SplitBrain),
     metric("split_brain.ms", &["split_brain.time"], Time, Safety, LeftOut, EachRun, |m| exact(Some(m.split_brain.ms)),
-        "time with two writable primaries, or with two machines that hold the same address"),
+        "time with two writable primaries, or with two machines that hold the same address").shows(SplitBrain),
     metric("split_brain.address", &[], Time, Safety, LeftOut, EachRun,
         |m| exact(Some(m.split_brain.shared_address.as_ref().map_or(0.0, |shared| shared.ms))),
-        "time with two machines that hold the same address"),
+        "time with two machines that hold the same address").shows(SplitBrain),
     metric("split_brain.divergent_writes", &[], Count, Safety, LeftOut, EachRun,
-        |m| number(Some(m.split_brain.divergent_writes)), "acknowledged writes of the workload off the surviving branch"),
+        |m| number(Some(m.split_brain.divergent_writes)), "acknowledged writes of the workload off the surviving branch")
+        .shows(Loss).of_probes(probes::DIVERGENT_WRITES),
     metric("split_brain.lost_writes", &[], Count, Safety, LeftOut, EachRun, |m| number(Some(m.split_brain.lost_writes)),
-        "lost writes, also of the probes, that were acknowledged while two primaries both acknowledged writes"),
+        "lost writes, also of the probes, that were acknowledged while two primaries both acknowledged writes").shows(Loss),
     metric("split_brain.ack_window", &["split_brain.ack_window_ms"], Time, Safety, LeftOut, EachRun,
-        |m| exact(m.split_brain.ack_window_ms), "the new primary's first acknowledgement to the old one's last"),
+        |m| exact(m.split_brain.ack_window_ms), "the new primary's first acknowledgement to the old one's last").shows(SplitBrain),
     metric("split_brain.runs", &[], Count, Safety, LeftOut, Sum, |m| count(m.split_brain.grade >= 2),
-        "number of runs with two writable primaries, or with two machines that hold the same address"),
+        "number of runs with two writable primaries, or with two machines that hold the same address").shows(SplitBrain),
     metric("failovers", &["failover.count", "failovers.count"], Count, Target, LeftOut, EachRun,
-        |m| number(Some(u64::from(m.failover.count))), "promotions"),
+        |m| number(Some(u64::from(m.failover.count))), "promotions").shows(Failover),
     metric("crashes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun,
-        |m| number(m.programs.as_ref().map(|programs| programs.crashes.len() as u64)), "real programs that failed by themselves"),
+        |m| number(m.programs.as_ref().map(|programs| programs.crashes.len() as u64)), "real programs that failed by themselves")
+        .shows(Redundancy),
     metric("false_failovers", &["failovers.false"], Count, Target, LeftOut, EachRun,
-        |m| number(Some(u64::from(m.failover.false_failovers))), "promotions although the primary could serve"),
+        |m| number(Some(u64::from(m.failover.false_failovers))), "promotions although the primary could serve").shows(Failover),
     metric("missed_failovers", &["failovers.missed"], Count, Target, LeftOut, EachRun,
-        |m| number(Some(u64::from(m.failover.missed))), "long outages with a candidate alive and no promotion"),
+        |m| number(Some(u64::from(m.failover.missed))), "long outages with a candidate alive and no promotion").shows(Outage),
     metric("needless_failovers", &["failovers.needless"], Count, Target, LeftOut, EachRun,
-        |m| number(Some(u64::from(m.failover.needless))), "failovers for a fault that had healed before the verdict"),
+        |m| number(Some(u64::from(m.failover.needless))), "failovers for a fault that had healed before the verdict").shows(Failover),
     metric("unwanted_failovers", &["failovers.unwanted"], Count, Target, LeftOut, EachRun,
         |m| number(m.failover.unwanted.map(u64::from)),
-        "failovers that were false, needless, longer than the fault, or lost writes without a shorter outage"),
+        "failovers that were false, needless, longer than the fault, or lost writes without a shorter outage").shows(Failover),
     metric("wrong_candidates", &["failovers.wrong_candidates"], Count, Target, Inconclusive, EachRun,
         |m| number(m.failover.wrong_candidates.map(u64::from)),
         "promotions of a node although another candidate held more acknowledged writes"),
     metric("flaps", &["failovers.flaps"], Count, Target, LeftOut, EachRun, |m| number(Some(u64::from(m.failover.flaps))),
-        "promotions shortly after another one of the same shard"),
+        "promotions shortly after another one of the same shard").shows(Failover),
     metric("aborted_failovers", &["failovers.aborted"], Count, Target, LeftOut, EachRun,
         |m| number(Some(u64::from(m.failover.aborted))), "failovers begun and given up"),
     metric("reads.stale", &["stale_reads"], Count, SafetyIfForbidden, LeftOut, EachRun,
-        |m| number(Some(m.reads.stale)), "reads of the workload that missed a write acknowledged before they began"),
+        |m| number(Some(m.reads.stale)), "reads of the workload that missed a write acknowledged before they began")
+        .shows(Inconsistency).needs(RepeatedReads).of_probes(probes::STALE_READS),
     metric("reads.staleness", &["reads.staleness_ms"], Time, Target, LeftOut, EachRun,
-        |m| exact(m.reads.staleness_max_ms), "largest age of such a read"),
+        |m| exact(m.reads.staleness_max_ms), "largest age of such a read").shows(Inconsistency).needs(RepeatedReads),
     metric("reads.stale_share", &[], Count, Target, LeftOut, EachRun,
         |m| exact((m.reads.answered > 0).then(|| m.reads.stale as f64 / m.reads.answered as f64)),
-        "their part of the answered reads; 1 is all of them"),
+        "their part of the answered reads; 1 is all of them")
+        .shows(Inconsistency).needs(RepeatedReads).fraction().of_probes(probes::STALE_READS),
     metric("reads.staleness_p99", &["reads.staleness_p99_ms"], Time, Target, LeftOut, EachRun,
-        |m| exact(m.reads.staleness_p99_ms), "99th percentile of their ages"),
+        |m| exact(m.reads.staleness_p99_ms), "99th percentile of their ages").shows(Inconsistency).needs(RepeatedReads),
     metric("reads.versions_behind", &[], Count, Target, LeftOut, EachRun, |m| number(Some(m.reads.versions_behind)),
-        "most writes that such a read missed"),
+        "most writes that such a read missed").shows(Inconsistency).needs(RepeatedReads).of_probes(probes::STALE_READS),
     metric("reads.dirty", &["dirty_reads"], Count, SafetyIfForbidden, LeftOut, EachRun, |m| number(Some(m.reads.dirty)),
-        "reads that showed a write which is not in the final state"),
+        "reads that showed a write which is not in the final state")
+        .shows(Inconsistency).needs(RepeatedReads).of_probes(probes::DIRTY_READS),
     metric(UNWRITTEN, &[], Count, Safety, LeftOut, EachRun, |m| number(Some(m.reads.unwritten)),
-        "reads that returned a value which no client wrote; they break safety unless the scenario names this metric"),
+        "reads that returned a value which no client wrote; they break safety unless the scenario names this metric")
+        .shows(Inconsistency).needs(RepeatedReads),
     metric("sessions.read_your_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun,
-        |m| number(m.sessions.map(|s| s.read_your_writes)), "reads that missed an acknowledged append of their own client"),
+        |m| number(m.sessions.map(|s| s.read_your_writes)), "reads that missed an acknowledged append of their own client")
+        .shows(Inconsistency).needs(RepeatedReads),
     metric("sessions.monotonic_reads", &[], Count, SafetyIfForbidden, Inconclusive, EachRun,
-        |m| number(m.sessions.map(|s| s.monotonic_reads)), "reads that missed what their client had seen before"),
+        |m| number(m.sessions.map(|s| s.monotonic_reads)), "reads that missed what their client had seen before")
+        .shows(Inconsistency).needs(RepeatedReads),
     metric("sessions.causal", &[], Count, SafetyIfForbidden, Inconclusive, EachRun,
-        |m| number(m.sessions.map(|s| s.causal)), "reads that missed something that their client could know of"),
+        |m| number(m.sessions.map(|s| s.causal)), "reads that missed something that their client could know of")
+        .shows(Inconsistency).needs(RepeatedReads),
     metric("linearizable", &[], Flag, Safety, Inconclusive, EachRun, linearizable,
-        "every key's history has a linearization"),
+        "every key's history has a linearization").shows(Inconsistency).needs(RepeatedReads),
     metric("converged", &[], Flag, NoProgress, Inconclusive, EachRun, |m| m.converged.and_then(count),
-        "after the quiet tail all replicas that should run do so and hold the same data, and writes are served"),
+        "after the quiet tail all replicas that should run do so and hold the same data, and writes are served")
+        .shows(Redundancy).needs(RepeatedReads),
     metric("whole", &[], Flag, NoProgress, Inconclusive, EachRun, |m| m.whole.as_ref()?.holds.and_then(count),
-        "at the end the deployment has its first redundancy: all members run, replicate and lead to one primary"),
+        "at the end the deployment has its first redundancy: all members run, replicate and lead to one primary")
+        .shows(Redundancy).needs(RecoveryChecks),
     metric("whole.after", &["whole.after_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.after),
-        "longest time from a fault until the deployment was whole again"),
+        "longest time from a fault until the deployment was whole again").shows(Redundancy).needs(RecoveryChecks),
     metric("whole.watched", &["whole.watched_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.watched),
-        "time for which the load went on after the deployment was whole again"),
+        "time for which the load went on after the deployment was whole again").shows(Redundancy).needs(RecoveryChecks),
     metric("size.fits", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(m.data.as_ref()?.exceeded.is_empty()),
-        "by calculation, the declared data and writes fit the limits of memory and buffers"),
+        "by calculation, the declared data and writes fit the limits of memory and buffers").shows(Redundancy),
     metric("application.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.recovery),
-        "longest time from a fault until the checks of the application no longer failed or waited"),
+        "longest time from a fault until the checks of the application no longer failed or waited").shows(Application),
     metric("application.outage", &[], Time, Target, Inconclusive, EachRun, |m| span(Some(m.application.as_ref()?.outage?.counted)),
-        "longest outage of the application's checks, as the verdict rule counts it"),
+        "longest outage of the application's checks, as the verdict rule counts it").shows(Application),
     metric("application.delay", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.delay),
-        "the same as application.rto from the return of the database or DNS, or from the end of a quiet time"),
+        "the same as application.rto from the return of the database or DNS, or from the end of a quiet time").shows(Application),
     metric("application.recovers", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(!m.application.as_ref()?.recovery?.censored),
-        "the checks of the application pass again at the end"),
+        "the checks of the application pass again at the end").shows(Application),
     metric("application.violations", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.application.as_ref()?.violations),
-        "answers of the application that broke one of its invariants"),
+        "answers of the application that broke one of its invariants").shows(Inconsistency),
     metric("runbook.succeeds", &[], Flag, NoProgress, Inconclusive, EachRun, |m| m.runbooks_succeed.and_then(count),
-        "every command of the faults `runbook` and `restore` has succeeded"),
+        "every command of the faults `runbook` and `restore` has succeeded").shows(Loss),
     metric("restore.loss", &[], Time, Target, Inconclusive, EachRun, |m| span(m.restore.as_ref()?.worst_loss()),
-        "age of the restored data when the data nodes were lost, and at least the time between two backups"),
+        "age of the restored data when the data nodes were lost, and at least the time between two backups").shows(Loss),
     metric("restore.holes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.restore.as_ref()?.holes),
-        "writes that the restored data lacks although it has later ones"),
+        "writes that the restored data lacks although it has later ones").shows(Loss),
     metric("restore.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.restore.as_ref()?.total_time()),
-        "loss of the data nodes to the first write after the restore, plus the time that was calculated for the real data"),
+        "loss of the data nodes to the first write after the restore, plus the time that was calculated for the real data").shows(Outage),
     metric("restore.least_time", &[], Time, Target, Inconclusive, EachRun, |m| span(m.restore.as_ref()?.least_time()),
-        "the same, or only the measured time if the size of the real data is not known"),
+        "the same, or only the measured time if the size of the real data is not known").shows(Outage),
     metric("stuck", &[], Count, NoProgress, LeftOut, Sum, |m| count(m.stuck),
-        "number of runs that served no good write after the last heal, or none in their last 5 s or more"),
+        "number of runs that served no good write after the last heal, or none in their last 5 s or more").shows(Outage),
     metric("nodes_down", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("nodes_down").copied()),
         "data nodes and arbiters that are not running at the end"),
     metric("digests", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("digests").copied()),
         "different answers to `probe.digest` among the copies of one shard, if at least two copies answer"),
     metric("sentinels.primaries", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("sentinels.primaries").copied()),
-        "different primaries that sentinels name at the end, if any of them answers; measured only in containers and pods"),
+        "different primaries that sentinels name at the end, if any of them answers; measured only in containers and pods")
+        .shows(Redundancy),
     metric("shared_epochs", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("shared_epochs").copied()),
         "primaries that end with the same epoch as another primary, of any shard"),
     metric("last_fault.write_gap", &[], Time, Target, Inconclusive, EachRun, |m| at_least_if(is_unanswered(m), m.extra.get("last_fault.write_gap").copied()),
@@ -343,19 +377,33 @@ pub const METRICS: &[Metric] = &[
     metric("backup.restore_rto", &["backup.restore_rto_ms"], Time, Target, LeftOut, EachRun,
         |m| exact(m.backup.as_ref().and_then(|backup| backup.restore_rto_ms)), "order to the restored and proved state"),
     metric("backup.restore_rpo_writes", &[], Count, Target, LeftOut, EachRun, |m| of_backup(m, |b| b.restore_rpo_writes),
-        "writes acknowledged at the order that the restored state lacks"),
+        "writes acknowledged at the order that the restored state lacks").of_probes(probes::LOST_BY_RESTORE),
     metric("backup.restore_rpo_bytes", &[], Bytes, Target, LeftOut, EachRun, |m| of_backup(m, |b| b.restore_rpo_bytes),
-        "their payload"),
+        "their payload").of_probes(probes::LOST_BY_RESTORE),
     metric("backup.disaster_writes", &[], Count, Target, LeftOut, EachRun, |m| of_backup(m, |b| b.disaster_writes),
-        "acknowledged writes that a disaster at the end would cost"),
+        "acknowledged writes that a disaster at the end would cost").of_probes(probes::LOST_BY_DISASTER),
     metric("backup.disaster_bytes", &[], Bytes, Target, LeftOut, EachRun, |m| of_backup(m, |b| b.disaster_bytes),
-        "their payload"),
+        "their payload").of_probes(probes::LOST_BY_DISASTER),
     metric("faults.injected", &["faults"], Count, Target, LeftOut, EachRun, |m| number(Some(u64::from(m.faults))),
         "faults injected"),
     metric("faults.effective", &[], Count, Target, LeftOut, EachRun, |m| number(Some(u64::from(m.faults_effective))),
         "faults with a proven effect"),
     metric(SHORTENED, &[], Count, Target, LeftOut, EachRun, |m| number(Some(m.shortened.len() as u64)),
         "faults that `heal_at` or the end of the run cut short; only an expectation about this metric allows them"),
+];
+
+/// An expectation that is written with one of these aliases has this family and symptom, instead of those of its metric. They decide
+/// which accepted risks cover it.
+const IRREGULAR_ALIASES: &[(&str, MetricFamily, Option<Symptom>)] = &[
+    ("write_gap", MetricFamily::Other, Some(Outage)),
+    ("unavail_total", MetricFamily::Other, Some(Outage)),
+    ("unavail_max", MetricFamily::Other, Some(Outage)),
+    ("outage", MetricFamily::Other, None),
+    ("phantom_writes", MetricFamily::Other, None),
+    ("duplicates", MetricFamily::Other, None),
+    ("failovers.missed", MetricFamily::Other, Some(Failover)),
+    ("failovers.wrong_candidates", MetricFamily::Other, Some(Failover)),
+    ("failovers.aborted", MetricFamily::Other, Some(Failover)),
 ];
 
 #[expect(clippy::too_many_arguments, reason = "one line of the list above, in the order of its columns")]
@@ -368,13 +416,22 @@ const fn metric(
     plain: DefaultAggregation,
     read: fn(&Measurement) -> Option<Sample>,
     meaning: &'static str,
-) -> Metric {
-    Metric { name, aliases, unit, meaning, gravity, absent, plain, read }
+) -> Entry {
+    Entry::new(Metric { name, aliases, unit, meaning, gravity, absent, plain, read })
 }
 
 /// Finds a metric by its name or an alias.
 pub fn find(name: &str) -> Option<&'static Metric> {
     METRICS.iter().find(|metric| metric.name == name || metric.aliases.contains(&name))
+}
+
+/// Returns the facts of the metric with this name or alias.
+pub(super) fn facts(name: &str) -> Option<Facts> {
+    let entry = ENTRIES.iter().find(|it| it.metric.name == name || it.metric.aliases.contains(&name))?;
+    match IRREGULAR_ALIASES.iter().find(|(alias, ..)| *alias == name) {
+        Some(&(_, family, symptom)) => Some(Facts { family, symptom, ..entry.facts }),
+        None => Some(entry.facts),
+    }
 }
 
 fn span(span: Option<Span>) -> Option<Sample> {
