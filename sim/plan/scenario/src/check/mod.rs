@@ -6,6 +6,7 @@ mod kubernetes;
 mod names;
 
 use super::{Latency, Load, Scenario, Span, Workload, load_begins, view_of};
+use firedrill_checkers::expect::{Need, Subject};
 use firedrill_protocols::agent::settings::Writers;
 use firedrill_systems::{Problem, SystemConfig};
 use serde_json::Value;
@@ -220,7 +221,7 @@ fn check_expectations(scenario: &Scenario) -> Checked {
             if let Some((_, pattern)) = crate::logs::kind_and_pattern(expectation.subject.name()) {
                 check_pattern(&place, pattern)?;
             }
-            check_metric(&place, expectation.subject.name(), &scenario.workload)?;
+            check_metric(&place, &expectation.subject, &scenario.workload)?;
         }
     }
     Ok(())
@@ -234,15 +235,15 @@ fn check_pattern(place: &str, pattern: &str) -> Checked {
 }
 
 /// The workload must be able to show the metric.
-fn check_metric(place: &str, metric: &str, workload: &Workload) -> Checked {
-    const OF_READS: [&str; 5] = ["linearizable", "converged", "rto.read", "reads.", "sessions."];
+fn check_metric(place: &str, subject: &Subject, workload: &Workload) -> Checked {
+    let metric = subject.name();
     let is_queue = matches!(workload, Workload::Queue(_));
-    refuse_if(is_queue && OF_READS.iter().any(|name| metric.starts_with(name)), || {
+    refuse_if(is_queue && subject.need() == Some(Need::RepeatedReads), || {
         Invalid::new(place, format!("the workload `queue` reads only once, which cannot show `{metric}`"))
             .help("expect `rpo.writes_max == 0` to forbid lost messages, or use the workload `append`")
     })?;
-    refuse_if(!is_queue && metric == "rpo.unexpected", || {
-        Invalid::new(place, "only the workload `queue` measures `rpo.unexpected`")
+    refuse_if(!is_queue && subject.need() == Some(Need::Queue), || {
+        Invalid::new(place, format!("only the workload `queue` measures `{metric}`"))
             .help("expect `linearizable`, which forbids values that no client wrote")
     })
 }

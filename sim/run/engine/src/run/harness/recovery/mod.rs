@@ -19,6 +19,7 @@ use crate::run::time::{Moment, START};
 use crate::scenario::{At, Evidence, Scenario, UntilWhole};
 use crate::units::WHOLE;
 use crate::world::World;
+use firedrill_checkers::expect::{self, Need};
 use firedrill_checkers::record::roll_calls::{Flaw as Problem, RollCalls};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, Operation, Shard, SimTime};
 use std::time::Duration;
@@ -52,14 +53,10 @@ pub(super) fn has_recovery_checks(scenario: &Scenario) -> bool {
         || scenario.faults.iter().any(waits_for_health)
 }
 
-/// Whether an expectation names a metric that only recovery checks measure, which is `whole` or begins with `whole.`.
+/// Whether an expectation names a metric that only recovery checks measure.
 fn has_expectation_of_health(scenario: &Scenario) -> bool {
-    let is_about_health = |text: &String| {
-        // The search for the word spares most expectations the parser.
-        text.contains(WHOLE)
-            && firedrill_checkers::expect::parse(text)
-                .is_ok_and(|expectation| expectation.subject.name().split('.').next() == Some(WHOLE))
-    };
+    let is_about_health =
+        |text: &String| expect::parse(text).is_ok_and(|it| it.subject.need() == Some(Need::RecoveryChecks));
     scenario.expect.iter().chain(&scenario.caught_by).any(is_about_health)
 }
 
