@@ -4,7 +4,7 @@ use super::links::{self, Sides};
 use super::pods::Pods;
 use super::workflow::{Template, TemplateType, duration};
 use super::{Args, commands};
-use crate::faults::{DiskHarm, DnsHarm, Fault, Keeps, Slow};
+use crate::faults::{Clock, Crash, DiskHarm, DnsHarm, Fault, Keeps, Slow};
 use crate::run::Injected;
 use crate::scenario::{Chance, Scenario, merge};
 use crate::systems::compose::NodeRole;
@@ -69,6 +69,14 @@ fn loses_data(data: Keeps, is_new_pod: bool) -> bool {
 
 /// Experiments of one kind and length, with the specification of each.
 type Experiments = (TemplateType, Option<Duration>, Vec<Value>);
+
+/// What one injection of a fault hits, and for how long.
+struct Hit<'a> {
+    nodes: &'a [NodeIndex],
+    /// The hosts that are pods.
+    hosts: Vec<HostIndex>,
+    lasts: Duration,
+}
 
 /// The steps of a workflow so far.
 pub(super) struct Export<'a> {
@@ -142,82 +150,26 @@ impl<'a> Export<'a> {
         }
     }
 
+    /// Returns the experiments that stand for one injection of a fault. There are none if it hits no pod.
     fn experiments(&mut self, fault: &Fault, injected: &Injected) -> Vec<Experiments> {
-        let targets = &injected.plan.targets;
-        let lasts = Duration::from_micros(injected.until.0 - injected.began.0);
-        // A fault of a node strikes the pods that run there at its time.
-        let own = self.pods.hosts_of(targets);
-        let actions = &injected.plan.actions;
-        let has_bad_dns =
-            |host: &HostIndex| actions.iter().any(|it| matches!(it, Action::LookUps(at, _) if at == host));
-        let hosts = Vec::from_iter(self.pods.hosts().filter(|host| own.contains(host) || has_bad_dns(host)));
-        if hosts.is_empty() && !matches!(fault, Fault::Cut(_) | Fault::Slow(_)) {
+        let hit = Hit {
+            nodes: &injected.plan.targets,
+            hosts: self.hosts_hit_by(injected),
+            lasts: Duration::from_micros(injected.until.0 - injected.began.0),
+        };
+        if hit.hosts.is_empty() && !matches!(fault, Fault::Cut(_) | Fault::Slow(_)) {
             return Vec::new();
         }
-        let pods = self.pods;
-        let lasting = Some(lasts);
-        let of_pods = |fields: Value| vec![with(pods.selecting(&hosts), &fields)];
         match fault {
-            Fault::Crash(crash) if crash.new_address && !crash.forever => {
-                vec![(
-                    TemplateType::Pod,
-                    None,
-                    of_pods(self.pod_kill(Duration::ZERO, crash.data, lasts, targets)),
-                )]
-            }
-            Fault::Crash(crash) if lasts <= RESTART && !crash.forever => {
-                self.note("container-kill: the kubelet decides when the container is back");
-                vec![(
-                    TemplateType::Pod,
-                    None,
-                    self.of_containers(targets, &json!({ "action": "container-kill" })),
-                )]
-            }
-            Fault::Crash(_) => vec![(TemplateType::Pod, lasting, of_pods(self.pod_failure(targets)))],
-            Fault::HostCrash(_) => {
-                self.note("host_crash is a partition with pod-failure: data that were not synced survive it, and the pod keeps its address");
-                let partition = json!({ "action": "partition", "direction": "both" });
-                vec![
-                    (TemplateType::Network, lasting, of_pods(partition)),
-                    (TemplateType::Pod, lasting, of_pods(json!({ "action": "pod-failure" }))),
-                ]
-            }
-            Fault::Terminate(end) => {
-                vec![(TemplateType::Pod, None, of_pods(self.pod_kill(end.grace.0, end.data, lasts, targets)))]
-            }
-            Fault::Cut(_) => {
-                vec![(
-                    TemplateType::Network,
-                    lasting,
-                    self.of_links(injected, &json!({ "action": "partition" })),
-                )]
-            }
-            Fault::Slow(slow) => {
-                vec![(TemplateType::Network, lasting, self.of_links(injected, &netem(slow)))]
-            }
-            Fault::Clock(clock) => {
-                let ahead = clock.jump.unwrap_or_default().0;
-                let back = clock.jump_back.unwrap_or_default().0;
-                let offset =
-                    format!("{}{}", if back > ahead { "-" } else { "" }, duration(ahead.abs_diff(back)));
-                self.note("TimeChaos moves the clock of one container, not that of its machine");
-                vec![(
-                    TemplateType::Time,
-                    lasting,
-                    self.of_containers(targets, &json!({ "timeOffset": offset })),
-                )]
-            }
-            Fault::Disk(disk) => {
-                vec![(TemplateType::Io, lasting, self.of_containers(targets, &self.io(disk.harm, lasts)))]
-            }
-            Fault::Dns(dns) if dns.harm == DnsHarm::Silent => {
-                let servers =
-                    json!({ "namespaces": ["kube-system"], "labelSelectors": { "k8s-app": "kube-dns" } });
-                let partition = json!({ "action": "partition", "direction": "both", "target": { "mode": "all", "selector": servers } });
-                vec![(TemplateType::Network, lasting, of_pods(partition))]
-            }
-            Fault::Dns(_) => vec![(TemplateType::Dns, lasting, of_pods(json!({ "action": "error" })))],
-            Fault::Command(command) => vec![self.command(&command.words, targets)],
+            Fault::Crash(crash) => vec![self.crash(crash, &hit)],
+            Fault::HostCrash(_) => self.host_crash(&hit),
+            Fault::Terminate(end) => vec![self.pod_kill(end.grace.0, end.data, &hit)],
+            Fault::Cut(_) => vec![self.network(injected, &json!({ "action": "partition" }), &hit)],
+            Fault::Slow(slow) => vec![self.network(injected, &netem(slow), &hit)],
+            Fault::Clock(clock) => vec![self.clock_jump(clock, &hit)],
+            Fault::Disk(disk) => vec![self.disk(disk.harm, &hit)],
+            Fault::Dns(dns) => vec![self.dns(dns.harm, &hit)],
+            Fault::Command(command) => vec![self.command(&command.words, hit.nodes)],
             Fault::Pause(_)
             | Fault::Suspend(_)
             | Fault::Rename(_)
@@ -234,17 +186,70 @@ impl<'a> Export<'a> {
         }
     }
 
-    fn io(&self, harm: DiskHarm, lasts: Duration) -> Value {
+    /// A fault of a node hits the pods that run there at its time.
+    fn hosts_hit_by(&self, injected: &Injected) -> Vec<HostIndex> {
+        let own = self.pods.hosts_of(&injected.plan.targets);
+        let actions = &injected.plan.actions;
+        let has_bad_dns =
+            |host: &HostIndex| actions.iter().any(|it| matches!(it, Action::LookUps(at, _) if at == host));
+        self.pods.hosts().filter(|host| own.contains(host) || has_bad_dns(host)).collect()
+    }
+
+    /// Chooses the experiment by the way in which the process comes back.
+    fn crash(&mut self, crash: &Crash, hit: &Hit<'_>) -> Experiments {
+        if crash.new_address && !crash.forever {
+            self.pod_kill(Duration::ZERO, crash.data, hit)
+        } else if hit.lasts <= RESTART && !crash.forever {
+            self.container_kill(hit)
+        } else {
+            self.pod_failure(hit)
+        }
+    }
+
+    fn host_crash(&mut self, hit: &Hit<'_>) -> Vec<Experiments> {
+        self.note("host_crash is a partition with pod-failure: data that were not synced survive it, and the pod keeps its address");
+        let partition = json!({ "action": "partition", "direction": "both" });
+        vec![
+            (TemplateType::Network, Some(hit.lasts), self.of_pods(hit, &partition)),
+            (TemplateType::Pod, Some(hit.lasts), self.of_pods(hit, &json!({ "action": "pod-failure" }))),
+        ]
+    }
+
+    fn network(&self, injected: &Injected, fields: &Value, hit: &Hit<'_>) -> Experiments {
+        (TemplateType::Network, Some(hit.lasts), self.of_links(injected, fields))
+    }
+
+    fn clock_jump(&mut self, clock: &Clock, hit: &Hit<'_>) -> Experiments {
+        self.note("TimeChaos moves the clock of one container, not that of its machine");
+        let ahead = clock.jump.unwrap_or_default().0;
+        let back = clock.jump_back.unwrap_or_default().0;
+        let sign = if back > ahead { "-" } else { "" };
+        let fields = json!({ "timeOffset": format!("{sign}{}", duration(ahead.abs_diff(back))) });
+        (TemplateType::Time, Some(hit.lasts), self.of_containers(hit.nodes, &fields))
+    }
+
+    /// DNSChaos answers with errors, so silence needs a partition from the cluster's DNS servers.
+    fn dns(&self, harm: DnsHarm, hit: &Hit<'_>) -> Experiments {
+        if harm != DnsHarm::Silent {
+            return (TemplateType::Dns, Some(hit.lasts), self.of_pods(hit, &json!({ "action": "error" })));
+        }
+        let servers = json!({ "namespaces": ["kube-system"], "labelSelectors": { "k8s-app": "kube-dns" } });
+        let partition = json!({ "action": "partition", "direction": "both", "target": { "mode": "all", "selector": servers } });
+        (TemplateType::Network, Some(hit.lasts), self.of_pods(hit, &partition))
+    }
+
+    fn disk(&self, harm: DiskHarm, hit: &Hit<'_>) -> Experiments {
         let latency = |delay| json!({ "action": "latency", "delay": duration(delay), "methods": ["fsync"] });
         let fields = match harm {
             DiskHarm::Slow(delay) => latency(delay.0),
-            DiskHarm::Stuck => latency(lasts),
+            DiskHarm::Stuck => latency(hit.lasts),
             DiskHarm::Failing | DiskHarm::FailingOnce => {
                 json!({ "action": "fault", "errno": 5, "methods": ["fsync"] })
             }
             DiskHarm::Full => json!({ "action": "fault", "errno": 28, "methods": ["write"] }),
         };
-        with(fields, &json!({ "volumePath": self.args.volume_path, "percent": 100 }))
+        let fields = with(fields, &json!({ "volumePath": self.args.volume_path, "percent": 100 }));
+        (TemplateType::Io, Some(hit.lasts), self.of_containers(hit.nodes, &fields))
     }
 
     fn command(&mut self, words: &str, targets: &[NodeIndex]) -> Experiments {
@@ -267,12 +272,18 @@ impl<'a> Export<'a> {
         (TemplateType::Task, None, targets.iter().filter_map(task).collect())
     }
 
-    fn pod_kill(&mut self, grace: Duration, data: Keeps, lasts: Duration, targets: &[NodeIndex]) -> Value {
+    fn container_kill(&mut self, hit: &Hit<'_>) -> Experiments {
+        self.note("container-kill: the kubelet decides when the container is back");
+        (TemplateType::Pod, None, self.of_containers(hit.nodes, &json!({ "action": "container-kill" })))
+    }
+
+    /// Deletes the pods, and notes how their return differs from that in the model.
+    fn pod_kill(&mut self, grace: Duration, data: Keeps, hit: &Hit<'_>) -> Experiments {
         self.note("pod-kill: Kubernetes decides when the next pod is there, and gives it another address");
-        if lasts > RESTART {
+        if hit.lasts > RESTART {
             self.note(&format!(
                 "in the model a deleted pod is away for {}, and a real one may be back sooner",
-                duration(lasts)
+                duration(hit.lasts)
             ));
         }
         if data == Keeps::VolumeLost {
@@ -280,20 +291,26 @@ impl<'a> Export<'a> {
                 "the model loses the volume of a deleted pod, which a real one does only with an emptyDir",
             );
         }
-        self.note_neighbours(targets);
-        json!({ "action": "pod-kill", "gracePeriod": grace.as_millis().div_ceil(1_000) as u64 })
+        self.note_neighbours(hit.nodes);
+        let fields = json!({ "action": "pod-kill", "gracePeriod": grace.as_millis().div_ceil(1_000) as u64 });
+        (TemplateType::Pod, None, self.of_pods(hit, &fields))
     }
 
-    fn pod_failure(&mut self, targets: &[NodeIndex]) -> Value {
+    fn pod_failure(&mut self, hit: &Hit<'_>) -> Experiments {
         self.note("pod-failure keeps a process away for a given time, but ends it with SIGTERM where the model sends SIGKILL");
-        self.note_neighbours(targets);
-        json!({ "action": "pod-failure" })
+        self.note_neighbours(hit.nodes);
+        (TemplateType::Pod, Some(hit.lasts), self.of_pods(hit, &json!({ "action": "pod-failure" })))
     }
 
     fn note_neighbours(&mut self, targets: &[NodeIndex]) {
         if self.pods.have_neighbours(targets) {
             self.note("the other containers of a pod end with it, but keep running in the model");
         }
+    }
+
+    /// One experiment for all pods that are hit.
+    fn of_pods(&self, hit: &Hit<'_>, fields: &Value) -> Vec<Value> {
+        vec![with(self.pods.selecting(&hit.hosts), fields)]
     }
 
     /// One experiment for each name that the containers of these nodes have.
