@@ -39,6 +39,8 @@ pub use idle::{Connection, Health};
 pub use listing::{Listed, TcpState};
 pub use neighbours::NeighbourState;
 pub use sockets::{IpOptions, Keepalive, Options, Protocol, Readiness};
+#[doc(hidden)]
+pub use stream::Outlook;
 pub use translation::Translations;
 
 use super::network::Network;

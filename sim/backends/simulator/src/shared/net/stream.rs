@@ -125,6 +125,14 @@ impl Stream {
     }
 }
 
+/// The answers of [`Net::unread`], [`Net::room`] and [`Net::has_read_closed`], from one lookup of the socket.
+#[doc(hidden)]
+pub struct Outlook<'a> {
+    pub unread: &'a [u8],
+    pub room: usize,
+    pub has_read_closed: bool,
+}
+
 impl Net {
     pub(super) fn stream(&self, id: SocketId) -> Option<&Stream> {
         if let State::Stream(stream) = &self.sockets.get(id)?.state { Some(stream) } else { None }
@@ -232,13 +240,23 @@ impl Net {
     /// How many bytes a write would accept now. It is zero if the write would fail or wait. Until the next packet arrives, each
     /// write takes exactly its length from the room.
     pub fn room(&self, id: SocketId) -> usize {
-        let Some(stream) = self.stream(id).filter(|stream| stream.is_open() && !stream.sender.has_ended)
-        else {
-            return 0;
-        };
+        self.outlook(id).map_or(0, |outlook| outlook.room)
+    }
+
+    /// What reads and writes would find on a connection that is open for writing.
+    #[doc(hidden)]
+    pub fn outlook(&self, id: SocketId) -> Option<Outlook<'_>> {
+        let Socket { options, state: State::Stream(stream), .. } = self.sockets.get(id)? else { return None };
+        if !stream.is_open() || stream.sender.has_ended {
+            return None;
+        }
         // Within one machine Linux delivers during the write, so that a write fills both buffers at once.
         let window = if stream.path.is_some_and(Path::is_local) { stream.sender.peer_window() } else { 0 };
-        (self.sockets[id].options.send_buffer + window).saturating_sub(stream.sender.unacknowledged())
+        Some(Outlook {
+            unread: &stream.receiver.unread,
+            room: (options.send_buffer + window).saturating_sub(stream.sender.unacknowledged()),
+            has_read_closed: stream.has_read_closed() || stream.broken,
+        })
     }
 
     /// Linux reports a socket as writable once a third of its buffer is free.
