@@ -36,33 +36,40 @@ impl Page {
         Ok(Page(address.cast(), file))
     }
 
+    #[inline]
     pub fn bytes(&self) -> &[u8] {
         // SAFETY: the mapping lives as long as `self`. Guests write to it only while the supervisor waits for them, and
         // everything that lets a guest run takes the page, or the `Supervisor` that owns it, by `&mut`.
         unsafe { std::slice::from_raw_parts(self.0, SIZE) }
     }
 
+    #[inline]
     pub fn bytes_mut(&mut self) -> &mut [u8] {
         // SAFETY: as in `bytes`, and `&mut self` excludes other references.
         unsafe { std::slice::from_raw_parts_mut(self.0, SIZE) }
     }
 
+    #[inline]
     pub fn get(&self, at: usize) -> u64 {
         u64::from_le_bytes(self.bytes()[at..at + 8].try_into().expect("eight bytes"))
     }
 
+    #[inline]
     pub fn get_u32(&self, at: usize) -> u32 {
         u32::from_le_bytes(self.bytes()[at..at + 4].try_into().expect("four bytes"))
     }
 
+    #[inline]
     pub fn set(&mut self, at: usize, value: u64) {
         self.write(at, &value.to_le_bytes());
     }
 
+    #[inline]
     pub fn set_u32(&mut self, at: usize, value: u32) {
         self.write(at, &value.to_le_bytes());
     }
 
+    #[inline]
     pub fn write(&mut self, at: usize, bytes: &[u8]) {
         self.bytes_mut()[at..at + bytes.len()].copy_from_slice(bytes);
     }
