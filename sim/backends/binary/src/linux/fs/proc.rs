@@ -84,6 +84,8 @@ const PROCESS_FILES: &[&str] = &[
 ];
 /// The size that every process appears to have, in pages. Its real size differs between runs.
 const PAGES: u64 = 2_560;
+/// The end of a process's `stat`.
+const UNUSED_FIELDS: &str = " 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0";
 
 /// The files that belong to no process.
 fn files() -> impl Iterator<Item = &'static str> {
@@ -173,6 +175,9 @@ impl Linux {
     }
 
     pub fn proc_entry(&self, reader: ProcessId, path: &str) -> Option<ProcEntry> {
+        if path.is_empty() {
+            return Some(ProcEntry::Directory);
+        }
         if let Some((process, rest)) = self.proc_subject(reader, path) {
             return self.process_entry(process, rest);
         }
@@ -278,7 +283,7 @@ impl Linux {
         text.into_bytes()
     }
 
-    fn process_text(&self, id: ProcessId, file: &str) -> Vec<u8> {
+    pub(in crate::linux) fn process_text(&self, id: ProcessId, file: &str) -> Vec<u8> {
         let process = &self.processes[id];
         let pid = process.pid;
         let parent = self.parent_pid(id);
@@ -303,13 +308,12 @@ impl Linux {
             "mountinfo" => MOUNT_INFO.to_owned(),
             "mounts" => MOUNTS.to_owned(),
             "stat" => format!(
-                "{pid} ({name}) {state} {parent} {} {} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 {} {} {PAGES} 0 0 0 {}{}\n",
+                "{pid} ({name}) {state} {parent} {} {} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 {} {} {PAGES} 0 0 0 {}{UNUSED_FIELDS}\n",
                 process.group,
                 process.session,
                 process.started / (SECOND / 100),
                 PAGES * 4_096,
                 process.arguments.0,
-                " 0".repeat(24)
             ),
             "statm" => format!("{PAGES} {PAGES} 0 0 0 0 0\n"),
             "status" => format!(
