@@ -111,11 +111,15 @@ fn the_fast_path_changes_nothing_in_wakes_polls_and_naps() {
 #[test]
 fn the_fast_path_answers_each_group_of_frequent_calls() {
     let file = compiled("frequent", &[]);
-    for group in ["seek", "interest", "byte", "futex"] {
+    // Each group has 1,000 turns. A pipe is offered for one byte at a time, so a part of its calls must stop.
+    let mut groups = vec![("seek", 300), ("interest", 300), ("byte", 300), ("futex", 300), ("text", 1_200)];
+    if cfg!(target_arch = "x86_64") {
+        groups.extend([("own file", 1_200), ("new epoll", 1_200), ("children", 300), ("usage", 300)]);
+    }
+    for (group, least) in groups {
         let mut stage = Stage::new(vec![program(&file, &[group])], 1);
         assert_eq!(stage.finish().lines(), ["done"]);
-        // Each group makes 1,000 calls. A pipe is offered for one byte at a time, so a part of them must stop.
         let answered = stage.world.report().usage.fast_calls;
-        assert!(answered > 300, "{group}: {answered}");
+        assert!(answered > least, "{group}: {answered}");
     }
 }

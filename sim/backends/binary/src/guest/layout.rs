@@ -32,6 +32,9 @@ pub const READING_NANOS: u64 = 50;
 /// Linux lets a timer fire this much later by default, to serve several at once.
 pub const TIMER_SLACK: u64 = 50_000;
 
+/// The resident size that `getrusage` reports for every process, in KiB.
+pub const RESIDENT_KIB: u64 = 10_240;
+
 /// Offsets in the shared page. Unless a comment says otherwise, each field is a 64-bit number.
 pub mod field {
     /// True time in nanoseconds.
@@ -61,7 +64,7 @@ pub mod field {
     /// A sleep that would end before this time needs no stop, and lasts this much longer than it has asked for.
     pub const NAPS_UNTIL: usize = 176;
     pub const NAP_SLACK: usize = 184;
-    /// The descriptor of a regular file or a directory, or all ones.
+    /// The descriptor of a file that the thread may close, or all ones.
     pub const CLOSABLE: usize = 192;
     /// The descriptor of an eventfd or all ones, and its count.
     pub const COUNTER: usize = 200;
@@ -98,8 +101,21 @@ pub mod field {
     /// The number of readings in a row, and their mark, which changes with the stack pointer and with each system call.
     pub const ROW: usize = 4_176;
     pub const ROW_MARK: usize = 4_184;
+    /// Not zero if the process has no children.
+    pub const CHILDLESS: usize = 4_192;
+    /// The true times at which the CPU clocks of the process and of the thread would have shown zero. The first may be all ones.
+    pub const CPU_ORIGINS: usize = 4_200;
+    /// The descriptor of an epoll instance without interests or all ones, and a bit for each descriptor that can be added to it.
+    pub const NEW_EPOLL: usize = 4_216;
+    pub const ADDABLE: usize = 4_224;
+    /// The flags and the number of a call that can open a file of `/proc`, with 32 bits each, or all ones. The file's path and the
+    /// first half of its future [`FILE_SLOT`] follow.
+    pub const OWN_CALL: usize = 4_232;
+    pub const OWN_PATH: usize = 4_240;
+    pub const OWN_PATH_SIZE: usize = 32;
+    pub const OWN_SLOT: usize = OWN_PATH + OWN_PATH_SIZE;
     /// The futexes that have waiters, each as its address and their number.
-    pub const FUTEXES: usize = 4_192;
+    pub const FUTEXES: usize = 4_288;
     /// Bytes that native calls point to, or the output of a call.
     pub const NATIVE_DATA: usize = 8_192;
     /// The bytes that wait to be read.
@@ -134,7 +150,8 @@ pub mod slot {
 /// Offsets in a record of the fast path's log. The bytes of a write follow it, padded to a multiple of eight. An `epoll_ctl`
 /// is followed by its operation and its events, with 32 bits each, and by its data.
 pub mod record {
-    /// Two 32-bit numbers: the call, and the offset of its slot, futex or pipe, or else the length of its sleep.
+    /// Two 32-bit numbers: the call, and the offset of its slot, futex or pipe. The second can also be the length of a sleep, a
+    /// descriptor that is added to a new epoll instance, or `who + 1` of `getrusage`.
     pub const NUMBER: usize = 0;
     pub const SLOT: usize = 4;
     pub const RESULT: usize = 8;

@@ -22,9 +22,9 @@ pub enum Entry {
     OutputFailed,
 }
 
-/// Defines [`CODE`] from a source that begins with the offsets of the vDSO's functions.
+/// Defines [`CODE`] from a source that begins with the offsets of the vDSO's functions. Further constants may follow it.
 macro_rules! assemble {
-    ($source:literal) => { std::arch::global_asm!(
+    ($source:literal $(, $name:ident = $value:expr)* $(,)?) => { std::arch::global_asm!(
         r"
         .pushsection .rodata
         .balign 16
@@ -100,6 +100,7 @@ macro_rules! assemble {
         record_slot = const record::SLOT,
         record_result = const record::RESULT,
         record_time = const record::TIME,
+        $($name = const $value,)*
     ); };
 }
 

@@ -1,7 +1,7 @@
 //! The state of epoll instances. As in Linux, a wait looks only at the interests whose files were notified, so that its cost
 //! does not grow with the number of idle connections.
 
-use super::files::Kind;
+use super::files::{Kind, OpenFile};
 use super::waiting::Channel;
 use super::{FileId, Linux, ProcessId};
 use linux_raw_sys::general::{EPOLLERR, EPOLLET, EPOLLEXCLUSIVE, EPOLLHUP, EPOLLONESHOT, EPOLLOUT};
@@ -18,6 +18,18 @@ pub struct Epoll {
     interests: BTreeMap<Key, Interest>,
     /// The interests that may have events, in the order in which they were notified.
     candidates: VecDeque<Key>,
+    /// Whether any interest has ever had `EPOLLEXCLUSIVE`, which is rare.
+    has_had_exclusive: bool,
+}
+
+impl Epoll {
+    pub(super) fn is_empty(&self) -> bool {
+        self.interests.is_empty()
+    }
+
+    fn is_exclusive(&self, key: Key) -> bool {
+        self.has_had_exclusive && self.interests.get(&key).is_some_and(|it| it.events & EPOLLEXCLUSIVE != 0)
+    }
 }
 
 #[derive(Clone)]
@@ -45,7 +57,13 @@ impl Linux {
     }
 
     pub(super) fn is_exclusive(&mut self, epoll: FileId, key: Key) -> bool {
-        self.epoll(epoll).interests.get(&key).is_some_and(|interest| interest.events & EPOLLEXCLUSIVE != 0)
+        self.epoll(epoll).is_exclusive(key)
+    }
+
+    /// Whether an instance has an interest in `file`, which belongs to the key. The answer is `None` for an exclusive interest.
+    pub(super) fn plain_interest(&self, epoll: FileId, key: Key, file: &OpenFile) -> Option<bool> {
+        let is_exclusive = matches!(&self.files[epoll].kind, Kind::Epoll(it) if it.is_exclusive(key));
+        (!is_exclusive).then(|| file.watched_by.contains(&(epoll, key)))
     }
 
     /// Whether an instance may watch a file. Instances must form neither a loop nor a long chain.
@@ -78,6 +96,7 @@ impl Linux {
         channels.iter().for_each(|channel| self.watchers.entry(*channel).or_default().push((epoll, key)));
         self.files[key.1].watched_by.push((epoll, key));
         let events = events | EPOLLERR | EPOLLHUP;
+        self.epoll(epoll).has_had_exclusive |= events & EPOLLEXCLUSIVE != 0;
         self.epoll(epoll).interests.insert(key, Interest { events, data, is_candidate: false, channels });
         if self.events_of(key.1, process) & events != 0 {
             self.nominate(epoll, key);
@@ -168,7 +187,7 @@ impl Linux {
             }
             let key = self.epoll(id).candidates.pop_front().expect("they were counted");
             let present = self.events_of(key.1, process);
-            let Epoll { interests, candidates } = self.epoll(id);
+            let Epoll { interests, candidates, .. } = self.epoll(id);
             let interest = interests.get_mut(&key).expect("every candidate is an interest");
             let events = present & interest.events;
             // A level-triggered interest is looked at again by the next wait.

@@ -91,6 +91,20 @@ pub enum Kind {
     },
 }
 
+impl Kind {
+    /// Whether an epoll instance accepts such a file.
+    pub fn can_be_watched(&self) -> bool {
+        !matches!(
+            self,
+            Kind::Regular { .. }
+                | Kind::Directory { .. }
+                | Kind::Path(_)
+                | Kind::Text { .. }
+                | Kind::Device(..)
+        )
+    }
+}
+
 /// The pipe that a file reads from, and the one that it writes to.
 #[derive(Clone, Copy, Default)]
 pub struct Ends {

@@ -72,12 +72,14 @@ impl Linux {
     ) -> Result<(), Halt> {
         let node = call.node;
         let now = self.monotonic(call.node);
+        let has_waited = call.timeout.is_some();
         let timeout = *call.timeout.get_or_insert(match timeout {
             Timeout::After(span) => Timeout::Monotonic(now + span),
             other => other,
         });
         let due = self.due(node, timeout);
         if due.is_some_and(|due| due <= now) {
+            self.threads[call.thread].fast_path.has_timed_out = has_waited;
             return Ok(());
         }
         // Even a call that defers signals must ask, because that discards the signals which the process ignores.

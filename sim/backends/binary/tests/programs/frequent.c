@@ -1,5 +1,7 @@
 // Calls in a random order, each so often that its site is patched and the fast path answers it.
 #include "check.h"
+#include <sys/prctl.h>
+#include <sys/resource.h>
 
 static unsigned pick(unsigned count) {
     static unsigned state = 1;
@@ -46,6 +48,64 @@ static void interests_and_bytes(void) {
     }
 }
 
+// Fills short-lived instances with descriptors of every kind.
+static void new_instances(void) {
+    int ends[2], file = open("file", O_RDONLY), other = epoll_create(1);
+    pipe(ends), write(ends[1], "x", 1);
+    for (int turn = 0; turn < 400; turn++) {
+        int epoll = epoll_create1(0), all[] = {ends[0], ends[1], dup2(ends[0], 70), file, other, epoll, 60, -1};
+        if (pick(4)) close(epoll), epoll = epoll_create1(0);
+        for (int step = pick(6); step > 0; step--) {
+            struct epoll_event event = {pick(8) ? EPOLLIN : EPOLLIN | EPOLLEXCLUSIVE, {.u64 = step}}, found[8];
+            int choice = pick(12), added = all[pick(pick(2) ? 2 : 8)];
+            if (choice < 9) note(epoll_ctl(epoll, choice < 8 ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, added, pick(20) ? &event : BAD));
+            else if (choice < 11) note(epoll_wait(epoll, found, 8, 0));
+            else note(close(epoll));
+        }
+        note(close(epoll));
+    }
+}
+
+// After each timeout, the process looks itself up, as a server does in its timer.
+static void own_files(void) {
+    const char *paths[] = {"/proc/self/stat", "/proc/self/statm", "/proc/self/sta", "/proc/self/stat/", BAD};
+    for (int turn = 0; turn < 300; turn++) {
+        char name[16], start[64];
+        int spare = open("file", O_RDONLY), choice = pick(3) ? 0 : pick(5), flags = pick(10) ? O_RDONLY : O_DIRECTORY;
+        sprintf(name, "name%d", turn), prctl(PR_SET_NAME, name);
+        int length = sprintf(start, "%d (%s) ", getpid(), name), first = pick(9);
+        poll(0, 0, 1);
+        if (pick(8) == 0) lseek(spare, 0, SEEK_SET), close(spare);
+        note(read(-1, buffer, 1));
+        if (pick(4)) poll(0, 0, 1);
+        int file = open(paths[choice], flags);
+        note(file < 0 ? file : file - spare);
+        if (file >= 0 && choice == 0) {
+            note(read(file, buffer, first));
+            if (pick(8) == 0) note(read(file, BAD, 1)), note(lseek(file, 0, SEEK_CUR)), lseek(file, first, SEEK_SET);
+            note(read(file, buffer + first, 4096) > length), note(!memcmp(buffer, start, length)), note(read(file, buffer, 1));
+        }
+        note(close(file)), note(read(file, buffer, 1)), close(spare);
+    }
+}
+
+// CPU times differ between machines. They go into a file, and from there into the digest.
+static void children_and_usage(void) {
+    long times = 0;
+    int ends[2];
+    for (int turn = 0; turn < 1000; turn++) {
+        struct rusage usage;
+        memset(&usage, 1, sizeof usage);
+        note(getrusage((int)pick(4) - 1, pick(20) ? &usage : BAD));
+        for (int at = 0; at < sizeof usage; at++) times = times * 31 + ((char *)&usage)[at];
+        note(waitpid(-1, 0, pick(10) ? WNOHANG : WNOHANG | 0x100));
+        if (pick(50) == 0) usleep(100);
+        if (turn == 300 && !pipe(ends) && !fork()) close(ends[1]), _exit(read(ends[0], buffer, 1));
+        if (turn == 600) close(ends[1]), note(status_of(-1));
+    }
+    write(open("file", O_WRONLY), &times, sizeof times);
+}
+
 // Rust's `rustix` tells the compiler that a system call keeps the flags. The stub answers the first of these calls, the supervisor
 // the second, and the host the third.
 #ifdef __x86_64__
@@ -75,6 +135,10 @@ static void flags(void) {
     }
 }
 
+static void fill(int epoll, int *ends) {
+    for (int end = 0; end < 2; end++) epoll_ctl(epoll, EPOLL_CTL_ADD, ends[end], &(struct epoll_event){EPOLLIN});
+}
+
 // Makes only one kind of call, so that a test can count how many of them the fast path has answered.
 static void repeat(const char *group) {
     int file = open("file", O_CREAT | O_RDWR, 0600), client = connected_socket(), epoll = epoll_create(1), ends[2];
@@ -85,11 +149,16 @@ static void repeat(const char *group) {
         if (!strcmp(group, "interest")) epoll_ctl(epoll, EPOLL_CTL_MOD, client, &event);
         if (!strcmp(group, "byte")) turn % 2 ? read(ends[0], buffer, 1) : write(ends[1], "x", 1);
         if (!strcmp(group, "futex")) WAKE(ends);
+        if (!strcmp(group, "text")) file = open("/proc/version", O_RDONLY), read(file, buffer, 4096), close(file);
+        if (!strcmp(group, "own file")) poll(0, 0, 1), close(open("/proc/self/stat", O_RDONLY));
+        if (!strcmp(group, "new epoll")) epoll = epoll_create1(0), fill(epoll, ends), close(epoll);
+        if (!strcmp(group, "children")) waitpid(-1, 0, WNOHANG);
+        if (!strcmp(group, "usage")) getrusage(RUSAGE_SELF, (void *)buffer);
     }
 }
 
 int main(int count, char **arguments) {
     if (count > 1) repeat(arguments[1]);
-    else seeks(), interests_and_bytes(), flags();
+    else seeks(), interests_and_bytes(), new_instances(), own_files(), children_and_usage(), flags();
     return DONE;
 }

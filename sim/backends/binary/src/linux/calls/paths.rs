@@ -192,8 +192,8 @@ impl Linux {
         self.new_descriptor(call, Kind::Regular { inode, offset: 0, path }, flags)
     }
 
-    pub(super) fn open(&mut self, call: &mut Call, at: At, flags: u32, mode: u32) -> Reply {
-        let flags = if flags & O_PATH == 0 { flags | O_LARGEFILE } else { flags & PATH_FLAGS };
+    pub(super) fn open(&mut self, call: &mut Call, at: At, given: u32, mode: u32) -> Reply {
+        let flags = if given & O_PATH == 0 { given | O_LARGEFILE } else { given & PATH_FLAGS };
         // The path may stand for something else by the time that the other end of a named pipe is opened.
         if let Some(ends) = call.held {
             let kind = self.await_other_end(call, ends)?;
@@ -231,7 +231,36 @@ impl Linux {
             }
             (None, _) => return Err(Errno::NOENT.into()),
         };
-        self.open_target(call, (target, path), flags, is_new)
+        let is_of_proc = matches!(target, Target::Proc(_));
+        let descriptor = self.open_target(call, (target, path), flags, is_new)?;
+        if is_of_proc && let Some(address) = at.path {
+            self.expect_reading(call.thread, descriptor as i32);
+            self.learn_own_file(call, address, given);
+        }
+        Ok(descriptor)
+    }
+
+    /// Returns the path that a container shows for a file that it opens, and records it during the start.
+    pub(in crate::linux) fn note_open(
+        &mut self,
+        call: &Call,
+        target: &Target,
+        path: &[u8],
+    ) -> Option<Vec<u8>> {
+        if !self.is_container(call.node) {
+            return None;
+        }
+        let shown = match target {
+            Target::Inode(folder) if self.is_directory(call.process, target) => {
+                self.path_for(call.process, *folder, None)
+            }
+            Target::Proc(name) => [b"/proc", name.as_bytes()].concat(),
+            _ => path.to_vec(),
+        };
+        if self.learns_passwords {
+            self.opened_at_start.insert((call.node, shown.clone()));
+        }
+        Some(shown)
     }
 
     fn open_target(
@@ -242,16 +271,7 @@ impl Linux {
         is_new: bool,
     ) -> Reply {
         let is_directory = self.is_directory(call.process, &target);
-        let shown = self.is_container(call.node).then(|| match &target {
-            Target::Inode(folder) if is_directory => self.path_for(call.process, *folder, None),
-            Target::Proc(name) => format!("/proc{name}").into(),
-            _ => path.clone(),
-        });
-        if self.learns_passwords
-            && let Some(shown) = &shown
-        {
-            self.opened_at_start.insert((call.node, shown.clone()));
-        }
+        let shown = self.note_open(call, &target, &path);
         let kind = match target {
             _ if flags & O_DIRECTORY != 0 && !is_directory => return Err(Errno::NOTDIR.into()),
             _ if flags & O_PATH != 0 => Kind::Path(target),
@@ -287,7 +307,13 @@ impl Linux {
         Ok(Kind::Text { bytes: self.proc_text(call.process, &name), target: Target::Proc(name), offset: 0 })
     }
 
-    fn finish_open(&mut self, call: &Call, kind: Kind, flags: u32, path: Option<Vec<u8>>) -> Reply {
+    pub(in crate::linux) fn finish_open(
+        &mut self,
+        call: &Call,
+        kind: Kind,
+        flags: u32,
+        path: Option<Vec<u8>>,
+    ) -> Reply {
         let descriptor = self.new_descriptor(call, kind, flags & !CREATION_FLAGS | flags & O_CLOEXEC)?;
         let file = self.file_or_path(call, descriptor as i32)?;
         self.files[file].path = path;

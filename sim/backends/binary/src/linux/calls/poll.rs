@@ -149,7 +149,9 @@ impl Linux {
         if flags & !O_CLOEXEC != 0 {
             return Err(Errno::INVAL.into());
         }
-        self.new_descriptor(call, Kind::Epoll(Default::default()), flags | O_RDWR)
+        let descriptor = self.new_descriptor(call, Kind::Epoll(Default::default()), flags | O_RDWR)?;
+        self.expect_interests(call.thread, descriptor as i32);
+        Ok(descriptor)
     }
 
     pub(super) fn epoll_ctl(
@@ -167,10 +169,7 @@ impl Linux {
         };
         let epoll = self.file(call, epoll)?;
         let file = self.file(call, descriptor)?;
-        if matches!(
-            self.files[file].kind,
-            Kind::Regular { .. } | Kind::Directory { .. } | Kind::Text { .. } | Kind::Device(..)
-        ) {
+        if !self.files[file].kind.can_be_watched() {
             return Err(Errno::PERM.into());
         }
         if epoll == file || !matches!(self.files[epoll].kind, Kind::Epoll(_)) {

@@ -1,6 +1,7 @@
 //! Reading clocks, and sleeping. Most readings never get here, because the vDSO answers them.
 
 use super::{Call, Halt, Reply};
+use crate::guest::layout::RESIDENT_KIB;
 use crate::linux::abi::{encode, timespec_of, timeval_of};
 use crate::linux::true_time::nanos_of;
 use crate::linux::waiting::{OnSignal, Timeout};
@@ -96,7 +97,7 @@ impl Linux {
             RUSAGE_CHILDREN => 0,
             _ => return Err(Errno::INVAL.into()),
         };
-        let usage = encode!(rusage { ru_utime.tv_sec: used / SECOND, ru_utime.tv_usec: used % SECOND / 1_000, ru_maxrss: 10_240 });
+        let usage = encode!(rusage { ru_utime.tv_sec: used / SECOND, ru_utime.tv_usec: used % SECOND / 1_000, ru_maxrss: RESIDENT_KIB });
         Ok(call.memory.write(address, &usage).map(|()| 0)?)
     }
 

@@ -1,6 +1,6 @@
 //! Gives a thread the answers to its most frequent calls in advance. The runtimes of Go and Java make these calls whenever one
 //! thread hands work to another: they wake a futex, signal an eventfd, look into an epoll instance, and ask for the thread's id.
-//! A thread may also close the regular file or the directory that it has just used.
+//! A thread may also close the file, directory or epoll instance that it has just used.
 
 use crate::guest::Sysno;
 use crate::guest::layout::field;
@@ -8,7 +8,7 @@ use crate::linux::calls::Call;
 use crate::linux::files::Kind;
 use crate::linux::waiting::{Channel, FutexKey};
 use crate::linux::{FileId, Linux, ThreadId};
-use linux_raw_sys::general::{EPOLL_CTL_MOD, FUTEX_WAKE_PRIVATE};
+use linux_raw_sys::general::{EPOLL_CTL_MOD, FUTEX_WAKE_PRIVATE, WNOHANG};
 
 /// A field of the page has this value if it offers no descriptor.
 pub(super) const NONE: u64 = u64::MAX;
@@ -29,7 +29,9 @@ pub(super) struct Habits {
     /// The eventfd that it has last read or written.
     counter: Option<i32>,
     /// The first argument of its last call, which is often a descriptor.
-    last_used: Option<i32>,
+    pub(super) last_used: Option<i32>,
+    pub(super) polls_children: bool,
+    pub(super) reads_usage: bool,
 }
 
 impl Linux {
@@ -48,6 +50,8 @@ impl Linux {
             Some(Sysno::write) if is_pipe && third == 1 => habits.pipe_output = Some(first),
             Some(Sysno::epoll_ctl) if second == EPOLL_CTL_MOD as i32 => habits.edited = Some(first),
             Some(Sysno::lseek) => habits.sought = Some(first),
+            Some(Sysno::wait4) if first == -1 && third == WNOHANG as i32 => habits.polls_children = true,
+            Some(Sysno::getrusage) => habits.reads_usage = true,
             _ => {}
         }
     }
@@ -72,9 +76,9 @@ impl Linux {
         let process = self.threads[id].process;
         let habits = self.threads[id].fast_path.habits;
         let quiet = self.quiet_epoll(id, None);
-        let closable = self
-            .open_at(id, habits.last_used)
-            .filter(|(.., kind)| matches!(kind, Kind::Regular { .. } | Kind::Directory { .. }));
+        let closable = self.open_at(id, habits.last_used).filter(|(.., kind)| {
+            matches!(kind, Kind::Regular { .. } | Kind::Directory { .. } | Kind::Text { .. } | Kind::Epoll(_))
+        });
         let (counter, count) = match self.open_at(id, habits.counter) {
             // A small count cannot overflow within a slice.
             Some((descriptor, _, &Kind::Counter { value: value @ ..=0xffff, is_semaphore: false })) => {
@@ -142,6 +146,8 @@ impl Linux {
             Sysno::close => {
                 _ = habits.last_used.map(|it| self.replace_descriptor(process, it as usize, None))
             }
+            Sysno::open | Sysno::openat => self.replay_own_open(id),
+            Sysno::getrusage if detail != 0 => self.count_clock_reading(self.threads[id].node),
             Sysno::nanosleep => self.book_nap(id, std::time::Duration::from_nanos(detail as u64)),
             _ => {}
         }

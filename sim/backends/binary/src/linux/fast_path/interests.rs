@@ -1,4 +1,5 @@
 //! Lets a thread change an epoll instance's interests in the offered sockets. Java's selectors do that several times for a request.
+//! A thread may also fill an instance that it has just created, as PostgreSQL does for a single wait.
 
 use super::answers::NONE;
 use crate::guest::layout::{field, slot};
@@ -8,7 +9,8 @@ use crate::linux::{FileId, Linux, ThreadId};
 use linux_raw_sys::general::EPOLL_CTL_DEL;
 
 impl Linux {
-    fn edited_epoll(&self, id: ThreadId) -> Option<(u64, FileId)> {
+    /// The descriptor and the file of the instance in which the thread may change the interests in its sockets.
+    pub(super) fn edited_epoll(&self, id: ThreadId) -> Option<(u64, FileId)> {
         let (descriptor, file, kind) = self.open_at(id, self.threads[id].fast_path.habits.edited)?;
         matches!(kind, Kind::Epoll(_)).then_some((descriptor, file))
     }
@@ -19,21 +21,45 @@ impl Linux {
         matches!(kind, Kind::Tcp(_)).then_some((descriptor, file))
     }
 
-    /// The slots of the sockets must be filled first.
-    pub(super) fn offer_interests(&mut self, id: ThreadId) {
-        let (descriptor, epoll) = self.edited_epoll(id).unzip();
-        self.supervisor.page.set(field::EDITED_EPOLL, descriptor.unwrap_or(NONE));
-        let Some(epoll) = epoll else { return };
-        for at in (field::SLOTS..).step_by(slot::SIZE).take(self.fast_path.offered.len()) {
-            let key = self.key_of_slot(id, at).filter(|key| !self.is_exclusive(epoll, *key));
-            let interest = key.map_or(u32::MAX, |key| self.has_interest(epoll, key).into());
-            self.supervisor.page.set_u32(at + slot::INTEREST, interest);
+    /// Notes that the thread's present call has created an epoll instance at this descriptor.
+    pub(in crate::linux) fn expect_interests(&mut self, id: ThreadId, descriptor: i32) {
+        if self.fast_path.is_enabled {
+            self.threads[id].fast_path.created_epoll = Some(descriptor);
         }
     }
 
-    /// `change` is the offset of the bytes behind the call's record.
-    pub(super) fn replay_interest(&mut self, id: ThreadId, slot: usize, change: usize) {
-        let Some(((_, epoll), key)) = self.edited_epoll(id).zip(self.key_of_slot(id, slot)) else { return };
+    /// Offers the instance that the thread has just created, unless another thread has used or closed it since.
+    pub(super) fn offer_new_epoll(&mut self, id: ThreadId) {
+        let created = self.threads[id].fast_path.created_epoll.take();
+        let (descriptor, epoll) = match self.open_at(id, created) {
+            Some((descriptor, file, Kind::Epoll(epoll))) if epoll.is_empty() => (descriptor, Some(file)),
+            _ => (NONE, None),
+        };
+        self.fast_path.new_epoll = epoll;
+        self.supervisor.page.set(field::NEW_EPOLL, descriptor);
+        if epoll.is_none() {
+            return;
+        }
+        let open = self.processes[self.threads[id].process].descriptors.open();
+        let addable = open.take_while(|(number, _)| *number < u64::BITS as i32).filter(|(_, it)| {
+            let kind = &self.files[it.file].kind;
+            kind.can_be_watched() && !matches!(kind, Kind::Epoll(_))
+        });
+        self.supervisor.page.set(field::ADDABLE, addable.map(|(number, _)| 1_u64 << number).sum());
+    }
+
+    /// `subject` is the offset of a slot, or a descriptor for the new instance. `change` is the offset of the bytes behind the record.
+    pub(super) fn replay_interest(&mut self, id: ThreadId, subject: usize, change: usize) {
+        let found = if subject < u64::BITS as usize {
+            let key = self.open_at(id, Some(subject as i32)).map(|(_, file, _)| (subject as i32, file));
+            let epoll = self.fast_path.new_epoll.filter(|epoll| self.files.contains_key(*epoll));
+            epoll.zip(key.filter(|(_, file)| !matches!(self.files[*file].kind, Kind::Epoll(_))))
+        } else if subject < field::NATIVE_CALLS {
+            self.edited_epoll(id).map(|(_, epoll)| epoll).zip(self.key_of_slot(id, subject))
+        } else {
+            None
+        };
+        let Some((epoll, key)) = found else { return };
         // The new interest must not hear of what the thread's earlier calls have caused.
         self.notify_sockets();
         let page = &self.supervisor.page;

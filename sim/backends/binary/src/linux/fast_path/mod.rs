@@ -7,18 +7,20 @@
 
 mod answers;
 mod interests;
+mod own_files;
 mod read_ahead;
 mod seeks;
 mod self_pipes;
+mod statistics;
 
 use super::calls::Call;
-use super::files::Kind;
-use super::{FileId, Linux, ProcessId, ThreadId};
+use super::files::{Descriptor, Kind};
+use super::{FileId, Linux, ThreadId};
 use crate::guest::Sysno;
 use crate::guest::arch::{CALL_LENGTH, common_number};
 use crate::guest::layout::{SHARED_SIZE, field, record, slot};
 use crate::guest::patch::Trampolines;
-use firedrill_simulator::shared::net::SocketId;
+use firedrill_simulator::shared::net::{Outlook, SocketId};
 use std::collections::BTreeMap;
 
 const SERVED: [Sysno; 5] = [Sysno::read, Sysno::write, Sysno::writev, Sysno::recvfrom, Sysno::sendto];
@@ -29,6 +31,8 @@ const UNPATCHED: [Sysno; 4] = [Sysno::rt_sigreturn, Sysno::clone, Sysno::clone3,
 const PATCH_AFTER: u32 = 12;
 /// The most bytes of one socket that are offered. They are copied at every stop until the guest reads them.
 const INPUT_MAX: usize = 16 << 10;
+/// Whether the stub can open a file of `/proc`, fill a new epoll instance, and answer `wait4` and `getrusage`.
+const HAS_FURTHER_ANSWERS: bool = cfg!(target_arch = "x86_64");
 
 #[derive(Clone)]
 pub(super) struct FastPath {
@@ -36,6 +40,9 @@ pub(super) struct FastPath {
     /// The socket behind each slot.
     offered: Vec<SocketId>,
     offered_file: Option<FileId>,
+    new_epoll: Option<FileId>,
+    /// The content of the file of `/proc` that the thread may open.
+    own_text: Option<Vec<u8>>,
 }
 
 #[derive(Clone, Default)]
@@ -51,11 +58,16 @@ pub struct ThreadState {
     descriptors: Vec<i32>,
     habits: answers::Habits,
     reading: Option<read_ahead::Reading>,
+    own_file: Option<own_files::OwnFile>,
+    /// Whether its last call has waited until its timeout.
+    pub(super) has_timed_out: bool,
+    /// The descriptor of the epoll instance that its last call has created.
+    created_epoll: Option<i32>,
 }
 
 impl FastPath {
     pub(super) fn new(is_enabled: bool) -> FastPath {
-        FastPath { is_enabled, offered: Vec::new(), offered_file: None }
+        FastPath { is_enabled, offered: Vec::new(), offered_file: None, new_epoll: None, own_text: None }
     }
 }
 
@@ -79,14 +91,10 @@ impl ThreadState {
 }
 
 impl Linux {
-    fn tcp_socket_at(&self, process: ProcessId, descriptor: i32) -> Option<(SocketId, bool)> {
-        let file = &self.files[self.processes[process].descriptors.get(descriptor)?.file];
-        if let Kind::Tcp(socket) = file.kind { Some((socket, file.is_nonblocking())) } else { None }
-    }
-
     /// The thread has learnt that this descriptor is ready.
     pub(super) fn expect_use(&mut self, id: ThreadId, descriptor: i32) {
-        if self.tcp_socket_at(self.threads[id].process, descriptor).is_some() {
+        if self.fast_path.is_enabled && matches!(self.open_at(id, Some(descriptor)), Some((.., Kind::Tcp(_))))
+        {
             self.threads[id].fast_path.favour(descriptor);
         }
     }
@@ -143,49 +151,71 @@ impl Linux {
         }
     }
 
-    /// Fills the slots for a thread that is about to continue.
+    /// Fills the page for a thread that is about to continue.
     pub(super) fn offer(&mut self, id: ThreadId) {
-        let process = self.threads[id].process;
-        let node = self.threads[id].node;
+        self.supervisor.page.set(field::LOG_END, field::LOG as u64);
+        self.supervisor.page.set(field::FUTEX_WORD, u64::MAX);
+        let input = self.offer_sockets(id);
+        self.offer_answers(id);
+        self.offer_self_pipe(id);
+        self.offer_file(id, input);
+        self.offer_seek(id);
+        if HAS_FURTHER_ANSWERS {
+            self.offer_new_epoll(id);
+            self.offer_statistics(id);
+            self.offer_own_file(id, input);
+        }
+    }
+
+    /// Fills the slots of the thread's sockets, and returns the end of their unread bytes in the page.
+    fn offer_sockets(&mut self, id: ThreadId) -> usize {
+        let (edited, epoll) = self.edited_epoll(id).unzip();
+        self.supervisor.page.set(field::EDITED_EPOLL, edited.unwrap_or(answers::NONE));
         self.fast_path.offered.clear();
-        let is_open =
-            self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none() && !self.watches_sends();
-        let descriptors = if is_open { &self.threads[id].fast_path.descriptors[..] } else { &[] };
+        let thread = &self.threads[id];
+        let table = &self.processes[thread.process].descriptors;
+        let is_open = self.nodes[thread.node].pauses_at_send.is_none() && !self.watches_sends();
+        let descriptors = if is_open { &thread.fast_path.descriptors[..] } else { &[] };
+        let has_sample = self.has_sample();
         let mut at = field::SLOTS;
         let mut input = field::INPUT;
         for descriptor in descriptors {
-            let Some((socket, is_nonblocking)) = self.tcp_socket_at(process, *descriptor) else { continue };
-            let unread = self.net.unread(socket);
-            let room = self.room_without_marks(process, *descriptor, socket);
+            let Some(Descriptor { file, .. }) = table.get(*descriptor) else { continue };
+            let open = &self.files[file];
+            let Kind::Tcp(socket) = open.kind else { continue };
+            let Some(Outlook { unread, mut room, has_read_closed }) = self.net.outlook(socket) else {
+                continue;
+            };
+            if has_sample {
+                room = self.room_without_marks(thread.process, *descriptor, socket);
+            }
             // Without room the socket is full, or it is not open and has errors to report.
-            if room == 0 || self.fast_path.offered.contains(&socket) {
+            if room == 0 || open.is_shared() && self.fast_path.offered.contains(&socket) {
                 continue;
             }
             let length = unread.len().min(INPUT_MAX).min(field::LOG - input);
             let then = match length < unread.len() {
                 true => slot::THEN_MORE,
-                false if is_nonblocking && !self.net.has_read_closed(socket) => slot::THEN_EAGAIN,
+                false if open.is_nonblocking() && !has_read_closed => slot::THEN_EAGAIN,
                 false => slot::THEN_ASK,
             };
+            let interest = epoll.and_then(|epoll| self.plain_interest(epoll, (*descriptor, file), open));
             let page = &mut self.supervisor.page;
-            page.write(input, &unread[..length]);
+            if length > 0 {
+                page.write(input, &unread[..length]);
+            }
             page.set_u32(at + slot::DESCRIPTOR, *descriptor as u32);
             page.set_u32(at + slot::INPUT, input as u32);
             page.set_u32(at + slot::INPUT_LEFT, length as u32);
             page.set_u32(at + slot::THEN, then);
             page.set_u32(at + slot::ROOM, room.min(SHARED_SIZE as usize) as u32);
+            page.set_u32(at + slot::INTEREST, interest.map_or(u32::MAX, u32::from));
             self.fast_path.offered.push(socket);
             at += slot::SIZE;
             input += length;
         }
         self.supervisor.page.set(field::SLOTS_END, at as u64);
-        self.supervisor.page.set(field::LOG_END, field::LOG as u64);
-        self.supervisor.page.set(field::FUTEX_WORD, u64::MAX);
-        self.offer_answers(id);
-        self.offer_self_pipe(id);
-        self.offer_interests(id);
-        self.offer_file(id, input);
-        self.offer_seek(id);
+        input
     }
 
     /// The word and the timeout of the futex wait at which a thread has just stopped, if the stub has copied them.
@@ -225,7 +255,7 @@ impl Linux {
                 (Sysno::read, _) if detail == field::PIPE_INPUT => self.replay_pipe_read(id),
                 (Sysno::write, _) if detail == field::PIPE_OUTPUT => written = self.replay_pipe_write(id),
                 (Sysno::lseek, _) => self.replay_seek(id, length as u64),
-                (Sysno::epoll_ctl, Some(_)) if at + record::INTEREST_SIZE <= end => {
+                (Sysno::epoll_ctl, _) if at + record::INTEREST_SIZE <= end => {
                     self.replay_interest(id, detail, at);
                     at += record::INTEREST_SIZE;
                 }

@@ -1,4 +1,5 @@
 //! Offers a thread the next bytes of the regular file that it is reading in small pieces, as the C library's streams do.
+//! A file of `/proc` is offered as soon as it is opened, because its bytes are at hand.
 
 use crate::guest::Sysno;
 use crate::guest::layout::{field, slot};
@@ -30,6 +31,15 @@ impl Reading {
 }
 
 impl Linux {
+    /// Notes that the thread's present call has opened an entry of `/proc` at this descriptor.
+    pub(in crate::linux) fn expect_reading(&mut self, id: ThreadId, descriptor: i32) {
+        if self.fast_path.is_enabled {
+            let state = &mut self.threads[id].fast_path;
+            state.reading = Some(Reading { descriptor, ahead: PIECE_MAX as usize });
+            state.habits.last_used = Some(descriptor);
+        }
+    }
+
     /// Fills the file's slot, with its bytes at `input`.
     pub(super) fn offer_file(&mut self, id: ThreadId, input: usize) {
         let reading = self.threads[id].fast_path.reading;
@@ -57,6 +67,14 @@ impl Linux {
         let process = &self.processes[self.threads[id].process];
         let file = process.descriptors.get(reading.descriptor)?.file;
         let open = &self.files[file];
+        let wanted = reading.ahead.min(room);
+        if let Kind::Text { bytes, offset, .. } = &open.kind
+            && open.can_read()
+        {
+            let rest = bytes.get(*offset as usize..)?;
+            let then = if rest.len() <= wanted { slot::THEN_END } else { slot::THEN_MORE };
+            return Some((file, rest[..rest.len().min(wanted)].to_vec(), then));
+        }
         let faults = &self.nodes[process.node].disk.faults;
         let Kind::Regular { inode, offset, .. } = open.kind else { return None };
         // The thread could change a mapped file without a stop.
@@ -71,7 +89,7 @@ impl Linux {
             return None;
         }
         let content = self.stores[process.node].tree.content(inode)?;
-        let bytes = content.read(offset, reading.ahead.min(room)).ok()?;
+        let bytes = content.read(offset, wanted).ok()?;
         let then =
             if offset + bytes.len() as u64 >= content.len() { slot::THEN_END } else { slot::THEN_MORE };
         Some((file, bytes, then))
@@ -79,13 +97,15 @@ impl Linux {
 
     pub(super) fn replay_file_read(&mut self, id: ThreadId, length: usize) {
         let file = self.fast_path.offered_file.and_then(|file| self.files.get_mut(file));
-        if let Some(Kind::Regular { inode, offset, .. }) = file.map(|file| &mut file.kind)
-            && length > 0
-        {
-            *offset = offset.saturating_add(length as u64);
-            let inode = *inode;
-            self.report_use(self.threads[id].node, inode, IN_ACCESS);
-            self.charge_read(id, inode, length);
+        match file.map(|file| &mut file.kind) {
+            Some(Kind::Text { offset, .. }) => *offset = offset.saturating_add(length as u64),
+            Some(Kind::Regular { inode, offset, .. }) if length > 0 => {
+                *offset = offset.saturating_add(length as u64);
+                let inode = *inode;
+                self.report_use(self.threads[id].node, inode, IN_ACCESS);
+                self.charge_read(id, inode, length);
+            }
+            _ => {}
         }
     }
 }

@@ -337,7 +337,7 @@ crate::guest::stub::assemble!(
 .Lclose:
     firedrill_compare x12, {closable}
     b.ne .Lslow
-    firedrill_withdraw {closable}, {seekable}, {quiet_epoll}, {quiet_after_read}
+    firedrill_withdraw {closable}, {seekable}, {edited_epoll}, {quiet_epoll}, {quiet_after_read}
     mov x10, 0
 .Ldrop_file_slot:
     str wzr, [x17, {file_slot} + {slot_input_left}]

@@ -177,6 +177,14 @@ crate::guest::stub::assemble!(
     je .Lgettid
     cmp rax, 39
     je .Lgetpid
+    cmp rax, 61
+    je .Lwait4
+    cmp rax, 98
+    je .Lgetrusage
+    cmp rax, 2
+    je .Lopen
+    cmp rax, 257
+    je .Lopenat
     mov edi, edi
     cmp rax, 3
     je .Lclose
@@ -184,6 +192,8 @@ crate::guest::stub::assemble!(
     je .Llseek
     cmp rax, 233 // epoll_ctl
     jne 3f
+    cmp rdi, [r11 + {new_epoll}]
+    je .Lfirst_interest
     cmp rdi, [r11 + {edited_epoll}]
     jne .Lslow
     mov edi, edx
@@ -312,6 +322,9 @@ crate::guest::stub::assemble!(
     jne .Lslow
     mov qword ptr [r11 + {closable}], -1
     mov qword ptr [r11 + {seekable}], -1
+    mov qword ptr [r11 + {edited_epoll}], -1
+    mov qword ptr [r11 + {new_epoll}], -1
+    mov qword ptr [r11 + {own_call}], -1
     xor edx, edx
 .Ldrop_file_slot:
     mov dword ptr [r11 + {file_slot} + {slot_input_left}], 0
@@ -385,11 +398,94 @@ crate::guest::stub::assemble!(
     mov [r11 + rdi + {record_size} + 8], rcx
     inc eax
 3:  mov [r11 + r9 + {slot_interest}], eax
+.Linterest_changed:
     mov qword ptr [r11 + {quiet_epoll}], -1
     mov qword ptr [r11 + {quiet_after_read}], -1
     xor edx, edx
     mov ecx, {interest_size}
     jmp .Lcommit
+
+.Lfirst_interest:
+    cmp esi, 1 // EPOLL_CTL_ADD
+    jne .Lslow
+    mov r9d, edx
+    cmp r9d, 63
+    ja .Lslow
+    mov rax, [r11 + {addable}]
+    btr rax, r9
+    jnc .Lslow
+    mov ecx, [r10]
+    test ecx, 1 << 28 // EPOLLEXCLUSIVE
+    jnz .Lslow
+    mov rdx, [r10 + 4]
+    mov rdi, [r11 + {log_end}]
+    mov [r11 + rdi + {record_size}], esi
+    mov [r11 + rdi + {record_size} + 4], ecx
+    mov [r11 + rdi + {record_size} + 8], rdx
+    mov [r11 + {addable}], rax
+    jmp .Linterest_changed
+
+.Lopen:
+    mov edx, esi
+    mov rsi, rdi
+.Lopenat:
+    mov edx, edx
+    shl rax, 32
+    or rdx, rax
+    cmp rdx, [r11 + {own_call}]
+    jne .Lslow
+    xor ecx, ecx
+3:  mov al, [rsi + rcx]
+    cmp al, [r11 + rcx + {own_path}]
+    jne .Lslow
+    inc ecx
+    test al, al
+    jnz 3b
+    mov qword ptr [r11 + {own_call}], -1
+    mov rax, [r11 + {own_slot} + 8]
+    mov [r11 + {file_slot} + 8], rax
+    mov rax, [r11 + {own_slot}]
+    mov [r11 + {file_slot}], rax
+    mov edx, eax
+    mov [r11 + {closable}], rdx
+    jmp .Lanswer
+
+.Lwait4:
+    cmp edi, -1
+    jne .Lslow
+    cmp edx, 1 // WNOHANG
+    jne .Lslow
+    cmp qword ptr [r11 + {childless}], 0
+    je .Lslow
+    mov rdx, -10 // ECHILD
+    jmp .Lanswer
+
+.Lgetrusage:
+    lea r9d, [rdi + 1]
+    cmp r9d, 2
+    ja .Lslow
+    cmp qword ptr [r11 + {cpu_origins}], -1
+    je .Lslow
+    xor eax, eax
+    test r9d, r9d // RUSAGE_CHILDREN
+    jz 3f
+    mov rax, [r11 + {now}]
+    add rax, {call_nanos}
+    sub rax, [r11 + 8 * r9 + {cpu_origins} - 8]
+3:  xor edx, edx
+    mov ecx, 1000
+    div rcx
+    xor edx, edx
+    mov ecx, 1000000
+    div rcx
+    mov [rsi], rax
+    mov [rsi + 8], rdx
+    lea rdi, [rsi + 16]
+    xor eax, eax
+    mov ecx, 16
+    rep stosq
+    mov qword ptr [rsi + 32], {resident_kib}
+    jmp .Lanswer_zero
 
 .Lcounter:
     sub rdx, 8
@@ -547,5 +643,13 @@ crate::guest::stub::assemble!(
     .purgem firedrill_restore
     .purgem firedrill_restore_flags
     .purgem firedrill_write_limit
-    "
+    ",
+    childless = field::CHILDLESS,
+    cpu_origins = field::CPU_ORIGINS,
+    resident_kib = layout::RESIDENT_KIB,
+    new_epoll = field::NEW_EPOLL,
+    addable = field::ADDABLE,
+    own_call = field::OWN_CALL,
+    own_path = field::OWN_PATH,
+    own_slot = field::OWN_SLOT,
 );
