@@ -64,6 +64,8 @@ pub(super) struct Machine {
     pub(super) watchdog: super::calls::Watchdog,
     timers: BTreeMap<TimerKey, Alarm>,
     last_timer: u64,
+    /// The true time of the first timer, which every step of the world asks for. [`Machine::plan`] keeps it up to date.
+    first_timer_at: Option<u64>,
 }
 
 fn boot_id(random: &mut ChaCha8Rng) -> [u8; 16] {
@@ -90,6 +92,7 @@ impl Machine {
             watchdog: Default::default(),
             timers: BTreeMap::new(),
             last_timer: 0,
+            first_timer_at: None,
         }
     }
 
@@ -113,6 +116,7 @@ impl Machine {
         self.uptime = self.shown as i64 - self.counted(now) as i64;
         self.boot_id = boot_id(&mut self.random);
         self.timers.clear();
+        self.plan();
         self.watchdog = Default::default();
         self.tune(now);
     }
@@ -145,11 +149,12 @@ impl Machine {
         self.shown = self.monotonic(now);
     }
 
-    /// The true time at which the first timer fires.
-    fn next_timer(&self, now: u64) -> Option<u64> {
-        let ((due, _), _) = self.timers.first_key_value()?;
-        let local = LocalTime(due.saturating_add_signed(-self.uptime).div_ceil(1_000));
-        self.clock.when(local, now / 1_000).map(|micros| micros.saturating_mul(1_000))
+    /// Finds the true time of the first timer. It must follow each change of the timers or of the clock's rate.
+    fn plan(&mut self) {
+        self.first_timer_at = self.timers.first_key_value().and_then(|((due, _), _)| {
+            let local = LocalTime(due.saturating_add_signed(-self.uptime).div_ceil(1_000));
+            Some(self.clock.when(local, 0)?.saturating_mul(1_000))
+        });
     }
 }
 
@@ -209,6 +214,7 @@ impl Linux {
         let machine = self.machine_mut(node);
         machine.last_timer += 1;
         machine.timers.insert((due, machine.last_timer), alarm);
+        machine.plan();
         (due, machine.last_timer)
     }
 
@@ -219,14 +225,19 @@ impl Linux {
 
     pub fn cancel_timer(&mut self, node: usize, key: Option<TimerKey>) {
         if let Some(key) = key {
-            self.machine_mut(node).timers.remove(&key);
+            let machine = self.machine_mut(node);
+            if machine.timers.remove(&key).is_some() {
+                machine.plan();
+            }
         }
     }
 
     /// The true time of the next timer or packet.
     pub fn next_event(&self) -> Option<u64> {
-        let timers = self.machines.iter().filter_map(|machine| machine.next_timer(self.now));
-        timers.chain(self.net.next_event().map(|micros| micros * 1_000)).min()
+        let first = self.machines.iter().filter_map(|machine| machine.first_timer_at).min();
+        // A timer that is overdue fires in the present microsecond.
+        let timer = first.map(|at| at.max(self.now / 1_000 * 1_000));
+        timer.into_iter().chain(self.net.next_event().map(|micros| micros * 1_000)).min()
     }
 
     /// Lets time pass, delivers the packets that are due, and fires the timers.
@@ -236,9 +247,10 @@ impl Linux {
         self.net.advance(self.now / 1_000);
         self.notify_sockets();
         for host in 0..self.machines.len() {
-            while self.machines[host].next_timer(self.now).is_some_and(|at| at <= self.now) {
+            while self.machines[host].first_timer_at.is_some_and(|at| at <= self.now) {
                 self.machines[host].tune(self.now);
                 let (key, alarm) = self.machines[host].timers.pop_first().expect("one is due");
+                self.machines[host].plan();
                 self.fire(key, alarm);
             }
         }
@@ -326,6 +338,7 @@ impl Linux {
         if step != 0 {
             self.follow_step(host, step);
         }
+        self.machines[usize::from(host.0)].plan();
         self.notify(Channel::WallClock(host));
     }
 
@@ -356,6 +369,8 @@ impl Linux {
     }
 
     pub(super) fn stop_clocks(&mut self, host: HostIndex, stopped: bool) {
-        self.machines[usize::from(host.0)].clock.set_stopped(self.now / 1_000, stopped);
+        let machine = &mut self.machines[usize::from(host.0)];
+        machine.clock.set_stopped(self.now / 1_000, stopped);
+        machine.plan();
     }
 }
