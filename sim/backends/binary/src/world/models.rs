@@ -45,6 +45,8 @@ pub(super) struct ModelsOf<S: System> {
     wire: Option<Rc<dyn Wire<S>>>,
     seed: u64,
     client_timeout: Option<Duration>,
+    /// Whether a running model may have orders. The world asks for them after each of its steps.
+    has_orders: bool,
 }
 
 /// A running model.
@@ -103,6 +105,7 @@ impl<S: System> ModelsOf<S> {
             wire,
             seed: settings.seed,
             client_timeout: settings.tcp_user_timeout,
+            has_orders: false,
         }
     }
 
@@ -110,6 +113,7 @@ impl<S: System> ModelsOf<S> {
         let Some(model) = self.running.get_mut(&node) else { return };
         model.inbox.extend(input);
         model.work(world);
+        self.has_orders |= !model.orders.is_empty();
         if model.has_exited {
             self.stop(world, node);
             world.announce_life(node, Life::Exited);
@@ -159,6 +163,7 @@ impl<S: System> Models for ModelsOf<S> {
         };
         process.listens.iter().for_each(|(port, kind)| model.listen(world, *port, *kind));
         model.step(world, |machine, cx| machine.start(cx, &DiskImage::default()));
+        self.has_orders |= !model.orders.is_empty();
         self.running.insert(node, model);
     }
 
@@ -203,6 +208,9 @@ impl<S: System> Models for ModelsOf<S> {
     }
 
     fn take_orders(&mut self) -> Vec<(SocketAddrV4, Orchestration)> {
+        if !std::mem::take(&mut self.has_orders) {
+            return Vec::new();
+        }
         self.running.values_mut().flat_map(|model| std::mem::take(&mut model.orders)).collect()
     }
 
