@@ -75,6 +75,8 @@ pub enum Restart {
 impl Container {
     /// The usual `start_time`.
     pub const START_TIME: Duration = Duration::from_millis(300);
+    /// The usual `failed_look_up`. A resolver in the same data centre needs about 1 ms, and Docker's own one relays the query.
+    pub(crate) const FAILED_LOOKUP: Duration = Duration::from_millis(2);
     /// The first pause before a restart (`defaultTimeout` in Moby's `restartmanager`).
     pub const FIRST_BACK_OFF: Duration = Duration::from_millis(100);
 
@@ -97,7 +99,7 @@ impl Container {
             resolver_lines: Vec::new(),
             domain: String::new(),
             start_time: Container::START_TIME,
-            failed_look_up: Duration::ZERO,
+            failed_look_up: Container::FAILED_LOOKUP,
             network_owner: None,
             is_endpoint: false,
         }

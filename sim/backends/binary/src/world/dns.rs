@@ -1,7 +1,8 @@
 //! Simulates DNS servers, which answer real DNS queries (RFC 1035) from the scenario's zones. Every machine has its
 //! own server at a loopback address, so that a network partition does not also break name resolution.
 
-use super::{BinaryWorld, Task, docker, images, owner};
+use super::{BinaryWorld, Shared, Task, docker, images, owner};
+use crate::Container;
 use crate::linux::NAME_SERVER;
 use firedrill_simulator::shared::net::{Net, SocketId};
 use firedrill_simulator::world::{HostIndex, Resolution};
@@ -126,6 +127,14 @@ pub(super) fn address_in(meaning: Resolution) -> Option<Ipv4Addr> {
     }
 }
 
+impl Shared {
+    /// The time that a failed lookup takes outside Kubernetes. Docker passes a name that it does not know on to the host's DNS
+    /// server, which a plain machine asks itself. An immediate answer would let a retry loop spin.
+    pub(super) fn failed_lookup_time(&self) -> Duration {
+        self.containers.values().next().map_or(Container::FAILED_LOOKUP, |it| it.spec.failed_look_up)
+    }
+}
+
 impl BinaryWorld {
     pub(super) fn answer_lookups(&mut self, host: HostIndex) {
         while let Ok((query, to)) =
@@ -140,7 +149,7 @@ impl BinaryWorld {
                 }
                 continue;
             }
-            let (addresses, took) = self.addresses_of(host, &name);
+            let (addresses, mut took) = self.addresses_of(host, &name);
             let pointer = match reversed(&name) {
                 Some(ip) if kind == TYPE_PTR => self.shared.container_name(host, ip),
                 _ => None,
@@ -155,6 +164,9 @@ impl BinaryWorld {
                 None if kind == TYPE_A => (NO_ERROR, self.dns_servers.records_of(addresses)),
                 None => (NO_ERROR, Vec::new()),
             };
+            if code != NO_ERROR {
+                took += self.shared.failed_lookup_time();
+            }
             let containers = &self.shared.containers;
             let is_short = containers.is_empty() || containers.values().any(|it| it.spec.is_endpoint);
             let ttl = if is_short { TTL } else { DOCKER_TTL };

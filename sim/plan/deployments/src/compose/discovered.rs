@@ -155,7 +155,7 @@ fn assumed(plan: &Plan) -> Vec<String> {
         Some("an operator starts a container that a fault has ended, if no restart policy does"),
         plan.hints.start_time.is_none().then_some("Docker starts a container in 0.3 s (`x-firedrill: {start_time: TIME}` sets yours)"),
         plan.hints.failed_look_up.is_none().then_some(
-            "the look-up of a stopped container's name fails at once (`x-firedrill: {failed_look_up: TIME}` describes a host with a slow name server)",
+            "the lookup of a stopped container's name fails after 2 ms (`x-firedrill: {failed_look_up: TIME}` describes a host with a slower DNS server)",
         ),
     ];
     let mut assumed = Vec::from_iter(of_docker.into_iter().flatten().map(str::to_owned));

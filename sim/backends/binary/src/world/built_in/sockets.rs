@@ -9,7 +9,7 @@ use firedrill_contract::LookedUp;
 use firedrill_simulator::shared::net::{Net, Options, SocketId};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 #[derive(Clone)]
@@ -188,27 +188,31 @@ fn resolve(world: &mut Shared, node: usize, Address { host, port }: &Address) ->
         return Stage::Resolving(0, Some((ip, *port).into()));
     }
     if host.eq_ignore_ascii_case("localhost") {
-        return Stage::Resolving(0, Some((std::net::Ipv4Addr::LOCALHOST, *port).into()));
+        return Stage::Resolving(0, Some((Ipv4Addr::LOCALHOST, *port).into()));
     }
-    if world.pods.is_some() {
-        let (ip, took) = world.cluster_address(world.members[node].host, host);
-        return Stage::Resolving(world.linux.now() + took.as_nanos() as u64, ip.map(|ip| (ip, *port).into()));
-    }
-    if !world.containers.is_empty() {
-        let (addresses, took) = world.container_addresses(world.members[node].host, host);
-        let address = addresses.get(node % addresses.len().max(1)).map(|ip| (*ip, *port).into());
-        return Stage::Resolving(world.linux.now() + took.as_nanos() as u64, address);
-    }
-    let LookedUp { ip, took } = models::look_up(world, node, host);
-    let is_answered = world.names.outage_of(world.members[node].host) == (false, false);
-    let process = || {
-        let at = world.members.iter().position(|member| member.name == *host)?;
-        (is_answered && !world.names.known().0.contains(host.as_str())).then(|| world.ip_of(at))
+    let (ip, took) = if world.pods.is_some() {
+        world.cluster_address(world.members[node].host, host)
+    } else {
+        let (ip, delay) = look_up_outside_kubernetes(world, node, host);
+        (ip, if ip.is_some() { delay } else { delay + world.failed_lookup_time() })
     };
-    Stage::Resolving(
-        world.linux.now() + took.as_nanos() as u64,
-        ip.or_else(process).map(|ip| (ip, *port).into()),
-    )
+    Stage::Resolving(world.linux.now() + took.as_nanos() as u64, ip.map(|ip| (ip, *port).into()))
+}
+
+/// Returns the address of a name, and the delay that faults add to its lookup.
+fn look_up_outside_kubernetes(world: &Shared, node: usize, name: &str) -> (Option<Ipv4Addr>, Duration) {
+    let asker = world.members[node].host;
+    if !world.containers.is_empty() {
+        let (addresses, delay) = world.container_addresses(asker, name);
+        return (addresses.get(node % addresses.len().max(1)).copied(), delay);
+    }
+    let LookedUp { ip, took } = models::look_up(world, node, name);
+    let is_answered = world.names.outage_of(asker) == (false, false);
+    let process = || {
+        let at = world.members.iter().position(|member| member.name == name)?;
+        (is_answered && !world.names.known().0.contains(name)).then(|| world.ip_of(at))
+    };
+    (ip.or_else(process), took)
 }
 
 impl Link {

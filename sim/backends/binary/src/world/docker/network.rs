@@ -54,7 +54,7 @@ impl Shared {
             || self.is_client_machine(asker) && self.members[node].name.eq_ignore_ascii_case(name)
     }
 
-    /// The addresses of the running containers with this name, and the time that the lookup takes.
+    /// The addresses of the running containers with this name, and the delay that faults add to the lookup.
     pub(in crate::world) fn container_addresses(
         &self,
         asker: HostIndex,
@@ -66,13 +66,7 @@ impl Shared {
         let address = |node: usize| address_in(self.names.look_up(asker, zone, &self.members[node].name).0);
         let named = self.attached().filter(|node| self.is_called(*node, &name, asker));
         let addresses: Vec<Ipv4Addr> = named.filter_map(address).map(|ip| self.moved(ip)).collect();
-        let (_, mut delay) = self.names.look_up(asker, zone, "");
-        // Docker passes a name that it does not know on to the host's DNS server.
-        if addresses.is_empty()
-            && let Some(container) = self.containers.values().next()
-        {
-            delay += container.spec.failed_look_up;
-        }
+        let (_, delay) = self.names.look_up(asker, zone, "");
         (addresses, delay)
     }
 

@@ -12,6 +12,8 @@ use std::time::Duration;
 const TYPE_SRV: u16 = 33;
 /// glibc gives up after two attempts of five seconds.
 const SILENCE: Duration = Duration::from_secs(10);
+/// CoreDNS logs 0.1 to 0.3 ms for a name of the cluster, whether it exists or not. The rest is the way to its pod and back.
+const ANSWER_TIME: Duration = Duration::from_micros(500);
 
 /// The code of a reply, its records, and the time until it is sent.
 type Reply<T> = (u8, Vec<T>, Duration);
@@ -45,12 +47,12 @@ impl Shared {
         {
             return Some((NO_ERROR, vec![Record::Address(ip)], Duration::ZERO));
         }
-        let mut took = Duration::ZERO;
+        let mut took = ANSWER_TIME;
         let mut fails = false;
         for host in [machine].into_iter().chain(pods.has_own_dns_fault(asker).then_some(asker)) {
             let time = self.names.look_up(host, "", &server.name).1;
             let outage = self.names.outage_of(host);
-            took = took.max(time);
+            took = took.max(ANSWER_TIME + time);
             is_silent = is_silent || outage.0;
             fails = fails || outage.1;
         }

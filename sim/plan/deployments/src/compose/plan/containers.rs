@@ -156,7 +156,7 @@ impl Plan {
             !is_managed && !networks.is_empty() && networks.iter().all(|it| it.address.is_none());
         container.network_owner = Some(self.namespace_of(node)?).filter(|owner| *owner != node);
         container.start_time = self.hints.start_time.map_or(container.start_time, |time| time.0);
-        container.failed_look_up = self.hints.failed_look_up.unwrap_or_default().0;
+        container.failed_look_up = self.hints.failed_look_up.map_or(container.failed_look_up, |time| time.0);
         self.add_resolver(&owner.service, &mut container);
         Ok(container)
     }
