@@ -100,3 +100,24 @@ fn a_write_follows_a_redirect_with_its_login_but_not_in_a_circle() {
         End::Failed(_)
     ));
 }
+
+#[test]
+fn a_check_follows_ten_redirects_but_not_eleven() {
+    use crate::http::script::{Outcome, Script, ScriptedRequest, Text, Visitor};
+    let url = Text::literal("http://a:1/");
+    let request =
+        ScriptedRequest { method: "GET".to_owned(), url, follows_redirects: true, ..Default::default() };
+    let visitor = Visitor::new(Script { repeated: vec![request], ..Script::default() });
+    let redirect = "HTTP/1.1 302 Found\r\nLocation: /next\r\nContent-Length: 0\r\n\r\n";
+    let outcome = |last: &str| {
+        let replies = [redirect; 10].into_iter().chain([last]);
+        let script = Vec::from_iter(replies.flat_map(|reply| [accept("a:1"), answer("GET", reply)]));
+        let visit = crate::Request::Visit(visitor.clone().into(), String::new());
+        match end(&settings(Protocol::Redis, &[]), visit, &script) {
+            End::Ok(Reply::Visited(outcome, _)) => outcome,
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(outcome(&response(200, "")), Outcome::Passed);
+    assert_eq!(outcome(redirect), Outcome::Failed("a:1: more than 10 redirects".to_owned()));
+}

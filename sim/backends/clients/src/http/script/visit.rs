@@ -132,7 +132,7 @@ impl Attempt<'_> {
             || !self.session.is_logged_in && !step.captures.is_empty()
             || step.asserts.iter().any(names_target);
         let may_see_login = is_open_to_all || url.mentions(&LOGIN_PAGES) || url.mentions(&LOGOUT_PAGES);
-        for _ in 0..REDIRECTS_MAX {
+        for _ in 0..=REDIRECTS_MAX {
             let response = self.exchange(&url, message.clone(), step).await?;
             let location =
                 if REDIRECTS.contains(&response.status) { response.header("location") } else { None };
