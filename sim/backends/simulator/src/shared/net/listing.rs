@@ -52,6 +52,13 @@ fn state_of(stream: &Stream) -> Option<TcpState> {
 }
 
 impl Net {
+    /// Whether a machine accepts TCP connections at this port of any of its addresses.
+    #[doc(hidden)]
+    pub fn has_listener(&self, host: HostIndex, port: u16) -> bool {
+        let mut listeners = self.sockets.values().filter(|it| matches!(it.state, State::Listening { .. }));
+        listeners.any(|it| it.host == host && it.local.is_some_and(|local| local.port() == port))
+    }
+
     /// The sockets of one protocol on a machine. A TCP socket is listed only while it listens or has a connection.
     pub fn list(&self, host: HostIndex, protocol: Protocol) -> Vec<Listed> {
         let sockets = self.sockets.iter().filter(|(_, it)| it.host == host && it.protocol() == protocol);
