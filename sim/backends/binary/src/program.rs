@@ -99,7 +99,8 @@ pub struct Launch {
 /// A question to a running program, asked from its own machine.
 #[derive(Clone)]
 pub enum Query {
-    /// Sends bytes to a TCP port, and reads until the reply is complete or the connection ends.
+    /// Sends bytes to a TCP port, and reads until the reply is complete or the connection ends. One of [`Program::monitors`]
+    /// repeats its request on the same connection while the server leaves that open.
     Exchange { port: u16, request: Vec<u8>, is_complete: fn(&[u8]) -> bool },
     /// Does the same inside TLS.
     Secured { port: u16, request: Vec<u8>, is_complete: fn(&[u8]) -> bool, tls: Tls },

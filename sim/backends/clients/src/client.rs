@@ -31,6 +31,13 @@ impl Client {
         self
     }
 
+    /// Lets the client announce the questions of its search for the primary, so that the driver can answer them from a scout.
+    #[doc(hidden)]
+    pub fn with_scouts(self) -> Client {
+        self.io.0.borrow_mut().has_scouts = true;
+        self
+    }
+
     /// Begins a request. Its operation is never sent after the deadline, but the answer may come later.
     ///
     /// # Panics

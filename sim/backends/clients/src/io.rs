@@ -2,7 +2,7 @@
 
 use crate::failure::{Cause, Failure, Result, text};
 use crate::tls::Channel;
-use crate::{Address, Login};
+use crate::{Address, Login, Topic};
 use sha2::{Digest, Sha256};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,6 +24,12 @@ pub enum Effect {
     Connect(ConnectionId, Address),
     Send(ConnectionId, Vec<u8>),
     Close(ConnectionId),
+    /// The connection that was just requested begins with this question, so [`Event::Directions`] may replace it.
+    #[doc(hidden)]
+    Inquire(ConnectionId, Topic),
+    /// The server of the last inquiry has given an answer that a scout could repeat.
+    #[doc(hidden)]
+    SuggestScout,
 }
 
 /// What has happened to a connection.
@@ -33,6 +39,9 @@ pub enum Event<'a> {
     Received(&'a [u8]),
     /// The connection has ended or could not be made. `UnexpectedEof` is an orderly end, and `NotFound` an unknown host name.
     Ended(ErrorKind),
+    /// A scout has answered the connection's inquiry, so the connection is not made.
+    #[doc(hidden)]
+    Directions(Option<&'a Address>),
 }
 
 #[derive(Default)]
@@ -53,6 +62,11 @@ pub(crate) struct State {
     /// An earlier attempt of the current write may have had an effect.
     pub(crate) was_in_doubt: bool,
     pub(crate) effects: Vec<Effect>,
+    pub(crate) has_scouts: bool,
+    /// The question with which the next connection begins.
+    pub(crate) inquiry: Option<Topic>,
+    /// The answer that a scout has given to the current inquiry.
+    pub(crate) directions: Option<Option<Address>>,
     streams: BTreeMap<ConnectionId, Stream>,
     connections: u64,
     seed: u64,
@@ -79,7 +93,7 @@ impl Io {
 
     pub(crate) fn deliver(&self, id: ConnectionId, event: Event<'_>) {
         let mut state = self.0.borrow_mut();
-        let State { streams, effects, .. } = &mut *state;
+        let State { streams, effects, directions, .. } = &mut *state;
         let Some(stream) = streams.get_mut(&id) else { return };
         match (event, &mut stream.channel) {
             (Event::Connected, _) => stream.is_connected = true,
@@ -93,6 +107,10 @@ impl Io {
                 effects.extend((!due.is_empty()).then_some(Effect::Send(id, due)));
             }
             (Event::Ended(why), _) => _ = stream.end.get_or_insert(why),
+            (Event::Directions(primary), _) => {
+                *directions = Some(primary.cloned());
+                stream.end = Some(ErrorKind::ConnectionAborted);
+            }
         }
     }
 
@@ -158,6 +176,9 @@ impl Io {
             let id = ConnectionId(state.connections);
             state.streams.insert(id, Stream::default());
             state.effects.push(Effect::Connect(id, to.clone()));
+            if let Some(topic) = state.inquiry.take() {
+                state.effects.push(Effect::Inquire(id, topic));
+            }
             id
         };
         let connection = Connection { io: self.clone(), id, farewell };
@@ -278,6 +299,12 @@ impl Connection {
             Some((text(&input[..end]).trim_end().to_owned(), end + 1))
         };
         self.read(parse).await
+    }
+
+    /// Takes the input that has arrived, without waiting.
+    pub(crate) fn take_input(&self) -> Vec<u8> {
+        let mut state = self.io.0.borrow_mut();
+        state.streams.get_mut(&self.id).map(|stream| std::mem::take(&mut stream.input)).unwrap_or_default()
     }
 
     /// Reads until the server closes the connection, or until the input is `enough`.

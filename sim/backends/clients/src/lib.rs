@@ -46,4 +46,6 @@ pub use mongodb::options::MONGODB_OPTIONS;
 pub use operation::{Action, Operation, Reply, Request, Role};
 pub use redis::cluster::slot_of;
 pub use redis::graph::GRAPH;
+#[doc(hidden)]
+pub use router::Topic;
 pub use settings::{Address, Login, Protocol, Settings};

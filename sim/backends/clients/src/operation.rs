@@ -1,7 +1,7 @@
 //! Defines what a client can be asked, and what it replies.
 
-use crate::Address;
 use crate::http::script::{Outcome, Session, Visitor};
+use crate::{Address, Topic};
 
 #[derive(Clone, Debug)]
 pub enum Request {
@@ -26,6 +26,14 @@ pub enum Request {
     /// Sends the requests of a check, with this text as its `value`.
     #[doc(hidden)]
     Visit(Box<Visitor>, String),
+    /// Works like `Exchange`, but keeps the connection for the next poll if the function has accepted the reply. If the connection
+    /// breaks, the reply is the part that has arrived.
+    #[doc(hidden)]
+    Poll(Address, Vec<u8>, fn(&[u8]) -> bool),
+    /// Asks this server one question of the search for the primary, on a session that it keeps. The reply is `Directions`, or
+    /// `Done` if the searching client must log in itself.
+    #[doc(hidden)]
+    Scout(Address, Topic),
 }
 
 #[derive(Clone, Debug)]
@@ -97,6 +105,9 @@ pub enum Reply {
     /// The outcome of a check, and the session for its next attempt.
     #[doc(hidden)]
     Visited(Outcome, Box<Session>),
+    /// The server takes no writes. It names this primary, or none.
+    #[doc(hidden)]
+    Directions(Option<Address>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

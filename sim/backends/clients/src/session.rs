@@ -97,6 +97,15 @@ impl Session {
         }
     }
 
+    /// Whether the last refusal of `takes_writes` also holds for a new session. In PostgreSQL, a session keeps the read-only mode
+    /// that its database or its user had at the login.
+    pub(crate) fn is_refusal_general(&self) -> bool {
+        match self {
+            Session::Postgresql(session) => session.is_standby,
+            _ => true,
+        }
+    }
+
     pub(crate) async fn role(&mut self) -> Result<Reply> {
         match self {
             Session::Redis(session) => Ok(Reply::Role(session.role().await?, None)),

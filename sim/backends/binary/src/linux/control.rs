@@ -90,6 +90,11 @@ pub enum Event {
     WatchdogExpired {
         node: usize,
     },
+    /// A process that listens on TCP has got a signal that asks it to exit.
+    AskedToExit {
+        node: usize,
+        pid: i32,
+    },
     /// A node has stopped right before a send.
     Held {
         node: usize,

@@ -51,6 +51,16 @@ impl Linux {
         BTreeSet::from_iter(sockets).into_iter().filter_map(held).collect()
     }
 
+    pub(super) fn listens(&self, process: &Process) -> bool {
+        let is_listener = |kind: &Kind| matches!(kind, Kind::Tcp(socket) if self.net.is_listening(*socket));
+        process.descriptors.open().any(|(_, it)| is_listener(&self.files[it.file].kind))
+    }
+
+    /// Whether a node has a process with this id that has not exited.
+    pub fn is_alive(&self, node: usize, pid: i32) -> bool {
+        self.nodes[node].processes.get(&pid).is_some_and(|id| self.processes[*id].status.is_none())
+    }
+
     fn describe_process(&self, process: &Process) -> Running {
         let variable =
             |bytes: &Vec<u8>| text(bytes).split_once('=').map(|(name, value)| (name.into(), value.into()));

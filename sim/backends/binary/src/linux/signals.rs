@@ -3,14 +3,14 @@
 
 use super::credentials::Sender;
 use super::waiting::Channel;
-use super::{Linux, ProcessId, ThreadId};
+use super::{Event, Linux, ProcessId, ThreadId};
 use crate::guest::Fault;
 use crate::guest::signal_frame::{Frame, Saved};
 use firedrill_simulator::kernel::lateness::Wake;
 use linux_raw_sys::general::{
     SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SA_RESTORER, SI_KERNEL, SI_TIMER, SIGALRM, SIGBUS,
-    SIGCHLD, SIGCONT, SIGFPE, SIGILL, SIGKILL, SIGRTMIN, SIGSEGV, SIGSTOP, SIGSYS, SIGTRAP, SIGTSTP, SIGTTIN,
-    SIGTTOU, SIGURG, SIGWINCH,
+    SIGCHLD, SIGCONT, SIGFPE, SIGILL, SIGINT, SIGKILL, SIGQUIT, SIGRTMIN, SIGSEGV, SIGSTOP, SIGSYS, SIGTERM,
+    SIGTRAP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG, SIGWINCH,
 };
 use std::io;
 
@@ -22,6 +22,8 @@ pub const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
 const IGNORED_BY_DEFAULT: u64 =
     bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit(SIGCONT) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
 const OF_FAULTS: u64 = bit(SIGILL) | bit(SIGTRAP) | bit(SIGBUS) | bit(SIGFPE) | bit(SIGSEGV) | bit(SIGSYS);
+/// Servers begin their shutdown at one of these signals.
+const ASK_TO_EXIT: u64 = bit(SIGTERM) | bit(SIGINT) | bit(SIGQUIT);
 /// The fault of a thread whose signal frame cannot be written or read.
 pub const BAD_FRAME: Fault = Fault { signal: SIGSEGV, code: SI_KERNEL as i32, address: 0 };
 const QUEUE_MAX: usize = 1_024;
@@ -108,6 +110,9 @@ impl Linux {
             return;
         }
         let receiver = receivers.find(|thread| !is_blocked(*thread));
+        if ASK_TO_EXIT & bit(signal) != 0 && self.listens(process) {
+            self.events.push(Event::AskedToExit { node: process.node, pid: process.pid });
+        }
         let queue =
             if to.is_some() { &mut self.threads[first].signals } else { &mut self.processes[id].signals };
         // Only real-time signals are queued more than once, and a timer has at most one signal waiting.

@@ -247,6 +247,11 @@ impl BinaryWorld {
         self.shared.linux.write_input(job, format!("{line}\n").as_bytes());
     }
 
+    /// Whether a client neither works on an operation nor has one waiting.
+    pub(super) fn is_idle(&self, node: usize) -> bool {
+        self.programs[&node].client.as_ref().is_some_and(|it| it.sent.is_none() && it.waiting.is_empty())
+    }
+
     pub(super) fn open_operation(&mut self, node: usize) -> Option<Op> {
         self.client(node).sent.as_ref().map(|sent| sent.op.clone())
     }
@@ -465,6 +470,7 @@ impl BinaryWorld {
     pub(super) fn finish_order(&mut self, job: JobId, exit: Option<Exit>) {
         let Some(Order { operator, id, output, end }) = self.orders.remove(&job) else { return };
         self.jobs.remove(&job);
+        self.distrust_sessions();
         let outcome = match exit {
             Some(Exit::Code(0)) => Outcome::Text(output),
             Some(exit) => {

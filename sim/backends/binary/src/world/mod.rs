@@ -413,6 +413,7 @@ impl BinaryWorld {
                 subject,
             }),
             Event::WatchdogExpired { node } => self.reset_by_watchdog(node),
+            Event::AskedToExit { node, pid } => self.see_shutdown(node, Some(pid)),
             Event::Held { node } => self.shared.announce_life(node, Life::Paused),
             Event::Address { node, address, is_held } => self.shared.happenings.push(Happening::Address {
                 node: NodeIndex(node as u16),
@@ -478,6 +479,7 @@ impl World for BinaryWorld {
             self.witness_first_state();
             self.has_had_fault = true;
             self.recovery.see_fault(self.shared.linux.now());
+            self.distrust_sessions();
         }
         if let Op::Command { node: to, words } = &op
             && let Some(words) = words.strip_prefix(firedrill_simulator::world::REDIS_WORDS)
@@ -500,6 +502,7 @@ impl World for BinaryWorld {
         self.witness_fault(fault, action);
         self.has_had_fault = true;
         self.recovery.see_fault(self.shared.linux.now());
+        self.distrust_sessions();
         if self.shared.real_time.is_none() || !self.inject_in_real_time(fault, action) {
             self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
         }
@@ -509,6 +512,7 @@ impl World for BinaryWorld {
     fn undo(&mut self, fault: FaultId) {
         self.shared.trace("heal", fault.0 as usize, &());
         self.recovery.see_fault(self.shared.linux.now());
+        self.distrust_sessions();
         self.witness_heal(fault);
         self.heal(fault);
         self.handle_events();

@@ -129,7 +129,7 @@ impl BinaryWorld {
             self.close_query(key);
             self.take_console_reply(key, Err(Failure::Disconnected));
         }
-        self.stop_role_clients(node);
+        self.stop_observers(node);
     }
 
     pub(super) fn ask(&mut self, key: Key) {
@@ -187,7 +187,17 @@ impl BinaryWorld {
     }
 
     fn pose(&mut self, key: Key, query: Query, patience: Duration) -> Result<(), String> {
+        // A monitor keeps its connection, unless it only tests whether it can connect.
+        let is_poll = |request: &[u8]| key.monitor.is_some() && !request.is_empty();
         let transport = match query {
+            Query::Exchange { port, request, is_complete } if is_poll(&request) => {
+                self.poll(key, (port, None), request, is_complete);
+                QueryTransport::BuiltIn { has_answered: false }
+            }
+            Query::Secured { port, request, is_complete, tls } if is_poll(&request) => {
+                self.poll(key, (port, Some(tls)), request, is_complete);
+                QueryTransport::BuiltIn { has_answered: false }
+            }
             Query::Exchange { port, request, is_complete } if self.shared.real_time.is_some() => {
                 let to = Address { host: self.shared.present_ip(key.node).to_string(), port };
                 QueryTransport::Stream {
@@ -205,7 +215,7 @@ impl BinaryWorld {
                 QueryTransport::Socket { socket, request: Some(request), is_complete }
             }
             Query::Role { port, settings } => {
-                self.ask_for_role(key, (port, settings), PATIENCE);
+                self.ask_for_role(key, (port, settings));
                 QueryTransport::BuiltIn { has_answered: false }
             }
             Query::Secured { port, request, is_complete, tls } => {
@@ -320,7 +330,6 @@ impl BinaryWorld {
     /// A built-in client has got a reply, or has failed for this reason.
     pub(super) fn finish_role_query(&mut self, key: Key, reply: Result<String, String>) {
         let (Ok(text) | Err(text)) = &reply;
-        let text = text.clone();
         let status = &mut self.real(key.node).status;
         match (key.monitor, &reply) {
             (None, Ok(_)) => status.last_check = Some(format!("got the reply `{text}`")),
@@ -329,10 +338,14 @@ impl BinaryWorld {
             (Some(_), Err(_)) => status.complaint = Some(text.clone()),
             (Some(_), Ok(_)) => {}
         }
+        self.read_reply(key, text.as_bytes());
+        self.finish_query(key, Some(reply.is_ok()));
+    }
+
+    /// Lets a monitor's built-in client outlast this query.
+    pub(super) fn mark_answered(&mut self, key: Key) {
         if let Some(asked) = self.queries.get_mut(&key) {
-            *asked =
-                Asked { transport: QueryTransport::BuiltIn { has_answered: true }, reply: text.into_bytes() };
-            self.finish_query(key, Some(reply.is_ok()));
+            asked.transport = QueryTransport::BuiltIn { has_answered: true };
         }
     }
 

@@ -269,6 +269,7 @@ impl BinaryWorld {
         let Some(job) = real.job else { return };
         let was_ending = std::mem::replace(&mut real.is_ending, true);
         let hook = if was_ending { None } else { real.program.pre_stop.clone() };
+        self.see_shutdown(node, None);
         let Some(hook) = hook else {
             return self.shared.linux.signal_job(job, self.stop_signal(node));
         };

@@ -20,6 +20,8 @@ pub(crate) struct Session {
     pub(crate) connection: Connection,
     /// The values of `READ_ONLY_PARAMETERS`, as far as the server has reported them.
     read_only: [Option<bool>; 2],
+    /// Whether the server was a standby at the last question for its role.
+    pub(crate) is_standby: bool,
 }
 
 fn garbled() -> Failure {
@@ -48,8 +50,8 @@ impl Session {
         let database = if settings.database.is_empty() { DEFAULT_DATABASE } else { &settings.database };
         let open = async |database: &str| -> Result<std::result::Result<Session, Refusal>> {
             io.allow_login();
-            let mut session =
-                Session { connection: connect(io, to, &settings.login).await?, read_only: [None; 2] };
+            let connection = connect(io, to, &settings.login).await?;
+            let mut session = Session { connection, read_only: [None; 2], is_standby: false };
             Ok(login::log_in(&mut session, &settings.login, database, io.nonce()).await?.map(|_| session))
         };
         match open(database).await? {
@@ -118,8 +120,10 @@ impl Session {
     pub(crate) async fn role(&mut self) -> Result<Role> {
         let rows =
             self.query("select pg_is_in_recovery(), current_setting('transaction_read_only')").await??.rows;
+        self.is_standby =
+            rows.first().and_then(|row| row.first()).is_some_and(|in_recovery| in_recovery == "t");
         match rows.first().map(Vec::as_slice) {
-            Some([in_recovery, _]) if in_recovery == "t" => Ok(Role::Replica),
+            Some([_, _]) if self.is_standby => Ok(Role::Replica),
             Some([_, read_only]) if read_only == "on" => Ok(Role::ReadOnlyPrimary),
             Some([_, _]) => Ok(Role::Primary),
             _ => Err(garbled()),

@@ -26,6 +26,18 @@ pub(crate) struct Session {
     server: Address,
     follows_redirects: bool,
     graph: Option<String>,
+    /// The last full `INFO`, unless the server was still loading its data.
+    known: Option<Known>,
+}
+
+/// The parts of `INFO` that do not change while a server keeps its role.
+struct Known {
+    role: String,
+    is_clustered: bool,
+}
+
+fn field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
+    info.lines().find_map(|line| line.strip_prefix(name))
 }
 
 fn garbled() -> Failure {
@@ -57,27 +69,11 @@ fn lasting_keys(info: &Frame) -> Inventory {
     text_of(info).unwrap_or_default().lines().filter_map(count).collect()
 }
 
-/// Asks a sentinel for the address of a group's primary.
-pub(crate) async fn primary_by_sentinel(
-    io: &Io,
-    sentinel: &Address,
-    login: &Login,
-    group: &str,
-) -> Result<Address> {
-    let session = Session::open(io, login, sentinel).await?;
-    match session.set_up(&["SENTINEL", "get-master-addr-by-name", group]).await? {
-        Frame::Array(parts) => {
-            let parts: Vec<String> = parts.iter().filter_map(text_of).collect();
-            parts.join(":").parse().map_err(|_| garbled())
-        }
-        _ => Err(Cause::Denied.because(format!("the sentinel does not monitor the `group` `{group}`"))),
-    }
-}
-
 impl Session {
-    async fn open(io: &Io, login: &Login, to: &Address) -> Result<Session> {
+    pub(crate) async fn open(io: &Io, login: &Login, to: &Address) -> Result<Session> {
         let connection = io.connect(to, b"", login).await?;
-        let session = Session { connection, server: to.clone(), follows_redirects: false, graph: None };
+        let session =
+            Session { connection, server: to.clone(), follows_redirects: false, graph: None, known: None };
         match (login.user.as_str(), login.password.as_str()) {
             ("", "") => {}
             ("", password) => _ = session.set_up(&["AUTH", password]).await?,
@@ -223,7 +219,18 @@ impl Session {
         })
     }
 
-    pub(crate) async fn is_primary(&self) -> Result<bool> {
+    /// Asks a sentinel for the address of a group's primary.
+    pub(crate) async fn primary_of(&self, group: &str) -> Result<Address> {
+        match self.set_up(&["SENTINEL", "get-master-addr-by-name", group]).await? {
+            Frame::Array(parts) => {
+                let parts: Vec<String> = parts.iter().filter_map(text_of).collect();
+                parts.join(":").parse().map_err(|_| garbled())
+            }
+            _ => Err(Cause::Denied.because(format!("the sentinel does not monitor the `group` `{group}`"))),
+        }
+    }
+
+    pub(crate) async fn is_primary(&mut self) -> Result<bool> {
         let parts = match self.set_up(&["ROLE"]).await {
             // Pika lacks this command.
             Err(failure) if failure.reason.contains("unknown command") => {
@@ -235,17 +242,35 @@ impl Session {
         Ok(parts.first().and_then(text_of).is_some_and(|role| role == "master"))
     }
 
-    /// A sentinel serves no data, and so is a candidate.
-    pub(crate) async fn role(&self) -> Result<Role> {
+    /// Returns the section `replication` of `INFO` while the role stays the same, and otherwise all sections. Those cost the
+    /// server several system calls.
+    async fn info_about_role(&mut self) -> Result<String> {
+        if let Some(known) = &self.known
+            && let Some(section) = text_of(&self.exchange(&["INFO", "replication"]).await?)
+            && field(&section, "role:") == Some(&known.role)
+        {
+            return Ok(section);
+        }
         let info = text_of(&self.call(&["INFO"]).await?).ok_or_else(garbled)?;
-        let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name));
-        Ok(match (field("role:"), field("loading:")) {
-            // Pika has no field `loading`, and another name for a replica with replicas of its own.
+        // Pika has no field `loading`.
+        let has_loaded = matches!(field(&info, "loading:"), Some("0") | None);
+        let is_clustered = field(&info, "cluster_enabled:") == Some("1");
+        self.known = match field(&info, "role:") {
+            Some(role) if has_loaded => Some(Known { role: role.to_owned(), is_clustered }),
+            _ => None,
+        };
+        Ok(info)
+    }
+
+    /// A sentinel serves no data, and so is a candidate.
+    pub(crate) async fn role(&mut self) -> Result<Role> {
+        let info = self.info_about_role().await?;
+        Ok(match (field(&info, "role:"), &self.known) {
+            // Pika has another name for a replica with replicas of its own.
             (Some("slave" | "master&&slave"), _) => Role::Replica,
-            (Some("master"), Some("0") | None) => {
-                let good = field("min_slaves_good_slaves:").and_then(|count| count.parse().ok());
-                let is_clustered = field("cluster_enabled:") == Some("1");
-                if self.refuses_writes(good, is_clustered).await? {
+            (Some("master"), Some(known)) => {
+                let good = field(&info, "min_slaves_good_slaves:").and_then(|count| count.parse().ok());
+                if self.refuses_writes(good, known.is_clustered).await? {
                     Role::ReadOnlyPrimary
                 } else {
                     Role::Primary

@@ -3,6 +3,7 @@
 mod brokers;
 mod coordinators;
 mod http;
+mod kept;
 mod logins;
 mod mongodb;
 mod outcomes;

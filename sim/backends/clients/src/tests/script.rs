@@ -13,6 +13,8 @@ pub(super) enum ServerAction {
     /// The client connects to this address, and gets this greeting.
     Accept(&'static str, Vec<u8>),
     Refuse(&'static str),
+    /// The client wants to connect to this address, and a scout answers that this server, or none, takes writes.
+    Scout(&'static str, Option<&'static str>),
     /// The client sends a message that holds this text, and gets this reply.
     Answer(&'static str, Vec<u8>),
     /// The same, and then the server closes the connection.
@@ -104,7 +106,7 @@ impl Stage {
             crate::zookeeper::FAREWELL,
         ];
         let (id, seen) = match effect {
-            Effect::Close(_) => return,
+            Effect::Close(_) | Effect::Inquire(..) | Effect::SuggestScout => return,
             Effect::Send(_, bytes) if FAREWELLS.contains(&bytes.as_slice()) => return,
             Effect::Send(id, bytes) => (id, format!("message {}", bytes.escape_ascii())),
             Effect::Connect(id, to) => (id, format!("connection to {to}")),
@@ -112,7 +114,7 @@ impl Stage {
         let step = self.script.pop_front().unwrap_or_else(|| panic!("the script has no step for the {seen}"));
         let (kind, wanted, reply) = match &step {
             ServerAction::Accept(to, greeting) => ("connection", to, greeting.as_slice()),
-            ServerAction::Refuse(to) => ("connection", to, &[][..]),
+            ServerAction::Refuse(to) | ServerAction::Scout(to, _) => ("connection", to, &[][..]),
             ServerAction::Answer(text, reply) | ServerAction::Last(text, reply) => {
                 ("message", text, reply.as_slice())
             }
@@ -125,6 +127,10 @@ impl Stage {
         match step {
             ServerAction::Accept(..) => self.client.deliver(id, Event::Connected),
             ServerAction::Refuse(_) => self.client.deliver(id, Event::Ended(ErrorKind::ConnectionRefused)),
+            ServerAction::Scout(_, primary) => {
+                let primary = primary.map(|it| it.parse().unwrap());
+                self.client.deliver(id, Event::Directions(primary.as_ref()));
+            }
             ServerAction::Last(..) => pieces.push_back((id, None)),
             ServerAction::Answer(..) => {}
         }

@@ -129,7 +129,10 @@ fn describe_request(request: &Request) -> String {
         Request::Query(server, statement) | Request::Execute(server, statement) => {
             format!("at {server}: {}", words_of(statement.as_bytes()))
         }
-        Request::Exchange(server, bytes, _) => format!("at {server}: {}", words_of(bytes)),
+        Request::Exchange(server, bytes, _) | Request::Poll(server, bytes, _) => {
+            format!("at {server}: {}", words_of(bytes))
+        }
+        Request::Scout(server, topic) => format!("{topic:?} of {server}"),
         Request::Visit(..) => panic!("the session of an HTTP check cannot be recorded: use the hint `test`"),
     }
 }

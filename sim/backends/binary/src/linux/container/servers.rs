@@ -53,11 +53,8 @@ impl Volume {
 
 impl Linux {
     fn servers(&self, node: usize) -> impl Iterator<Item = &Process> {
-        let listens = |kind: &Kind| matches!(kind, Kind::Tcp(socket) if self.net.is_listening(*socket));
         let all = self.nodes[node].processes.values().map(|id| &self.processes[*id]);
-        all.filter(move |process| {
-            process.descriptors.open().any(|(_, it)| listens(&self.files[it.file].kind))
-        })
+        all.filter(|process| self.listens(process))
     }
 
     pub fn image_of(&self, node: usize) -> Option<&str> {

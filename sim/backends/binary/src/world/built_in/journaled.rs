@@ -1,7 +1,7 @@
 //! Keeps the inputs of a built-in client, whose futures cannot be cloned.
 
 use crate::world::journal::Journal;
-use firedrill_clients::{Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
+use firedrill_clients::{Address, Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -19,12 +19,13 @@ enum Input {
     Connected(ConnectionId),
     Received(ConnectionId, Rc<[u8]>),
     Ended(ConnectionId, std::io::ErrorKind),
+    Directions(ConnectionId, Option<Rc<Address>>),
 }
 
 impl JournaledClient {
     pub(super) fn new(settings: Settings, seed: u64, date: Duration) -> JournaledClient {
         JournaledClient {
-            client: Client::new(settings.clone(), seed).with_date(date),
+            client: Client::new(settings.clone(), seed).with_date(date).with_scouts(),
             origin: (settings, seed, date),
             journal: Journal::new(),
         }
@@ -58,6 +59,9 @@ impl JournaledClient {
             Event::Connected => self.journal.add(0, || Input::Connected(id)),
             Event::Received(bytes) => self.journal.add(bytes.len(), || Input::Received(id, bytes.into())),
             Event::Ended(why) => self.journal.add(0, || Input::Ended(id, why)),
+            Event::Directions(primary) => {
+                self.journal.add(0, || Input::Directions(id, primary.cloned().map(Rc::new)))
+            }
         }
         self.client.deliver(id, event);
     }
@@ -69,7 +73,8 @@ impl JournaledClient {
 
 impl Clone for JournaledClient {
     fn clone(&self) -> JournaledClient {
-        let mut client = Client::new(self.origin.0.clone(), self.origin.1).with_date(self.origin.2);
+        let mut client =
+            Client::new(self.origin.0.clone(), self.origin.1).with_date(self.origin.2).with_scouts();
         for input in self.journal.inputs() {
             match input {
                 Input::Begin(request, deadline) => client.begin(Request::clone(request), *deadline),
@@ -77,6 +82,7 @@ impl Clone for JournaledClient {
                 Input::Connected(id) => client.deliver(*id, Event::Connected),
                 Input::Received(id, bytes) => client.deliver(*id, Event::Received(bytes)),
                 Input::Ended(id, why) => client.deliver(*id, Event::Ended(*why)),
+                Input::Directions(id, primary) => client.deliver(*id, Event::Directions(primary.as_deref())),
             }
         }
         JournaledClient { client, origin: self.origin.clone(), journal: self.journal.clone() }

@@ -54,7 +54,11 @@ fn outcome_of(reply: Reply) -> (Outcome, String) {
         Reply::Mismatch => Outcome::Fail(contract::Failure::Rejected),
         Reply::Value(value) => Outcome::Value(value.map(&mut number)),
         Reply::List(values) => Outcome::List(values.into_iter().map(&mut number).collect()),
-        Reply::Role(..) | Reply::FirstOfGroup | Reply::Inventory(..) | Reply::Visited(..) => {
+        Reply::Role(..)
+        | Reply::FirstOfGroup
+        | Reply::Inventory(..)
+        | Reply::Visited(..)
+        | Reply::Directions(_) => {
             unreachable!("the load asks only for operations")
         }
     };
@@ -66,6 +70,14 @@ impl BinaryWorld {
         // One server that hangs must not keep the final reads from the others.
         settings.keeps_sessions &= self.shared.members[node].class != NodeClass::Service;
         self.start_built_in(User::Load(node), settings, (node, owner::MODEL | node as u16));
+    }
+
+    /// Replaces a node's client with one that has no connections.
+    pub(super) fn restart_load_client(&mut self, node: usize) {
+        self.stop_built_in(User::Load(node));
+        if let Some(settings) = self.programs[&node].built_in.clone() {
+            self.start_load_client(node, settings);
+        }
     }
 
     pub(in crate::world) fn runs_built_in(&self, node: usize) -> bool {
@@ -167,9 +179,15 @@ impl BinaryWorld {
                 (outcome(contract::Failure::Other), reason, false)
             }
         };
+        if is_ok && op.is_write() {
+            self.dismiss_scouts(|(client, _), _| client == node);
+        }
         match user {
             User::Replaced(_, id) => self.finish_replaced(node, id, outcome, &reason, is_ok),
             _ => self.accept_answer(node, outcome, &reason, is_ok),
+        }
+        if self.shared.members[node].class == NodeClass::Service {
+            self.close_sessions_of_checks();
         }
     }
 

@@ -1,11 +1,14 @@
 //! Runs the clients of `firedrill-clients` inside the supervisor, so that they cost no process.
 //!
 //! `sockets` connects one client with the simulated network, `load` lets clients carry out the workload, and `roles` lets
-//! them answer the queries of monitors.
+//! them answer the queries of monitors. `scouts` spares the workload's clients repeated logins, and `sessions` decides how long
+//! a session may observe a server.
 
 mod journaled;
 mod load;
 mod roles;
+mod scouts;
+mod sessions;
 mod sockets;
 
 use super::{BinaryWorld, Task, monitors, owner};
@@ -13,7 +16,7 @@ use crate::real_time::Ticket;
 use firedrill_clients::{Cause, Failure, Reply, Request, Settings};
 use firedrill_contract::{Random, stream};
 use firedrill_simulator::shared::net::SocketId;
-use sockets::{Driver, Socket};
+use sockets::{Driver, Inquiry, Socket};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -32,6 +35,8 @@ pub(super) enum User {
     Load(usize),
     /// The client was this node until a new one took its place. It only finishes the request with this id.
     Replaced(usize, u64),
+    /// The client answers this inquiry for the clients of this node.
+    Scout(usize, Inquiry),
     /// The client asks for a monitor. The key stands for all its rounds.
     Monitor(monitors::Key),
     /// The client carries out the exchange of this query inside TLS.
@@ -46,12 +51,23 @@ pub(super) enum User {
     Leaving,
 }
 
+impl User {
+    /// The node whose operations the client carries out, if it does.
+    fn node_of_load(self) -> Option<usize> {
+        match self {
+            User::Load(node) | User::Replaced(node, _) => Some(node),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct BuiltIn {
     drivers: BTreeMap<User, Driver>,
     leaving: Vec<SocketId>,
-    /// The round that each monitor is in, and when its client began.
-    rounds: BTreeMap<User, (monitors::Key, u64)>,
+    rounds: BTreeMap<User, roles::Round>,
+    scouts: BTreeMap<(usize, Inquiry), scouts::Scout>,
+    sessions: sessions::Sessions,
     denials: load::Denials,
     single_answer: Option<Result<Reply, Failure>>,
     /// The final reads go to the data nodes, and not to an application in front of them.
@@ -71,6 +87,8 @@ impl BuiltIn {
             drivers: BTreeMap::new(),
             leaving: Vec::new(),
             rounds: BTreeMap::new(),
+            scouts: BTreeMap::new(),
+            sessions: sessions::Sessions::default(),
             denials: load::Denials::default(),
             single_answer: None,
             reads_copies: true,
@@ -188,7 +206,7 @@ impl BinaryWorld {
             return sockets::close_answered(&mut self.shared.linux.net, &mut self.built_in.leaving);
         }
         let Some(driver) = self.built_in.drivers.get_mut(&user) else { return };
-        if let User::Load(node) | User::Replaced(node, _) = user
+        if let Some(node) = user.node_of_load()
             && self.shared.linux.is_paused(node)
         {
             self.shared.linux.count_pause_effect(node);
@@ -199,15 +217,27 @@ impl BinaryWorld {
         if let Some(at) = progress.wake_at {
             self.plan(at, Task::Drive(user));
         }
-        match (user, progress.answer) {
+        if let Some(node) = user.node_of_load() {
+            progress.suggestions.into_iter().for_each(|(inquiry, took)| self.post_scout(node, inquiry, took));
+        }
+        if let Some((inquiry, server)) = progress.inquiry {
+            self.inquire(user, inquiry, server);
+        }
+        self.pass_on(user, progress.answer, progress.has_sent);
+    }
+
+    /// Gives a client's answer to the part of the world that has asked for it.
+    fn pass_on(&mut self, user: User, answer: Option<Result<Reply, Failure>>, has_sent: bool) {
+        match (user, answer) {
             (User::Load(node) | User::Replaced(node, _), Some(answer)) => {
                 self.take_answer(user, node, answer)
             }
             // The node that answers is the one that sends something after the last request.
-            (User::Load(node), None) if progress.has_sent => self.mark_received(node),
-            (User::Replaced(node, id), None) if progress.has_sent => self.mark_received_by_replaced(node, id),
-            (User::Monitor(_), Some(answer)) => self.take_role(user, answer),
-            (User::Secured(key), Some(answer)) => self.take_secured_reply(key, answer),
+            (User::Load(node), None) if has_sent => self.mark_received(node),
+            (User::Replaced(node, id), None) if has_sent => self.mark_received_by_replaced(node, id),
+            (User::Scout(node, inquiry), Some(answer)) => self.take_scouts_answer(node, inquiry, answer),
+            (User::Monitor(_), Some(answer)) => self.take_monitors_answer(user, answer),
+            (User::Secured(key), Some(answer)) => self.take_exchange(key, answer),
             (User::Single, Some(answer)) => self.built_in.single_answer = Some(answer),
             (User::RecoveryCheck(ticket), Some(answer)) => {
                 self.stop_built_in(user);

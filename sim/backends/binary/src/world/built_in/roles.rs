@@ -1,32 +1,63 @@
 //! Lets built-in clients answer the queries of monitors. A reply is the name of a role, followed by the term if there is one.
 
 use super::User;
-use crate::linux::SECOND;
 use crate::world::{BinaryWorld, monitors, owner};
 use firedrill_clients::tls::Tls;
 use firedrill_clients::{Address, Cause, Failure, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::{self as contract, Mark, Observation, Shard};
-use std::time::Duration;
 
-/// A login for each query would cost the server much CPU time. But an open session delays a "smart" shutdown of PostgreSQL, so
-/// none is kept for longer than this.
-const SESSION_MAX: u64 = 5 * SECOND;
+/// The latest query of a monitor's client.
+#[derive(Clone, Copy)]
+pub(super) struct Round {
+    key: monitors::Key,
+    port: u16,
+    asks_for_role: bool,
+    /// When the client began.
+    since: u64,
+}
+
+/// An exchange is the same in all protocols.
+fn settings_of_exchange(tls: Option<Tls>) -> Settings {
+    let mut settings = Settings::new(Protocol::Redis);
+    settings.login.tls = tls;
+    settings
+}
 
 impl BinaryWorld {
-    pub(in crate::world) fn ask_for_role(
+    /// Gives a request to the client that a monitor has for all its rounds.
+    fn ask_as_monitor(
         &mut self,
         key: monitors::Key,
         (port, settings): (u16, Settings),
-        patience: Duration,
+        request: impl FnOnce(Address) -> Request,
     ) {
         let user = User::Monitor(key.of_all_rounds());
         let now = self.shared.linux.now();
         if !self.built_in.drivers.contains_key(&user) {
             self.start_built_in(user, settings, (key.node, owner::MONITOR));
         }
-        self.built_in.rounds.entry(user).or_insert((key, now)).0 = key;
-        let server = Address { host: self.shared.present_ip(key.node).to_string(), port };
-        self.begin_request(user, Request::Role(server), now + patience.as_nanos() as u64);
+        let request = request(Address { host: self.shared.present_ip(key.node).to_string(), port });
+        let since = self.built_in.rounds.get(&user).map_or(now, |round| round.since);
+        let asks_for_role = matches!(request, Request::Role(_));
+        self.built_in.rounds.insert(user, Round { key, port, asks_for_role, since });
+        self.begin_request(user, request, now + monitors::PATIENCE.as_nanos() as u64);
+    }
+
+    pub(in crate::world) fn ask_for_role(&mut self, key: monitors::Key, server: (u16, Settings)) {
+        self.ask_as_monitor(key, server, Request::Role);
+    }
+
+    /// Carries out a monitor's exchange on the connection of its last one, if the server has left that open.
+    pub(in crate::world) fn poll(
+        &mut self,
+        key: monitors::Key,
+        (port, tls): (u16, Option<Tls>),
+        bytes: Vec<u8>,
+        is_complete: fn(&[u8]) -> bool,
+    ) {
+        self.ask_as_monitor(key, (port, settings_of_exchange(tls)), |server| {
+            Request::Poll(server, bytes, is_complete)
+        });
     }
 
     pub(in crate::world) fn ask_secured(
@@ -36,31 +67,34 @@ impl BinaryWorld {
         bytes: Vec<u8>,
         is_complete: fn(&[u8]) -> bool,
     ) {
-        // An exchange is the same in all protocols.
-        let mut settings = Settings::new(Protocol::Redis);
-        settings.login.tls = Some(tls);
-        self.start_built_in(User::Secured(key), settings, (key.node, owner::MONITOR));
+        self.start_built_in(User::Secured(key), settings_of_exchange(Some(tls)), (key.node, owner::MONITOR));
         let server = Address { host: self.shared.present_ip(key.node).to_string(), port };
         let deadline = self.shared.linux.now() + monitors::PATIENCE.as_nanos() as u64;
         self.begin_request(User::Secured(key), Request::Exchange(server, bytes, is_complete), deadline);
     }
 
-    pub(super) fn take_secured_reply(&mut self, key: monitors::Key, answer: Result<Reply, Failure>) {
+    pub(super) fn take_exchange(&mut self, key: monitors::Key, answer: Result<Reply, Failure>) {
         if let Ok(Reply::Value(Some(reply))) = &answer {
             self.read_reply(key, reply.as_bytes());
         }
         self.finish_query(key, Some(answer.is_ok()));
     }
 
-    pub(super) fn take_role(&mut self, user: User, answer: Result<Reply, Failure>) {
-        let (key, since) = self.built_in.rounds[&user];
-        let next_round =
-            self.query_of(key).map(|(_, every)| self.shared.linux.now() + every.as_nanos() as u64);
-        let real = self.real(key.node);
-        let has_had_role = key.monitor.is_some_and(|at| !real.seen[at].is_empty());
-        if key.monitor.is_none() || real.is_ending || next_round.is_none_or(|at| at > since + SESSION_MAX) {
+    /// Completes a monitor's query, and ends its client unless the next query may use the session.
+    pub(super) fn take_monitors_answer(&mut self, user: User, answer: Result<Reply, Failure>) {
+        let Round { key, port, asks_for_role, since } = self.built_in.rounds[&user];
+        let next = self.query_of(key).map(|(_, every)| self.shared.linux.now() + every.as_nanos() as u64);
+        let is_kept = key.monitor.is_some()
+            && next.is_some_and(|next| self.may_keep_session((key.node, port), since, next));
+        if !is_kept {
             self.stop_built_in(user);
         }
+        self.mark_answered(key);
+        if asks_for_role { self.take_role(key, answer) } else { self.take_exchange(key, answer) }
+    }
+
+    fn take_role(&mut self, key: monitors::Key, answer: Result<Reply, Failure>) {
+        let has_had_role = key.monitor.is_some_and(|at| !self.real(key.node).seen[at].is_empty());
         let reply = match answer {
             Ok(Reply::Role(role, Some(term))) => Ok(format!("{} {term}", role.name())),
             Ok(Reply::Role(role, None)) => Ok(role.name().to_owned()),
@@ -95,9 +129,12 @@ impl BinaryWorld {
         }
     }
 
-    pub(in crate::world) fn stop_role_clients(&mut self, node: usize) {
-        let is_of_node = |user: &&User| matches!(user, User::Monitor(key) if key.node == node);
-        let users: Vec<User> = self.built_in.drivers.keys().filter(is_of_node).copied().collect();
-        users.into_iter().for_each(|user| self.stop_built_in(user));
+    /// Ends the clients of a node's monitors, except those that wait for an answer.
+    pub(super) fn stop_idle_monitors(&mut self, node: usize) {
+        let is_idle = |round: &Round| round.key.node == node && !self.queries.contains_key(&round.key);
+        let idle = self.built_in.rounds.iter().filter(|(_, round)| is_idle(round));
+        for user in Vec::from_iter(idle.map(|(user, _)| *user)) {
+            self.stop_built_in(user);
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::journaled::JournaledClient;
 use crate::real_time::{Order, Ticket};
 use crate::world::real_time::RealTime;
 use crate::world::{Shared, models};
-use firedrill_clients::{Address, ConnectionId, Effect, Event, Failure, Protocol, Reply};
+use firedrill_clients::{Address, ConnectionId, Effect, Event, Failure, Protocol, Reply, Topic};
 use firedrill_contract::LookedUp;
 use firedrill_simulator::shared::net::{Net, Options, SocketId};
 use std::collections::BTreeMap;
@@ -24,6 +24,17 @@ pub(super) struct Driver {
     last_used: Option<ConnectionId>,
     /// The sockets of closed connections that await the answer to their farewell.
     pub(super) leaving: Vec<SocketId>,
+    /// All its connections go to this address, without a lookup.
+    pub(super) fixed_address: Option<SocketAddr>,
+    /// The last inquiry for which the client has connected itself, and when it began to.
+    own_inquiry: Option<(Inquiry, u64)>,
+}
+
+/// A question of the search for the primary, with the address to which the server's name has led.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::world) struct Inquiry {
+    pub(super) to: SocketAddr,
+    pub(super) topic: Topic,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,6 +48,8 @@ struct Link {
     socket: Socket,
     server: Address,
     stage: Stage,
+    /// The question that a scout may answer in the place of this connection.
+    topic: Option<Topic>,
     /// The bytes that the socket has not taken yet.
     output: Vec<u8>,
 }
@@ -45,6 +58,9 @@ struct Link {
 enum Stage {
     /// The lookup of the name ends at this time, with an address or without one.
     Resolving(u64, Option<SocketAddr>),
+    /// The world has yet to decide whether a scout answers.
+    Inquiring(Inquiry),
+    AwaitingScout(Inquiry),
     Connecting,
     Open,
     Ended,
@@ -55,6 +71,10 @@ enum Stage {
 pub(super) struct Progress {
     pub(super) answer: Option<Result<Reply, Failure>>,
     pub(super) has_sent: bool,
+    /// An inquiry that waits for [`Driver::end_inquiry`], with the server as the client names it.
+    pub(super) inquiry: Option<(Inquiry, Address)>,
+    /// The inquiries that a scout could answer next time, each with the time that the client's own login and question took.
+    pub(super) suggestions: Vec<(Inquiry, u64)>,
     /// A time at which the client must go on, and which no earlier call has returned.
     pub(super) wake_at: Option<u64>,
 }
@@ -74,6 +94,8 @@ impl Driver {
             planned_wake: None,
             last_used: None,
             leaving: Vec::new(),
+            fixed_address: None,
+            own_inquiry: None,
         }
     }
 
@@ -84,6 +106,20 @@ impl Driver {
     /// The server that a client with an open request waits for.
     pub(super) fn awaited(&self) -> Option<&Address> {
         Some(&self.links.get(&self.last_used?)?.server)
+    }
+
+    /// Gives a waiting client a scout's answer, or else lets it connect. Returns whether the client was waiting for this inquiry.
+    pub(super) fn end_inquiry(&mut self, inquiry: Inquiry, answer: Option<Event<'_>>, now: u64) -> bool {
+        let is_waiting = |link: &Link| matches!(link.stage, Stage::AwaitingScout(own) if own == inquiry);
+        let Some((id, link)) = self.links.iter_mut().find(|(_, link)| is_waiting(link)) else { return false };
+        if let Some(event) = answer {
+            link.stage = Stage::Ended;
+            self.client.deliver(*id, event);
+        } else {
+            link.stage = Stage::Resolving(now, Some(inquiry.to));
+            self.own_inquiry = Some((inquiry, now));
+        }
+        true
     }
 
     pub(super) fn advance(&mut self, world: &mut Shared) -> Progress {
@@ -102,7 +138,13 @@ impl Driver {
                 break;
             }
             progress.has_sent |= effects.iter().any(|effect| matches!(effect, Effect::Send(..)));
-            effects.into_iter().for_each(|effect| self.execute(world, effect));
+            effects.into_iter().for_each(|effect| self.execute(world, effect, &mut progress));
+        }
+        for link in self.links.values_mut() {
+            if let Stage::Inquiring(inquiry) = link.stage {
+                link.stage = Stage::AwaitingScout(inquiry);
+                progress.inquiry = Some((inquiry, link.server.clone()));
+            }
         }
         let lookups = self.links.values().filter_map(|link| match link.stage {
             Stage::Resolving(until, _) => Some(until),
@@ -117,16 +159,26 @@ impl Driver {
         progress
     }
 
-    fn execute(&mut self, world: &mut Shared, effect: Effect) {
+    fn execute(&mut self, world: &mut Shared, effect: Effect, progress: &mut Progress) {
         match effect {
             Effect::Connect(id, to) => {
                 let (socket, stage) = self.open(world, &to);
-                self.links.insert(id, Link { socket, server: to, stage, output: Vec::new() });
+                self.links.insert(id, Link { socket, server: to, stage, topic: None, output: Vec::new() });
                 self.last_used = Some(id);
             }
             Effect::Send(id, bytes) => {
                 self.last_used = Some(id);
                 self.links.get_mut(&id).into_iter().for_each(|link| link.output.extend(&bytes))
+            }
+            Effect::Inquire(id, topic) => {
+                self.own_inquiry = None;
+                self.links.entry(id).and_modify(|link| link.topic = Some(topic));
+            }
+            Effect::SuggestScout => {
+                let now = world.linux.now();
+                progress
+                    .suggestions
+                    .extend(self.own_inquiry.take().map(|(inquiry, since)| (inquiry, now - since)));
             }
             Effect::Close(id) => {
                 let link = self.links.remove(&id);
@@ -140,7 +192,10 @@ impl Driver {
             let client = Some(self.node).filter(|node| !world.containers.contains_key(node));
             return (Socket::Real(real.connect(client, to.clone())), Stage::Connecting);
         }
-        let stage = resolve(world, self.node, to);
+        let stage = match self.fixed_address {
+            Some(address) => Stage::Resolving(0, Some(address)),
+            None => resolve(world, self.node, to),
+        };
         let net = &mut world.linux.net;
         let socket = net.tcp_socket(world.members[self.node].host, self.owner);
         net.set_options(
@@ -230,7 +285,12 @@ impl Link {
         if let Stage::Resolving(until, address) = self.stage
             && until <= now
         {
-            net.connect(socket, address.ok_or(ErrorKind::NotFound)?)?;
+            let to = address.ok_or(ErrorKind::NotFound)?;
+            if let Some(topic) = self.topic.take() {
+                self.stage = Stage::Inquiring(Inquiry { to, topic });
+                return Ok(());
+            }
+            net.connect(socket, to)?;
             self.stage = Stage::Connecting;
         }
         if matches!(self.stage, Stage::Connecting) && unless_blocked(net.connected(socket))?.is_some() {

@@ -70,6 +70,7 @@ impl Loopback {
                 let _ = stream.set_nonblocking(false).and_then(|()| stream.write_all(&bytes));
             }
             Effect::Close(id) => _ = self.streams.remove(&id),
+            Effect::Inquire(..) | Effect::SuggestScout => {}
         }
     }
 }

@@ -1,10 +1,15 @@
 //! Chooses the server for each request as the protocol's usual library does, and keeps the sessions.
 
+mod kept;
+
+pub use kept::Topic;
+
 use crate::failure::{Cause, Failure, Redirect, Result, text};
-use crate::io::Io;
+use crate::io::{Connection, Io};
 use crate::redis::{self, Slots};
 use crate::session::{Purpose, Session};
 use crate::{Address, Login, Operation, Protocol, Reply, Request, Settings, bolt, zookeeper};
+use kept::Source;
 use std::collections::BTreeMap;
 
 /// An operation is sent this many times at most, after redirects and expired logins.
@@ -24,6 +29,8 @@ pub(crate) struct Router {
     slots: Slots,
     /// The routers of Bolt's last table.
     routers: Vec<Address>,
+    /// The connection of the last poll, with its server.
+    polled: Option<(Address, Connection)>,
 }
 
 fn place(server: &Address, purpose: Purpose) -> (Address, bool) {
@@ -39,6 +46,7 @@ impl Router {
             current: None,
             slots: Slots::default(),
             routers: Vec::new(),
+            polled: None,
         }
     }
 
@@ -55,6 +63,8 @@ impl Router {
                 crate::query::execute(&self.io, &self.settings, server, statement).await.map(|()| Reply::Done)
             }
             Request::Visit(visitor, value) => Ok(visitor.visit(&self.io, value).await),
+            Request::Poll(server, bytes, is_complete) => self.poll(server, bytes, *is_complete).await,
+            Request::Scout(server, topic) => self.scout(server, *topic).await,
             Request::Exchange(server, bytes, is_complete) => {
                 self.io.allow_answer(false);
                 let connection = self.io.connect(server, b"", &self.settings.login).await?;
@@ -183,10 +193,7 @@ impl Router {
         }
         self.current.take().and_then(|server| self.sessions.remove(&place(&server, Purpose::Work)));
         let server = match self.settings.protocol.clone() {
-            Protocol::RedisSentinel { group, login } => {
-                let server = self.ask_sentinels(&group, &login).await?;
-                self.join_primary(&server).await.map(|()| server)?
-            }
+            Protocol::RedisSentinel { group, login } => self.follow_sentinels(&group, &login).await?,
             Protocol::BoltRouting => self.ask_routers().await?,
             _ => self.search_primary().await?,
         };
@@ -210,32 +217,69 @@ impl Router {
 
     /// Opens a session, and keeps it if the server takes writes.
     async fn join_primary(&mut self, server: &Address) -> Result<()> {
-        let session = self.take_session(server, Purpose::Work).await;
-        let mut session = session.map_err(|failure| failure.at(server))?;
+        let read_only = || Cause::Outage.because("it is read-only").at(server);
+        let io = self.io.clone();
+        let opened = io.inquire(Some(Topic::OwnRole), self.take_session(server, Purpose::Work)).await;
+        let Source::Server(mut session) = opened.map_err(|failure| failure.at(server))? else {
+            return Err(read_only());
+        };
         // A library with one address does not ask for the role, and a proxy may not know the answer. MySQL is asked all the
         // same, because `read_only` would not keep an administrator from writing to a replica.
         let has_no_choice = matches!(self.settings.protocol, Protocol::Redis | Protocol::Postgresql)
             && self.settings.servers.len() == 1;
         self.io.allow_login();
         if !has_no_choice && !session.takes_writes().await.map_err(|failure| failure.at(server))? {
-            return Err(Cause::Outage.because("it is read-only").at(server));
+            if session.is_refusal_general() {
+                self.io.suggest_scout();
+            }
+            return Err(read_only());
         }
         self.sessions.insert(place(server, Purpose::Work), session);
         Ok(())
     }
 
-    /// The sentinel that answers is asked first the next time, as the guidelines for Sentinel clients say.
-    async fn ask_sentinels(&mut self, group: &str, login: &Login) -> Result<Address> {
+    /// Joins the primary that a sentinel names. If a scout has named one that works, the client asks a sentinel itself too, because
+    /// the sentinels may refuse a new login.
+    async fn follow_sentinels(&mut self, group: &str, login: &Login) -> Result<Address> {
+        let mut topic = Some(Topic::Primary);
+        loop {
+            let (server, is_from_scout) = self.ask_sentinels(group, login, topic.take()).await?;
+            self.join_primary(&server).await?;
+            if !is_from_scout {
+                self.sessions.retain(|(other, is_work), _| *other == server || !is_work);
+                return Ok(server);
+            }
+        }
+    }
+
+    /// Returns the primary, and whether a scout has named it. The sentinel that answers is asked first the next time, as the
+    /// guidelines for Sentinel clients say.
+    async fn ask_sentinels(
+        &mut self,
+        group: &str,
+        login: &Login,
+        topic: Option<Topic>,
+    ) -> Result<(Address, bool)> {
         let mut failures = Vec::new();
         for sentinel in self.settings.servers.clone() {
             self.io.allow_login();
-            match redis::primary_by_sentinel(&self.io, &sentinel, login, group).await {
-                Ok(primary) => {
-                    self.settings.servers.sort_by_key(|other| *other != sentinel);
-                    return Ok(primary);
+            let question =
+                async { redis::Session::open(&self.io, login, &sentinel).await?.primary_of(group).await };
+            let named = match self.io.inquire(topic, question).await {
+                Ok(Source::Server(primary)) => {
+                    if topic.is_some() {
+                        self.io.suggest_scout();
+                    }
+                    (primary, false)
                 }
-                Err(failure) => failures.push(failure.at(&sentinel)),
-            }
+                Ok(Source::Scout(primary)) => (primary.expect("a scout at a sentinel names a primary"), true),
+                Err(failure) => {
+                    failures.push(failure.at(&sentinel));
+                    continue;
+                }
+            };
+            self.settings.servers.sort_by_key(|other| *other != sentinel);
+            return Ok(named);
         }
         Err(Failure::of_all(failures))
     }
@@ -249,12 +293,15 @@ impl Router {
             self.io.allow_login();
             let table =
                 async { bolt::Session::open(&self.io, &self.settings.login, &router).await?.table().await };
-            match table.await {
-                Ok(bolt::Table { mut writers, routers }) if !writers.is_empty() => {
+            match self.io.inquire(Some(Topic::Primary), table).await {
+                Ok(Source::Server(bolt::Table { mut writers, routers })) if !writers.is_empty() => {
                     self.routers = routers;
                     return Ok(writers.remove(0));
                 }
-                Ok(_) => failures.push(Cause::Outage.because("its routing table has no writer").at(&router)),
+                Ok(_) => {
+                    self.io.suggest_scout();
+                    failures.push(Cause::Outage.because("its routing table has no writer").at(&router));
+                }
                 Err(failure) => {
                     self.routers.sort_by_key(|other| *other == router);
                     failures.push(failure.at(&router));
