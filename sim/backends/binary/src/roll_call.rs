@@ -17,6 +17,9 @@ pub struct Question {
     /// Whether the lack of an answer is a problem even before the first fault.
     pub needs_answer: bool,
     pub read: Rc<dyn Fn(&str) -> Answer>,
+    /// The exchange may follow others to the same port on one connection. A server that hangs in one of them would hang in all.
+    #[doc(hidden)]
+    pub shares_connection: bool,
 }
 
 /// The released name of [`QuestionRoute`].
@@ -83,6 +86,13 @@ impl Question {
         flaw: &str,
         read: impl Fn(&str) -> Answer + 'static,
     ) -> Question {
-        Question { node, way, flaw: flaw.to_owned(), needs_answer: false, read: Rc::new(read) }
+        Question {
+            node,
+            way,
+            flaw: flaw.to_owned(),
+            needs_answer: false,
+            shares_connection: false,
+            read: Rc::new(read),
+        }
     }
 }

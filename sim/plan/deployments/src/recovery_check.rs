@@ -89,7 +89,7 @@ impl Entry {
             });
         let is_redis = self.redis.is_some();
         let is_http = self.http.is_some();
-        Ok(Question::new(member.node, QuestionRoute::Ask(query), &self.flaw, move |reply| {
+        let mut question = Question::new(member.node, QuestionRoute::Ask(query), &self.flaw, move |reply| {
             if let Some(refusal) = refusal_in(reply, is_redis, is_http) {
                 return Answer::Useless(refusal.to_owned());
             }
@@ -99,7 +99,9 @@ impl Entry {
                 (false, _, Some(found)) => Answer::Bad(words_of(found.as_str())),
                 (false, _, None) => Answer::Counted(0),
             }
-        }))
+        });
+        question.shares_connection = is_redis;
+        Ok(question)
     }
 }
 

@@ -13,6 +13,7 @@ mod sockets;
 
 use super::{BinaryWorld, Task, monitors, owner};
 use crate::real_time::Ticket;
+use firedrill_clients::tls::Tls;
 use firedrill_clients::{Cause, Failure, Reply, Request, Settings};
 use firedrill_contract::{Random, stream};
 use firedrill_simulator::shared::net::SocketId;
@@ -45,6 +46,8 @@ pub(super) enum User {
     Single,
     /// The client writes once, for the question of a recovery check with this ticket.
     RecoveryCheck(u64),
+    /// The client asks the questions of a recovery check that share the connection of the one with this ticket.
+    Questions(u64),
     /// The client makes the attempt of a check with this number.
     Check(u64),
     /// No client is left, but a socket awaits the answer to a farewell.
@@ -178,6 +181,21 @@ impl BinaryWorld {
         self.begin_request(user, request, self.shared.linux.now() + SINGLE_REQUEST_WITHIN);
     }
 
+    /// Sends a question of a recovery check from a node's own machine, on the connection that began with the ticket `first`.
+    pub(super) fn poll_in_recovery_check(
+        &mut self,
+        node: usize,
+        tls: Option<Tls>,
+        request: Request,
+        first: u64,
+    ) {
+        let user = User::Questions(first);
+        if !self.built_in.drivers.contains_key(&user) {
+            self.start_built_in(user, roles::settings_of_exchange(tls), (node, owner::MONITOR));
+        }
+        self.begin_request(user, request, self.shared.linux.now() + monitors::PATIENCE.as_nanos() as u64);
+    }
+
     /// Lets a new client carry out a request for a check. It runs on the machine of the operator, which no fault cuts off.
     pub(super) fn request_for_check(
         &mut self,
@@ -248,6 +266,11 @@ impl BinaryWorld {
                     ticket,
                     answer.map(|_| String::new()).map_err(|failure| failure.reason),
                 );
+            }
+            (User::Questions(first), Some(answer)) => {
+                if !self.take_reply_on_connection(first, answer) {
+                    self.stop_built_in(user);
+                }
             }
             (User::Check(number), Some(answer)) => self.check_answered(number, answer),
             (User::Leaving, _) | (_, None) => {}

@@ -17,7 +17,7 @@ pub(super) struct Round {
 }
 
 /// An exchange is the same in all protocols.
-fn settings_of_exchange(tls: Option<Tls>) -> Settings {
+pub(super) fn settings_of_exchange(tls: Option<Tls>) -> Settings {
     let mut settings = Settings::new(Protocol::Redis);
     settings.login.tls = tls;
     settings

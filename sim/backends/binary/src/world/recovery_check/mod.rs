@@ -1,12 +1,14 @@
 //! Carries out the world's part of a recovery check. `members` checks that all members run and are healthy. If they do, the servers get the
 //! deployment's questions. The state before the first fault is the measure for both.
 
+mod exchanges;
 mod inventory;
 mod members;
 
 use super::built_in::User;
 use super::{BinaryWorld, Task};
 use crate::roll_call::{Answer, Question, QuestionRoute};
+use exchanges::{share_connection, share_reply};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_simulator::world::{Data, Happening};
 use std::collections::BTreeMap;
@@ -110,12 +112,16 @@ impl BinaryWorld {
             if questions.is_empty() { Duration::ZERO } else { ANSWER_WITHIN },
             Task::EndRecoveryCheck(number),
         );
-        for (question, ticket) in questions.iter().zip(first_ticket..) {
+        for (at, question) in questions.iter().enumerate() {
+            let ticket = first_ticket + at as u64;
+            let is_covered = |earlier| share_reply(earlier, question) || share_connection(earlier, question);
             let node = self.shared.counterpart(question.node);
             match question.way.clone() {
                 _ if self.programs[&node].job.is_none() => {
                     self.take_recovery_answer(ticket, Err(String::new()))
                 }
+                _ if questions[..at].iter().any(is_covered) => {}
+                _ if share_connection(question, question) => _ = self.ask_on_connection(ticket),
                 QuestionRoute::Ask(query) => self.ask_in_recovery_check(node, query, ticket),
                 QuestionRoute::Connect(settings, request) => {
                     self.request_in_recovery_check(client, settings, request, ticket)
@@ -128,7 +134,14 @@ impl BinaryWorld {
         let Some(open) = self.recovery.open.as_mut().filter(|open| ticket >= open.first_ticket) else {
             return;
         };
-        open.replies[(ticket - open.first_ticket) as usize] = Some(reply);
+        let at = (ticket - open.first_ticket) as usize;
+        let asked = &self.recovery.questions[at];
+        for (question, own) in self.recovery.questions.iter().zip(&mut open.replies) {
+            if share_reply(asked, question) {
+                *own = Some(reply.clone());
+            }
+        }
+        open.replies[at] = Some(reply);
         if open.replies.iter().all(Option::is_some) {
             let number = open.number;
             self.end_recovery_check(number);
@@ -137,8 +150,10 @@ impl BinaryWorld {
 
     fn close_recovery_check(&mut self) -> Option<Open> {
         let open = self.recovery.open.take()?;
-        (open.first_ticket..self.recovery.tickets)
-            .for_each(|ticket| self.stop_built_in(User::RecoveryCheck(ticket)));
+        for ticket in open.first_ticket..self.recovery.tickets {
+            self.stop_built_in(User::RecoveryCheck(ticket));
+            self.stop_built_in(User::Questions(ticket));
+        }
         Some(open)
     }
 
