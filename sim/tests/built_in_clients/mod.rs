@@ -2,6 +2,7 @@
 //! installed. The tests in `servers` use real ones.
 #![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
+mod observation;
 mod servers;
 
 use crate::user::Folder;
