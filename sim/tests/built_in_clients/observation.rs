@@ -11,7 +11,7 @@ use serde_json::json;
 const SERVER: &str = r#"
 use IO::Socket; use IO::Select; $| = 1;
 ($number, $began) = ($ARGV[0], time);
-$SIG{TERM} = sub { $refuses = $stops = 1 };
+$SIG{TERM} = sub { $refuses = 1; $stops = 1 };
 $listener = IO::Socket::INET->new(LocalPort => 1, Listen => 99, ReuseAddr => 1);
 $all = IO::Select->new($listener);
 until ($stops && $all->count == 1) {
@@ -64,7 +64,7 @@ fn a_kept_session_gets_no_write_if_the_new_primary_refuses_logins() {
 
 #[test]
 fn no_monitor_or_scout_delays_a_shutdown_that_begins_inside_the_machine() {
-    let records = run("kill TERM => $$ if $number == 2 && $age >= 5 && !$stops");
+    let records = run("kill TERM => $$ if $number == 2 && $age >= 6 && !$stops");
     assert_eq!(count(&records, "has shut down"), 1);
     // The requests that were under way still arrive.
     assert!(count(&records, "request during the shutdown") <= 3);
