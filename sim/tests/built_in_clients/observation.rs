@@ -10,7 +10,7 @@ use serde_json::json;
 /// SIGTERM, it refuses new logins and waits for its sessions, as PostgreSQL does. `EACH_TURN` runs before it serves a socket.
 const SERVER: &str = r#"
 use IO::Socket; use IO::Select; $| = 1;
-($number, $began) = ($ARGV[0], time);
+$number = $ARGV[0]; $began = time;
 $SIG{TERM} = sub { $refuses = 1; $stops = 1 };
 $listener = IO::Socket::INET->new(LocalPort => 1, Listen => 99, ReuseAddr => 1);
 $all = IO::Select->new($listener);

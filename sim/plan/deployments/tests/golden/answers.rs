@@ -178,6 +178,8 @@ enum ReplyForm {
     Inventory(BTreeMap<String, u64>, BTreeMap<String, String>),
     #[serde(skip)]
     Visited((), ()),
+    #[serde(skip)]
+    Directions(()),
 }
 
 #[derive(Serialize, Deserialize)]
