@@ -11,6 +11,7 @@ mod engines;
 mod faults;
 mod generated;
 mod hosts;
+mod linking;
 mod machine;
 mod network;
 mod real_ext4;

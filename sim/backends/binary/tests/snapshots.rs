@@ -88,6 +88,20 @@ fn the_programs_that_test_each_call_can_be_copied_at_any_moment() {
 }
 
 #[test]
+fn a_program_that_is_starting_from_a_loaded_copy_can_be_copied() {
+    let programs = || vec![program(&compiled("linked", &[]), &[])];
+    let mut snapshots = Snapshots::default();
+    let mut first = branch(&mut snapshots, programs(), (1, 0), true);
+    // The next start has a copy, which no longer fits the libraries.
+    let point = (2, first.finish().when("one that was missing") * 1_000 + 999);
+    drop(first);
+    let expected = branch(&mut Snapshots::default(), programs(), point, false).finish().digest();
+    for _ in 0..2 {
+        assert_eq!(branch(&mut snapshots, programs(), point, true).finish().digest(), expected);
+    }
+}
+
+#[test]
 fn runs_that_differ_late_share_all_before_and_memory_stays_bounded() {
     let run = |snapshots: &mut Snapshots, (at, seed): (u64, u64), shares: bool| {
         let mut stage = branch(snapshots, copied(&[]), (1, 0), shares);

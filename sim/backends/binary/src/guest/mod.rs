@@ -15,6 +15,7 @@ mod affinity;
 pub mod arch;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
 mod blank;
+mod change;
 mod cpu;
 mod go_loops;
 mod host_instructions;
@@ -46,6 +47,7 @@ mod watchdog;
 
 pub use address_space::{AddressSpace, Area, Backing};
 pub use arch::Sysno;
+pub use change::Change;
 pub use cpu::{CPUS, Cpu};
 pub use go_loops::loop_of_client_go;
 pub use host_instructions::{Effect, Site, host_instructions};
@@ -109,6 +111,19 @@ impl Supervisor {
     /// A new process without a program.
     pub fn blank_process(&mut self) -> io::Result<Tracee> {
         self.blank.fork(&mut self.page, tracee::Sharing::Nothing)
+    }
+
+    /// A new process that stands at the first instruction of a program.
+    pub fn load(&mut self, plan: &loader::Plan) -> io::Result<Tracee> {
+        let mut tracee = self.blank_process()?;
+        plan.apply(&mut tracee, &mut self.page).inspect_err(|_| _ = Tracee::kill_process(&[&tracee]))?;
+        Ok(tracee)
+    }
+
+    /// A copy of a process that never runs, and that has therefore not followed this world to its CPU.
+    pub fn fork_idle(&mut self, idle: &mut Tracee) -> io::Result<Tracee> {
+        affinity::share_with(idle.process());
+        self.fork(idle, false)
     }
 
     /// A copy of the process of `parent`, or a process that shares its memory.

@@ -25,6 +25,19 @@ impl Memory {
         (size("RssAnon:").or_else(|| size("VmRSS:")).unwrap_or(0) + size("VmSwap:").unwrap_or(0)) << 10
     }
 
+    /// Returns the aligned addresses in some ranges that hold a number other than zero.
+    pub fn places_of(self, number: u32, ranges: impl Iterator<Item = Range<u64>>) -> Vec<u64> {
+        let map = File::open(format!("/proc/{}/pagemap", self.0)).ok();
+        let mut places = Vec::new();
+        for page in ranges.flat_map(|range| touched_pages(map.as_ref(), range)) {
+            let bytes = self.read(page, PAGE).unwrap_or_default();
+            let words = bytes.chunks_exact(4).zip((page..).step_by(4));
+            places
+                .extend(words.filter(|(word, _)| **word == number.to_le_bytes()).map(|(_, address)| address));
+        }
+        places
+    }
+
     /// Returns a digest of the address and the content of each page that holds anything but zeros.
     /// The host's page map only saves the reading of untouched ones.
     pub fn pages_in_use(self, range: Range<u64>) -> Vec<u64> {
@@ -47,4 +60,17 @@ impl Memory {
         };
         range.clone().step_by(BATCH * PAGE).flat_map(in_batch).collect()
     }
+}
+
+/// The pages of a range that may hold anything but zeros. Without the host's page map, these are all.
+fn touched_pages(map: Option<&File>, range: Range<u64>) -> Vec<u64> {
+    let in_batch = |start: u64| {
+        let mut entries = vec![0; 8 * BATCH.min((range.end - start) as usize / PAGE)];
+        if map.is_none_or(|map| map.read_exact_at(&mut entries, start / PAGE as u64 * 8).is_err()) {
+            entries.fill(EXISTS);
+        }
+        let pages = entries.chunks(8).zip((start..).step_by(PAGE));
+        Vec::from_iter(pages.filter(|(entry, _)| entry[7] & EXISTS != 0).map(|(_, page)| page))
+    };
+    range.clone().step_by(BATCH * PAGE).flat_map(in_batch).collect()
 }

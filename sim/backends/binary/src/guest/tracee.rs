@@ -52,7 +52,7 @@ pub struct Fault {
 }
 
 /// A system call that runs for real, in the guest.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct NativeCall(pub(super) Sysno, pub(super) [u64; 6]);
 
 impl NativeCall {

@@ -58,9 +58,9 @@ impl Linux {
     /// private pages with a content count. Those are the same in each repetition, and are never more than Linux would count.
     fn enforce_memory_limit(&mut self, node: usize) {
         let Some(limit) = self.memory_limit(node) else { return };
-        let own = Vec::from_iter(
-            self.nodes[node].processes.values().filter_map(|id| Some((*id, self.memory_of(*id)?))),
-        );
+        // The memory of a linking process depends on whether it has a loaded copy.
+        let linked = self.nodes[node].processes.values().filter(|id| !self.is_linking(**id));
+        let own = Vec::from_iter(linked.filter_map(|id| Some((*id, self.memory_of(*id)?))));
         if own.iter().map(|(_, memory)| memory.anonymous_bytes()).sum::<u64>() <= limit {
             return;
         }

@@ -197,6 +197,7 @@ impl Linux {
             false_alarms: BTreeMap::new(),
             costs: Default::default(),
             census: Default::default(),
+            loaded_copies: uses_fast_path.then(Default::default),
             supervisor: Supervisor::new()?,
             folder,
         };

@@ -7,7 +7,7 @@ use super::memory::ProcessMemory;
 use super::signals::{Action, IGNORE};
 use super::{Linux, ProcessId, ThreadId, fast_path};
 use crate::guest::host_instructions;
-use crate::guest::loader::{self, Executable, Start};
+use crate::guest::loader::{Executable, Plan, Start};
 use linux_raw_sys::general::X_OK;
 use rustix::io::Errno;
 
@@ -30,6 +30,8 @@ pub struct Exec {
 struct Found {
     executable: Executable,
     inode: InodeId,
+    /// It is a file of the host or of an image, which the node has not changed.
+    is_of_host: bool,
     /// Its path in the node's tree, without symbolic links.
     path: Vec<u8>,
 }
@@ -61,30 +63,30 @@ impl Linux {
             cpu: &self.cpu,
         };
         // The new program is loaded into a new real process, so a failure leaves the old program intact.
-        let mut tracee = self.supervisor.blank_process()?;
-        let files = (&program.executable, interpreter.as_ref().map(|found| &found.executable));
-        let loaded = loader::load(&mut tracee, &mut self.supervisor.page, files, &start);
-        let loaded = loaded.inspect_err(|_| _ = crate::guest::Tracee::kill_process(&[&tracee]))?;
-        let [_, first_argument] = tracee.memory().read_words(tracee.stack_pointer())?;
+        let plan = Plan::new(&program.executable, interpreter.as_ref().map(|it| &it.executable), &start);
+        let is_of_host = interpreter.iter().chain([&program]).all(|file| file.is_of_host);
+        let (tracee, linking) = self.start_real_process(id, &plan, is_of_host)?;
 
         // From here on, the old program is gone.
         self.leave_program(id);
         let process = &mut self.processes[id];
         process.name = process_name(&started_as);
         process.executable = program.path.clone();
-        process.memory = self.memories.insert(ProcessMemory::new(loaded.space));
-        process.arguments = (first_argument, exec.arguments.iter().map(|argument| argument.len() + 1).sum());
-        process.heap = (loaded.heap, loaded.heap);
+        process.memory = self.memories.insert(ProcessMemory::new(plan.space));
+        process.arguments =
+            (plan.first_argument, exec.arguments.iter().map(|argument| argument.len() + 1).sum());
+        process.heap = (plan.heap, plan.heap);
         process.signal_frames = 0;
-        process.fast_path = fast_path::ProcessState::new(loaded.trampolines);
+        process.fast_path = fast_path::ProcessState::new(plan.trampolines);
         process.credentials = credentials;
         process.started_with = exec.into();
         let pid = process.pid;
         let thread = self.add_thread(id, tracee, pid, mask);
+        self.threads[thread].linking = linking;
         self.threads[thread].call = Some(self.sleeping_call(thread, START_TIME));
-        self.register_code(thread, &program, loaded.base)?;
+        self.register_code(thread, &program, plan.base)?;
         if let Some(interpreter) = &interpreter {
-            self.register_code(thread, interpreter, loaded.interpreter_base)?;
+            self.register_code(thread, interpreter, plan.interpreter_base)?;
         }
         Ok(thread)
     }
@@ -172,7 +174,8 @@ impl Linux {
         if content.read(0, 4)? != b"\x7fELF" {
             return Err(Errno::NOEXEC.into());
         }
-        Ok(Found { executable: Executable::read(content.real_path(false)?)?, inode, path })
+        let is_of_host = content.host_path().is_some();
+        Ok(Found { executable: Executable::read(content.real_path(false)?)?, inode, is_of_host, path })
     }
 
     /// Notes where the code of a file lies in a process, for messages and for the run's fingerprint, and sets its breakpoints.

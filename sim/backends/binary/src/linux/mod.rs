@@ -31,6 +31,7 @@ mod generated_code;
 mod inspection;
 mod interfaces;
 mod job_control;
+mod linking;
 mod memory;
 mod naps;
 mod passwords;
@@ -71,9 +72,11 @@ pub use inspection::Held;
 use pipes::Pipe;
 use processes::{Process, Thread};
 use slotmap::SlotMap;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
+use std::rc::Rc;
 use waiting::Channel;
 
 pub const SECOND: u64 = 1_000_000_000;
@@ -172,6 +175,8 @@ pub struct Linux {
     pub new_busy_loop: Option<crate::KnownLoop>,
     /// How often in a row a thread did not spin at a remembered place, by its address.
     false_alarms: BTreeMap<u64, u32>,
+    /// A world without the fast path has none.
+    loaded_copies: Option<Rc<RefCell<linking::LoadedCopies>>>,
     // Fields are dropped in order, and the guests must be gone before their files.
     supervisor: Supervisor,
     folder: RunFolder,

@@ -123,6 +123,8 @@ pub struct Thread {
     pub has_spun: bool,
     pub costs: super::costs::ThreadCosts,
     pub fast_path: fast_path::ThreadState,
+    /// It is set until the dynamic linker has relocated a new program.
+    pub linking: Option<Box<super::linking::Linking>>,
 }
 
 impl Process {
@@ -301,6 +303,7 @@ impl Linux {
             turns: (0, 0),
             spin: None,
             fast_path: Default::default(),
+            linking: None,
         });
         self.processes[process].threads.push(id);
         self.enqueue(id);

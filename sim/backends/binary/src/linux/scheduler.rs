@@ -233,7 +233,6 @@ impl Linux {
         self.replay_served_calls(id);
         // A faulty guest can overwrite the shared page, so the time that it reports is bounded.
         self.set_now(self.supervisor.page.get(field::NOW).min(self.now + SECOND));
-        self.usage.stops += 1;
         match stop? {
             Stop::Call { number: CALL_YIELD, .. } => self.threads[id].call = Some(self.yield_for_clock(id)),
             Stop::Call { number, arguments } => {
@@ -241,7 +240,10 @@ impl Linux {
                 self.set_now(self.now + CALL_NANOS);
                 self.spend(field::CALLS_LEFT);
                 let call = Call::new(&self.threads[id], id, number, arguments);
-                self.consider_patching(&call);
+                // A patch would become part of a loaded copy.
+                if self.threads[id].linking.is_none() {
+                    self.consider_patching(&call);
+                }
                 self.threads[id].call = (!self.takes_nap(&call)).then_some(call);
             }
             Stop::Counter(read) => self.read_counter(id, read),
@@ -261,7 +263,7 @@ impl Linux {
 
     pub(super) fn read_counter(&mut self, id: ThreadId, read: CounterRead) {
         self.set_now(self.now + READING_NANOS);
-        let nanos = self.monotonic(self.threads[id].node);
+        let nanos = if self.is_in_linker(id) { 0 } else { self.monotonic(self.threads[id].node) };
         read.finish(self.threads[id].tracee.registers(), nanos);
         if self.spend(field::READINGS_LEFT) < 0 {
             self.threads[id].call = Some(self.yield_for_clock(id));

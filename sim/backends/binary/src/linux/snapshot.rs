@@ -195,6 +195,7 @@ impl Linux {
             false_alarms: BTreeMap::new(),
             costs: self.costs.clone(),
             census: self.census.for_copy(),
+            loaded_copies: self.loaded_copies.clone(),
             supervisor: self.supervisor.copy()?,
             folder: RunFolder::create()?,
             ..*self

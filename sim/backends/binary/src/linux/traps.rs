@@ -7,8 +7,10 @@
 use super::{Linux, ThreadId};
 use crate::guest::arch::{BREAKPOINT, Covered, Question, Roles, replacement};
 use crate::guest::loops::step_over;
-use crate::guest::{Effect, Site};
+use crate::guest::{Change, Effect, Site};
+use std::fs::File;
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 const TURNS_BEFORE_SLEEP: u32 = 4;
@@ -32,6 +34,15 @@ impl Trap {
     }
 }
 
+/// The bytes come from the file, because the memory of a loaded copy has its breakpoints already.
+fn covered_at(path: &Path, offset: u64) -> io::Result<Covered> {
+    let mut bytes = Covered::default();
+    File::open(path)
+        .and_then(|file| file.read_exact_at(&mut bytes, offset))
+        .map_err(crate::host::in_file(path))?;
+    Ok(bytes)
+}
+
 impl Linux {
     /// Sets the breakpoints in code that a thread has just mapped.
     pub(super) fn set_traps(
@@ -41,15 +52,14 @@ impl Linux {
         (path, real): (&[u8], &Path),
         sites: &[Site],
     ) -> io::Result<()> {
-        let memory = self.threads[id].tracee.memory();
-        let traps = &mut self.processes[self.threads[id].process].traps;
-        traps.retain(|address, _| !(start..end).contains(address));
+        let process = self.threads[id].process;
+        self.processes[process].traps.retain(|address, _| !(start..end).contains(address));
         let mut new: Vec<(u64, Trap)> =
             sites.iter().map(|site| (start + site.offset, Trap::Replaced(*site))).collect();
         if let Some(known) = crate::guest::loop_of_client_go(real, end - start)
             .filter(|it| (offset..offset + end - start).contains(it))
         {
-            new.push((start + known - offset, Trap::BusyLoop(memory.read_array(start + known - offset)?)));
+            new.push((start + known - offset, Trap::BusyLoop(covered_at(real, known)?)));
         }
         // Each place gets one breakpoint, and that of a loop which counts also serves if the loop changes nothing.
         let mut places = super::busy::remembered_loops(real);
@@ -67,15 +77,15 @@ impl Linux {
             if new.iter().all(|(taken, _)| *taken != address) {
                 new.push((
                     address,
-                    if *counts { Trap::Suspect } else { Trap::Spin }(memory.read_array(address)?),
+                    if *counts { Trap::Suspect } else { Trap::Spin }(covered_at(real, *known)?),
                 ));
             }
         }
         for (address, trap) in &new {
             let code = if let Trap::Replaced(site) = trap { replacement(site.effect) } else { BREAKPOINT };
-            memory.poke(*address, &code)?;
+            self.change_guest(id, Change::Poke { address: *address, bytes: code.to_vec() })?;
         }
-        traps.extend(new);
+        self.processes[process].traps.extend(new);
         Ok(())
     }
 

@@ -13,7 +13,7 @@ use x86_64 as host;
 
 pub use host::USER_END;
 pub(super) use host::calls::{AUDIT_ARCH, CALL_AND_BREAKPOINT, common_call, host_number, saved_call};
-pub use host::calls::{CALL_LENGTH, MAP_32BIT, arch_prctl, common_number};
+pub use host::calls::{CALL_LENGTH, MAP_32BIT, arch_prctl, common_number, sets_thread_state};
 pub use host::cpu::{CounterRead, Question};
 pub(super) use host::cpu::{Feature, OPTIONAL_FEATURES, USUAL_FEATURES, host_has};
 pub use host::generated_code::step_in_generated_code;
@@ -27,7 +27,7 @@ pub use host::signal_frame::{RED_ZONE, frame_below};
 pub use host::sites::replacement;
 pub(super) use host::sites::sites_in;
 pub(super) use host::stub::{VDSO_FUNCTIONS, VDSO_VERSION};
-pub(super) use host::{ELF_MACHINE, SharedTrap, check_host, hide_host};
+pub(super) use host::{ELF_MACHINE, HAS_LOADED_COPIES, SharedTrap, check_host, hide_host};
 
 use super::{Memory, Site};
 

@@ -9,7 +9,7 @@ use crate::guest::arch::MAP_32BIT;
 use crate::guest::layout::{
     PAGE_SIZE, SHARED, SHARED_SIZE, STACK_SIZE, STACK_TOP, STUB, USER_END, USER_START,
 };
-use crate::guest::{AddressSpace, Area, Backing, NativeCall, checked, range_of_mapping};
+use crate::guest::{AddressSpace, Area, Backing, Change, NativeCall, checked, range_of_mapping};
 use crate::linux::table::cases;
 use crate::linux::{Linux, ThreadId};
 use linux_raw_sys::general::*;
@@ -51,7 +51,7 @@ fn on_range(number: Sysno, range: &Range<u64>, third: u64) -> NativeCall {
 
 impl Linux {
     fn on_host(&mut self, thread: ThreadId, calls: &[NativeCall]) -> io::Result<()> {
-        self.threads[thread].tracee.native_all(&mut self.supervisor.page, &[], calls).map(drop)
+        self.change_guest(thread, Change::Calls { data: Vec::new(), calls: calls.to_vec() })
     }
 
     fn address_space(&mut self, call: &Call) -> &mut AddressSpace {

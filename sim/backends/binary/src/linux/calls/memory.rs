@@ -6,7 +6,7 @@ use super::space::{FILE_SIZE_MAX, WRITE_SEALS};
 use super::{Call, Halt, Reply};
 use crate::guest::Sysno;
 use crate::guest::layout::{LOADER_CACHE, PAGE_SIZE, page_up};
-use crate::guest::{Area, Backing, NativeCall, checked};
+use crate::guest::{Area, Backing, Change, NativeCall};
 use crate::linux::abi::encode;
 use crate::linux::files::Kind;
 use crate::linux::fs::{Device, InodeId};
@@ -105,8 +105,9 @@ impl Linux {
             area = memory.watched(Area { is_shared: true, is_read_only: !may_change, ..area });
         }
         let content = self.stores[call.node].tree.content(inode).expect("it is a regular file");
-        let path = [content.real_path(may_change)?.as_os_str().as_bytes(), &[0]].concat();
-        let calls = [
+        let path = content.real_path(may_change)?.to_owned();
+        let is_of_host = content.host_path().is_some();
+        let calls = vec![
             NativeCall::open(if may_change { O_RDWR } else { O_RDONLY }),
             NativeCall::new(
                 Sysno::mmap,
@@ -114,17 +115,18 @@ impl Linux {
             ),
             NativeCall::new(Sysno::close, &[NativeCall::DESCRIPTOR]),
         ];
-        let results = self.threads[call.thread].tracee.native(&mut self.supervisor.page, &path, &calls)?;
-        checked(Sysno::open, results[0], &path)?;
-        let start = checked(Sysno::mmap, results[1], &path)?;
-        self.memory_mut(call.process).space.add(start..start + length, area);
+        self.change_guest(call.thread, Change::calls_with(path.as_os_str().as_bytes(), calls))?;
+        if !is_of_host {
+            self.forbid_copy(call.thread);
+        }
+        self.memory_mut(call.process).space.add(address..address + length, area);
         if flags & MAP_SHARED != 0 {
             self.remember_mapping(
                 call,
-                SharedMapping { start, end: pages(start, length).end, inode, offset, writer },
+                SharedMapping { start: address, end: pages(address, length).end, inode, offset, writer },
             );
         }
-        Ok(start)
+        Ok(address)
     }
 
     pub(super) fn brk(&mut self, call: &Call, wanted: u64) -> Reply {

@@ -27,7 +27,7 @@ impl Linux {
         let mut moment = 0;
         let mut count = 0;
         loop {
-            let stop = self.run_real_thread(id)?;
+            let stop = self.next_stop(id)?;
             let now = self.supervisor.page.get(field::NOW);
             count = if std::mem::replace(&mut moment, now) == now { count + 1 } else { 1 };
             match stop {
@@ -47,7 +47,6 @@ impl Linux {
                 }
                 _ => return Ok(stop),
             }
-            self.usage.stops += 1;
         }
     }
 }

@@ -58,3 +58,8 @@ pub fn saved_call([number, returns_to, arguments @ ..]: [u64; 8]) -> ((u64, [u64
 pub fn arch_prctl(_: &mut Tracee, _option: u32, _value: u64) -> Result<u64, Errno> {
     Err(Errno::NOSYS)
 }
+
+/// Arm has no `arch_prctl`.
+pub fn sets_thread_state(_option: u32) -> bool {
+    false
+}

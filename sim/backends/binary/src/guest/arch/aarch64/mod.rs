@@ -22,6 +22,8 @@ use std::io;
 pub const ELF_MACHINE: u16 = 183;
 /// The end of the addresses that Linux gives to programs by default.
 pub const USER_END: u64 = 1 << 48;
+/// A stop at a system call hides a register, which a recording of the dynamic linker would need.
+pub const HAS_LOADED_COPIES: bool = false;
 
 /// The keys A and B, for instructions and for data.
 const ADDRESS_KEYS: u64 = 0b1111;

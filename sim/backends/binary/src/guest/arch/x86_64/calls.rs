@@ -39,6 +39,11 @@ pub fn saved_call([rax, rcx, rdi, rsi, rdx, r8, r9, r10]: [u64; 8]) -> ((u64, [u
     ((rax, [rdi, rsi, rdx, r10, r8, r9]), rcx.wrapping_add(CALL_LENGTH))
 }
 
+/// Whether an option of `arch_prctl` leaves the caller's memory alone.
+pub fn sets_thread_state(option: u32) -> bool {
+    ![ARCH_GET_FS, ARCH_GET_GS, ARCH_GET_XCOMP_SUPP, ARCH_GET_XCOMP_PERM].contains(&option)
+}
+
 pub fn arch_prctl(tracee: &mut Tracee, option: u32, value: u64) -> Result<u64, Errno> {
     let memory = tracee.memory();
     let registers = tracee.registers();

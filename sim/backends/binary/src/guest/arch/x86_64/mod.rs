@@ -25,6 +25,8 @@ use std::io;
 pub const ELF_MACHINE: u16 = 62;
 /// The end of the addresses that Linux gives to programs by default.
 pub const USER_END: u64 = 0x7fff_ffff_f000;
+/// A stop shows all registers that the supervisor changes, so a recording of the dynamic linker can hold them.
+pub const HAS_LOADED_COPIES: bool = true;
 
 /// All kernels have the same pages and addresses here.
 pub fn check_host() -> io::Result<()> {
