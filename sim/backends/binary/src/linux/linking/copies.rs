@@ -45,7 +45,7 @@ struct LoadedCopy {
 pub(super) enum Choice {
     Load,
     Record,
-    Fork(Tracee, Rc<Recording>),
+    Fork(Box<Tracee>, Rc<Recording>),
 }
 
 impl LoadedCopies {
@@ -56,7 +56,7 @@ impl LoadedCopies {
             && copy.recording.answers[0].changes.starts_with(&plan.changes)
         {
             copy.used_at = self.starts;
-            return Choice::Fork(copy.process.clone(), copy.recording.clone());
+            return Choice::Fork(Box::new(copy.process.clone()), copy.recording.clone());
         }
         if self.counts.len() >= COUNTS_MAX {
             self.counts.clear();

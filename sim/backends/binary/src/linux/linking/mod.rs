@@ -9,7 +9,7 @@
 //!
 //! - The bytes of `AT_RANDOM` are fixed while a thread is linking, and get their true values afterwards.
 //! - The linker reads zero from the CPU's counter of time, which it uses only for its statistics.
-//! - The linker gets a placeholder for the thread's id, which is replaced afterwards.
+//! - A linker that is recorded gets a placeholder for the thread's id, which is replaced afterwards.
 
 mod calls;
 mod copies;
@@ -144,6 +144,7 @@ impl Linux {
         Ok(stop)
     }
 
+    /// The result must not depend on the mode, because it decides when a process gets its own random bytes.
     fn progress_at(&mut self, id: ThreadId, stop: Stop) -> Progress {
         let is_in_linker = self.is_in_linker(id);
         let thread = &mut self.threads[id];
