@@ -28,6 +28,7 @@ mod memory;
 mod memory_file;
 #[expect(unsafe_code, reason = "it maps memory that guests share")]
 mod page;
+mod page_reader;
 pub mod patch;
 #[expect(unsafe_code, reason = "it is written in assembly")]
 pub mod probe;
@@ -54,6 +55,7 @@ pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
 pub use memory::{Buffer, Memory, range_of_mapping};
 pub use page::Page;
+pub use page_reader::PageReader;
 pub use raw::{CpuTimes, ProcessClock};
 pub use regions::Region;
 pub use symbols::function_at;

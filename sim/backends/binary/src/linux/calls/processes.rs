@@ -1,6 +1,7 @@
 //! Starting, ending and configuring threads and processes.
 
 use super::{Call, Halt, Reply};
+use crate::guest::PageReader;
 use crate::guest::arch::{Roles, set_thread_pointer};
 use crate::guest::loader::ARGUMENTS_MAX;
 use crate::linux::exec::Exec;
@@ -236,12 +237,14 @@ impl Linux {
 
 /// Reads a null-terminated array of strings, and adds the room that it takes on a stack to `size`.
 fn read_strings(call: &Call, array: u64, size: &mut usize) -> Result<Vec<Vec<u8>>, Errno> {
+    let mut pointers = PageReader::new(call.memory);
+    let mut texts = PageReader::new(call.memory);
     let mut strings = Vec::new();
     while array != 0
-        && let [address @ (1..)] = call.memory.read_words(array.wrapping_add(8 * strings.len() as u64))?
+        && let address @ 1.. = pointers.word(array.wrapping_add(8 * strings.len() as u64))?
     {
         let too_long = |error| if error == Errno::NAMETOOLONG { Errno::TOOBIG } else { error };
-        let string = call.memory.read_string(address, ARGUMENT_MAX).map_err(too_long)?;
+        let string = texts.string(address, ARGUMENT_MAX).map_err(too_long)?;
         *size += string.len() + 9;
         if *size > ARGUMENTS_MAX {
             return Err(Errno::TOOBIG);
