@@ -90,3 +90,13 @@ pub(super) fn reap(thread: Pid) -> CpuTimes {
         }
     }
 }
+
+/// The time that a process has spent in its own code. This is much cheaper than [`CpuTimes::of`], but counts in ticks of the host.
+pub(super) fn user_time(process: Pid) -> Option<Duration> {
+    // Linux's `make_process_cpuclock` with `CPUCLOCK_VIRT`.
+    let clock = (!process.as_raw() << 3) | 1;
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: the call writes only to `time`.
+    let result = unsafe { libc::syscall(libc::SYS_clock_gettime, clock, &raw mut time) };
+    (result == 0).then(|| Duration::new(time.tv_sec as u64, time.tv_nsec as u32))
+}

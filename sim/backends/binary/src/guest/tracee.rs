@@ -231,6 +231,11 @@ impl Tracee {
         raw::ProcessClock::of(self.process)
     }
 
+    /// The time that its whole process has spent in its own code.
+    pub fn user_time(&self) -> Option<std::time::Duration> {
+        raw::user_time(self.process)
+    }
+
     /// The process's share of the memory that it uses, in bytes.
     pub fn proportional_memory(&self) -> Option<u64> {
         let text = std::fs::read_to_string(format!("/proc/{}/smaps_rollup", self.thread)).ok()?;

@@ -36,14 +36,14 @@ impl Linux {
         self.census.next = self.now + SECOND;
         let before = std::mem::take(&mut self.census.cpu);
         for (id, process) in &self.processes {
-            let Some(times) = process.threads.first().and_then(|it| self.threads[*it].tracee.process_times())
+            let Some(used) = process.threads.first().and_then(|it| self.threads[*it].tracee.user_time())
             else {
                 continue;
             };
-            if self.origin > 0 && times.user >= before.get(&id).copied().unwrap_or_default() + LONG {
+            if self.origin > 0 && used >= before.get(&id).copied().unwrap_or_default() + LONG {
                 self.census.computed.insert(NodeIndex(process.node as u16));
             }
-            self.census.cpu.insert(id, times.user);
+            self.census.cpu.insert(id, used);
         }
         (0..self.nodes.len()).for_each(|node| self.enforce_memory_limit(node));
     }
