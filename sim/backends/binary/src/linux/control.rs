@@ -198,6 +198,7 @@ impl Linux {
             costs: Default::default(),
             census: Default::default(),
             loaded_copies: uses_fast_path.then(Default::default),
+            start_counts: Default::default(),
             supervisor: Supervisor::new()?,
             folder,
         };

@@ -177,6 +177,7 @@ pub struct Linux {
     false_alarms: BTreeMap<u64, u32>,
     /// A world without the fast path has none.
     loaded_copies: Option<Rc<RefCell<linking::LoadedCopies>>>,
+    start_counts: linking::StartCounts,
     // Fields are dropped in order, and the guests must be gone before their files.
     supervisor: Supervisor,
     folder: RunFolder,

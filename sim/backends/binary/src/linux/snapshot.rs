@@ -196,6 +196,7 @@ impl Linux {
             costs: self.costs.clone(),
             census: self.census.for_copy(),
             loaded_copies: self.loaded_copies.clone(),
+            start_counts: self.start_counts.clone(),
             supervisor: self.supervisor.copy()?,
             folder: RunFolder::create()?,
             ..*self

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 const COPIES_MAX: usize = 64;
-/// No further copy is made once the copies hold this much private memory.
+/// No further copy is made once the copies and their recordings hold this much memory.
 const BYTES_MAX: u64 = 16 << 20;
 /// A program gets a copy at this start. Most programs that start only twice are servers, for which a copy would be wasted.
 const RECORDED_START: u32 = 3;
@@ -18,7 +18,7 @@ const RECORDED_START: u32 = 3;
 /// would replace each other's copies before any was used.
 const IDLE_STARTS: u64 = 500;
 /// The counts of starts begin again when this many programs have one.
-const COUNTS_MAX: usize = 4_096;
+const COUNTS_MAX: usize = 1_024;
 
 /// Names the starts that can probably share a copy. Only the replay proves that they can.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,10 +27,13 @@ pub(super) struct Key(pub(super) u64);
 #[derive(Default)]
 pub struct LoadedCopies {
     copies: BTreeMap<Key, LoadedCopy>,
-    /// How often each program without a copy has started.
-    counts: BTreeMap<Key, u32>,
     starts: u64,
 }
+
+/// How often each program has started without a copy. Each run counts for itself, because a server that every drill restarts once
+/// is not worth a copy.
+#[derive(Clone, Default)]
+pub struct StartCounts(BTreeMap<Key, u32>);
 
 struct LoadedCopy {
     /// It never runs, and is only forked.
@@ -48,9 +51,21 @@ pub(super) enum Choice {
     Fork(Box<Tracee>, Rc<Recording>),
 }
 
+impl StartCounts {
+    /// Counts a start, and returns whether it should be recorded. The count then begins again.
+    fn is_due(&mut self, key: Key) -> bool {
+        if self.0.len() >= COUNTS_MAX {
+            self.0.clear();
+        }
+        let count = self.0.entry(key).or_default();
+        *count = (*count + 1) % RECORDED_START;
+        *count == 0
+    }
+}
+
 impl LoadedCopies {
     /// Counts a start of a program, and chooses how it gets its process.
-    pub(super) fn choose(&mut self, key: Key, plan: &Plan) -> Choice {
+    pub(super) fn choose(&mut self, key: Key, plan: &Plan, counts: &mut StartCounts) -> Choice {
         self.starts += 1;
         if let Some(copy) = self.copies.get_mut(&key)
             && copy.recording.answers[0].changes.starts_with(&plan.changes)
@@ -58,16 +73,7 @@ impl LoadedCopies {
             copy.used_at = self.starts;
             return Choice::Fork(Box::new(copy.process.clone()), copy.recording.clone());
         }
-        if self.counts.len() >= COUNTS_MAX {
-            self.counts.clear();
-        }
-        let count = self.counts.entry(key).or_default();
-        *count += 1;
-        if *count < RECORDED_START {
-            return Choice::Load;
-        }
-        self.counts.remove(&key);
-        if self.make_room() { Choice::Record } else { Choice::Load }
+        if counts.is_due(key) && self.make_room() { Choice::Record } else { Choice::Load }
     }
 
     /// Removes idle copies until another one fits, and returns whether it does.
@@ -84,7 +90,7 @@ impl LoadedCopies {
     }
 
     pub(super) fn insert(&mut self, key: Key, process: Tracee, recording: Recording) {
-        let bytes = process.memory().anonymous_bytes();
+        let bytes = process.memory().anonymous_bytes() + recording.bytes();
         self.copies
             .insert(key, LoadedCopy { process, recording: recording.into(), bytes, used_at: self.starts });
     }

@@ -16,7 +16,7 @@ mod copies;
 mod recording;
 mod replay;
 
-pub(super) use copies::LoadedCopies;
+pub(super) use copies::{LoadedCopies, StartCounts};
 
 use super::traps::Trap;
 use super::{Linux, ProcessId, ThreadId};
@@ -67,7 +67,7 @@ impl Linux {
         let Some(linker) = plan.linker.clone() else { return Ok((self.supervisor.load(plan)?, None)) };
         let key = self.key_of(id, plan);
         let choice = match &self.loaded_copies {
-            Some(copies) if is_of_host => copies.borrow_mut().choose(key, plan),
+            Some(copies) if is_of_host => copies.borrow_mut().choose(key, plan, &mut self.start_counts),
             _ => Choice::Load,
         };
         let (tracee, mode) = match choice {

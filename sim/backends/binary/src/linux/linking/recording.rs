@@ -50,6 +50,14 @@ pub(super) struct Recorder {
     pub(super) is_repeatable: bool,
 }
 
+impl Recording {
+    /// About this much memory holds it.
+    pub(super) fn bytes(&self) -> u64 {
+        (self.answers.capacity() * size_of::<Answer>() + self.requests.capacity() * size_of::<Request>())
+            as u64
+    }
+}
+
 impl Recorder {
     pub(super) fn new(key: Key, plan: &Plan) -> Recorder {
         Recorder { key, recording: Recording::default(), changes: plan.changes.clone(), is_repeatable: true }
