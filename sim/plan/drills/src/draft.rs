@@ -41,6 +41,8 @@ pub struct Draft {
     pub(crate) omitted: Vec<Omission>,
     /// The titles of those whose failures can still affect it.
     pub(crate) untested: Vec<String>,
+    /// The files of the drills whose seeds a patch has set.
+    pub(crate) with_given_seeds: Vec<String>,
     /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,
     /// The options that the simulation uses, with their values.
@@ -228,6 +230,11 @@ impl Draft {
         let selection = catalog::select(&fit);
         self.omitted = selection.omitted;
         self.untested = catalog::untested(&fit);
+        for (name, plan) in &selection.plans {
+            if plan.patches.iter().any(|patch| patch.get("seeds").is_some()) {
+                self.with_given_seeds.push(fit.file(name, plan, prefix).0);
+            }
+        }
         let experiments = self.experiments.iter().filter_map(|it| fit.file_of_experiment(it, prefix));
         selection.plans.iter().map(|(name, plan)| fit.file(name, plan, prefix)).chain(experiments).collect()
     }

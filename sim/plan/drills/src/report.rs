@@ -26,6 +26,7 @@ pub struct Report {
     /// The scenarios have no model.
     needs_programs: bool,
     is_minor: fn(&str) -> bool,
+    with_given_seeds: Vec<String>,
     content: Content,
 }
 
@@ -136,7 +137,14 @@ impl Report {
         for (reason, name) in deployment.without_effect {
             content.without_effect.entry(reason).or_default().insert(name);
         }
-        Report { folder: options.out.clone(), needs_programs, is_minor: model.is_minor, content }
+        let with_given_seeds = deployment.with_given_seeds;
+        Report {
+            folder: options.out.clone(),
+            needs_programs,
+            is_minor: model.is_minor,
+            with_given_seeds,
+            content,
+        }
     }
 
     /// Returns the report with the secrets removed from every text. It goes through JSON, so a new field cannot be forgotten.
@@ -158,6 +166,12 @@ impl Report {
     #[doc(hidden)]
     pub fn reason_to_omit(&self, drill: &str) -> Option<&str> {
         self.content.omitted.iter().find(|omission| omission.drill == drill).map(|omission| &*omission.reason)
+    }
+
+    /// Returns the names of the drills' files whose seeds a hint or a server profile has set.
+    #[doc(hidden)]
+    pub fn files_with_given_seeds(&self) -> &[String] {
+        &self.with_given_seeds
     }
 
     /// Returns the report as one JSON document.
