@@ -18,6 +18,7 @@ pub use harness::{
     Branch, Continuation, Detail, Injected, Outcome, Setup, beginning, drive, injected, kernel_settings, run,
     run_alike,
 };
+pub(crate) use harness::{drive_to_first_fault, rng_for_targets};
 pub use judge::{measure, meter_options};
 
 /// The ids of the harness's random streams. Worlds and clients have their own ids.

@@ -8,6 +8,7 @@ mod commands;
 mod digests;
 mod effects;
 mod faults;
+mod first_fault;
 mod impacts;
 mod injected;
 mod recovery;
@@ -19,6 +20,7 @@ mod shared_prefix;
 mod triggers;
 mod truth;
 
+pub(crate) use self::first_fault::{drive_to_first_fault, rng_for_targets};
 pub(crate) use self::injected::drive_with_plans;
 pub use self::injected::{Injected, injected};
 pub use self::setup::{Setup, kernel_settings};
