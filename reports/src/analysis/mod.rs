@@ -14,6 +14,7 @@ pub(crate) mod outage;
 pub(crate) mod restore;
 mod risks;
 pub(crate) mod scenario;
+pub(crate) mod seed_choice;
 pub mod side_by_side;
 pub mod summarise;
 pub mod targets;

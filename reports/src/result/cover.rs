@@ -18,6 +18,10 @@ pub struct Cover {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provenance: Option<Provenance>,
+    /// The further seeds of a campaign that chooses them. They have a file of their own, because they are part of the plan.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub seed_choice: Option<super::seed_choice::SeedChoice>,
     /// For each standard drill, the failure in a few plain words, and its topic.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

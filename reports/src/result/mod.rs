@@ -10,6 +10,7 @@ pub mod comparison;
 pub mod cover;
 pub mod gathered;
 mod outage;
+pub mod seed_choice;
 
 pub use outage::OutageSummary;
 
@@ -227,6 +228,9 @@ pub struct Summary {
     /// The changes of settings that help most, if any were measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<cover::Advice>,
+    /// How the seeds were chosen, if the drills did not simply run all of theirs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seed_choice: Option<seed_choice::SeedSummary>,
 }
 
 /// The redundancy of the deployment after the faults, over all runs.
@@ -1003,6 +1007,7 @@ impl Campaign {
             scenarios: self.scenarios.iter().map(|s| s.summary.clone()).collect(),
             comparison: self.comparison.clone(),
             advice: self.cover.advice.clone(),
+            seed_choice: crate::analysis::seed_choice::summary(self),
         }
     }
 

@@ -176,7 +176,7 @@ impl Advice {
             (_, 0) => format!("Firedrill tried {tried} of settings on {subject}, and none helped clearly."),
             _ => format!(
                 "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on {subject}, together \
-                 with the ones above it, in {runs} of each scenario."
+                 with the ones above it, in up to {runs} of each scenario."
             ),
         };
         match self.inconclusive.len() {

@@ -4,8 +4,8 @@ use super::listed;
 use super::objectives::shortened;
 use super::sentences::{distinct, software, summaries};
 use crate::analysis::account::Account;
-use crate::analysis::data_size;
 use crate::analysis::verdict::those_that_ran;
+use crate::analysis::{data_size, seed_choice};
 use crate::result::Campaign;
 use crate::text::plural;
 
@@ -85,6 +85,9 @@ pub(super) fn provenance(campaign: &Campaign) -> Vec<(&'static str, String)> {
     let runs: u64 = summaries(campaign).map(|s| s.runs).sum();
     if runs != it.planned_runs {
         seeds += &format!(" were planned; runs.jsonl has the seeds of the {} here", plural(runs, "run"));
+    }
+    if let Some(choice) = seed_choice::in_words(campaign) {
+        seeds += &format!(". {choice}");
     }
     // The files in folders come last, so that a long list loses mounted files and not the deployment's own.
     let all = it.inputs.iter().map(|(name, digest)| format!("{name} {digest}"));

@@ -10,7 +10,7 @@ use crate::analysis::cover::sentences::no_advice;
 use crate::analysis::scenario::figures::{Detail, figures};
 use crate::analysis::scenario::outcome::{complaints, notes, outcome_of_runs};
 use crate::analysis::verdict::Conclusion;
-use crate::analysis::{data_size, side_by_side, targets};
+use crate::analysis::{data_size, seed_choice, side_by_side, targets};
 use crate::result::cover::AdvisedChange;
 use crate::result::{Campaign, FailureLine, ScenarioResult, ScenarioSummary, Verdict};
 use crate::table::{Table, wrap};
@@ -74,6 +74,7 @@ impl<'a> Terminal<'a> {
         }
         self.comparisons(Detail::Brief, out)?;
         self.baseline(DIFFERENCES_MAX, out)?;
+        self.seeds(out)?;
         self.summary(!describes_each && lists_each, out)?;
         self.advice(out)?;
         self.verdict(out)?;
@@ -90,6 +91,7 @@ impl<'a> Terminal<'a> {
         }
         self.comparisons(Detail::Full, out)?;
         self.baseline(usize::MAX, out)?;
+        self.seeds(out)?;
         if let Some(speed) = speed(self.campaign) {
             writeln!(out, "{}", self.style.dim(&speed))?;
         }
@@ -207,6 +209,13 @@ impl<'a> Terminal<'a> {
             table.note(line);
         }
         self.table(&table, out)
+    }
+
+    fn seeds(&self, out: &mut dyn io::Write) -> io::Result<()> {
+        match seed_choice::in_words(self.campaign) {
+            Some(choice) => self.paragraph("seeds", &choice, out),
+            None => Ok(()),
+        }
     }
 
     /// Repeats the claims of the report's summary. Scenarios that were described one by one need only its caveats.
