@@ -3,7 +3,7 @@
 
 pub(crate) use super::snapshot_threads::drop_start;
 pub use super::snapshot_threads::{drop_snapshots, keeping_discovery, lack_of_memory};
-pub(crate) use super::starts::{expect_runs_of, first_fault, seed_of as seed_of_start};
+pub(crate) use super::starts::{deployment_of, expect_runs_of, first_fault, seed_of as seed_of_start};
 #[doc(hidden)]
 pub use firedrill_binary::{ASSERTIONS, DurableStep, Reuse};
 
@@ -12,9 +12,10 @@ use super::snapshot_threads::{self, StartCache};
 use super::starts::{self, Start};
 use crate::faults::Fault;
 use crate::run::time::{Moment, START, moment};
-use crate::run::{Detail, Injected, Outcome, Setup, drive_with_plans, kernel_settings};
+use crate::run::{Detail, Injected, Outcome, Setup, drive_to_first_fault, drive_with_plans, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
+use crate::view::View;
 use crate::world::Layout;
 use firedrill_binary::roll_call::Question;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
@@ -71,6 +72,7 @@ struct RunOptions {
     keeps_any_start: bool,
     /// The moment at which the run ends early.
     until: Option<Span>,
+    ends_at_first_fault: bool,
     reuse: Reuse,
     busy_loops: Vec<KnownLoop>,
 }
@@ -80,6 +82,8 @@ struct FinishedRun {
     report: Report,
     cost: Cost,
     injected: Vec<Injected>,
+    /// The view at the first fault, if the run has ended there.
+    view: Option<View>,
 }
 
 /// Finds the programs of a scenario on this machine.
@@ -134,6 +138,15 @@ pub fn injected(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Injected>) {
     let FinishedRun { outcome, injected, .. } =
         run_with(scenario, seed, &Detail::default(), RunOptions::default());
     (outcome, injected)
+}
+
+/// Runs one seed until its first fault. Returns its records, and the roles and machines of the members at that fault.
+pub(crate) fn run_to_first_fault(scenario: &Scenario, seed: u64) -> (Outcome, Option<View>) {
+    // The runs of a campaign record notes, and only runs that agree in this share a snapshot.
+    let detail = Detail { notes: true, ..Detail::default() };
+    let options = RunOptions { ends_at_first_fault: true, ..RunOptions::default() };
+    let FinishedRun { outcome, view, .. } = run_with(scenario, seed, &detail, options);
+    (outcome, view)
 }
 
 /// Makes the same run as [`run`] without any snapshot.
@@ -341,7 +354,13 @@ fn run_on_this_thread(
 impl FinishedRun {
     fn not_started(problem: String) -> FinishedRun {
         let outcome = super::not_started(problem);
-        FinishedRun { outcome, report: Report::default(), cost: Cost::default(), injected: Vec::new() }
+        FinishedRun {
+            outcome,
+            report: Report::default(),
+            cost: Cost::default(),
+            injected: Vec::new(),
+            view: None,
+        }
     }
 
     /// Adds the facts about the programs that only the last attempt needs.
@@ -501,7 +520,13 @@ fn drive_to_end(
     if let Some(until) = options.until {
         crate::run::end_at(&mut *world, moment(until));
     }
-    let (mut records, injected) = drive_with_plans(scenario, setup, &mut *world, seed);
+    let (mut records, injected, view) = if options.ends_at_first_fault {
+        let (records, view) = drive_to_first_fault(scenario, setup, &mut *world, seed);
+        (records, Vec::new(), view)
+    } else {
+        let (records, injected) = drive_with_plans(scenario, setup, &mut *world, seed);
+        (records, injected, None)
+    };
 
     let report = world.report();
     // The internal state of a real program cannot be read, and an empty state would be taken for a loss of all data.
@@ -528,7 +553,7 @@ fn drive_to_end(
         is_from_snapshot: report.is_from_snapshot,
         ..Cost::default()
     };
-    FinishedRun { outcome, report, cost, injected }
+    FinishedRun { outcome, report, cost, injected, view }
 }
 
 /// Converts the world's report into the form that the records store.

@@ -49,6 +49,11 @@ pub(super) fn of(scenario: &Scenario, seed: u64, detail: &Detail) -> Start {
     Start { deployment: StableHasher::digest(&parts), seed: seed_of(system, seed) }
 }
 
+/// Returns a digest that is equal for scenarios whose runs of one seed have the same start.
+pub(crate) fn deployment_of(scenario: &Scenario) -> u64 {
+    of(scenario, 1, &Detail { notes: true, ..Detail::default() }).deployment
+}
+
 /// Returns whether later runs are likely to use this start, which is always so for a shared one. A start that belongs
 /// to a single seed is remembered at its first use and kept from its second, because most campaigns never need it
 /// again.

@@ -79,11 +79,7 @@ pub fn lines_of(jobs: &[&Job], seed: u64, done: &mut dyn FnMut(RunLine) -> bool)
 /// complete run.
 pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
     let scenario = &job.loaded.scenario;
-    let checks_linearizability = scenario.linearizability_budget > 0
-        && scenario.expect.iter().any(|text| text.trim() == "linearizable");
-    // An early end is the sign of a violation below, but the load of such a scenario ends early without one too.
-    let may_end_early = scenario.workload.load().until_whole.is_some();
-    if !checks_linearizability || may_end_early {
+    if !can_end_at_violation(scenario) {
         return line_of(job, seed);
     }
     let thread_cpu = cpu_time::ThreadTime::now();
@@ -96,6 +92,16 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
     }
     let line = line_from(job, seed, &outcome, measurement);
     RunLine { cpu_seconds: Some((thread_cpu.elapsed() + other_cpu).as_secs_f64()), ..line }
+}
+
+/// Whether [`line_until_broken`] can end a run of this scenario early.
+#[doc(hidden)]
+pub fn can_end_at_violation(scenario: &Scenario) -> bool {
+    let checks_linearizability = scenario.linearizability_budget > 0
+        && scenario.expect.iter().any(|text| text.trim() == "linearizable");
+    // An early end is taken for a violation, but the load of such a scenario ends early without one too.
+    let may_end_early = scenario.workload.load().until_whole.is_some();
+    checks_linearizability && !may_end_early
 }
 
 /// Reduces a measurement to the parts that are valid for a run that was stopped early.

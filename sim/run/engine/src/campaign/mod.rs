@@ -9,10 +9,12 @@ mod line;
 mod made;
 mod order;
 mod plan;
+mod position;
 mod records;
 mod run_digest;
 mod runs;
 mod setup;
+mod start_views;
 mod store;
 mod twin;
 mod verdict;
@@ -26,7 +28,7 @@ pub use causes::cause_of;
 pub use cross_check::cross_check;
 pub use evidence::has_unexplained_crash;
 pub use firedrill_deployments::passwords::fields_with_passwords;
-pub use line::{line_from, line_of, line_until_broken, line_without_digest, lines_of};
+pub use line::{can_end_at_violation, line_from, line_of, line_until_broken, line_without_digest, lines_of};
 pub use made::MadeRuns;
 pub use order::breadth_first;
 pub use plan::{Part, Plan, PlannedJob};
@@ -34,7 +36,10 @@ pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline,
 pub use run_digest::{Circumstance, RunDigest, checked_replay};
 pub use runs::{Lines, Runs};
 pub use setup::Setup;
-pub use store::{COVER, REPORTS, Store, StoreError, open_runs, read_plan, read_results, unfinished};
+pub use start_views::StartViews;
+pub use store::{
+    COVER, REPORTS, SEED_CHOICE, Store, StoreError, open_runs, read_plan, read_results, unfinished,
+};
 pub use twin::{twins, unprovoked, unprovoked_on};
 pub use verdict::{judge, judge_each};
 pub use violations::violations;
@@ -43,7 +48,8 @@ pub use warnings::warnings;
 #[doc(hidden)]
 pub use warnings::warnings as doubts;
 pub use work::{
-    Interrupt, Progress, Task, beginnings, cores, execute, execute_alike, execute_by_start, remaining, spread,
+    Interrupt, Progress, Selection, Task, beginnings, cores, execute, execute_alike, execute_by_start,
+    execute_selected, remaining, spread,
 };
 
 use crate::backends::Backend;

@@ -108,6 +108,13 @@ pub(super) struct Assignment {
     pub(super) finished_start: Option<u64>,
 }
 
+/// A start that has threads, and tasks that have not begun.
+pub(super) struct BusyStart {
+    pub(super) start: u64,
+    pub(super) threads: usize,
+    pub(super) tasks: Vec<usize>,
+}
+
 impl StartQueue {
     /// The first `in_order` tasks begin in their order. Returns `None` if any job runs a model, which has no starts.
     pub(super) fn of(jobs: &[Job], tasks: &[Task], in_order: usize) -> Option<StartQueue> {
@@ -132,9 +139,14 @@ impl StartQueue {
     }
 
     /// Returns the next task for a thread that has just completed the task `previous`, or `None` if all tasks have begun.
-    pub(super) fn next(&mut self, previous: Option<usize>) -> Option<Assignment> {
+    /// If the start of `previous` has no tasks left, the thread goes to `suggested_start`.
+    pub(super) fn next(
+        &mut self,
+        previous: Option<usize>,
+        suggested_start: Option<u64>,
+    ) -> Option<Assignment> {
         // The thread leaves its start. It prefers that start again if tasks still need it.
-        let mut preferred_start = None;
+        let mut preferred_start = suggested_start.filter(|start| self.needed.contains_key(start));
         let mut finished_start = None;
         if let Some(previous) = previous {
             let start = self.starts[previous];
@@ -156,6 +168,20 @@ impl StartQueue {
         };
         self.begin(task);
         Some(Assignment { task, finished_start })
+    }
+
+    /// Returns the starts that a thread could join after the task `previous`, or `None` if it has other work.
+    pub(super) fn starts_to_join(&self, previous: Option<usize>) -> Option<Vec<BusyStart>> {
+        let can_stay = previous.is_some_and(|task| self.needed.contains_key(&self.starts[task]));
+        if can_stay || !self.in_order.is_empty() || self.needed.values().any(|needed| needed.threads == 0) {
+            return None;
+        }
+        let busy = |(start, needed): (&u64, &NeededStart)| BusyStart {
+            start: *start,
+            threads: needed.threads,
+            tasks: Vec::from(needed.free_tasks.clone()),
+        };
+        Some(self.needed.iter().map(busy).collect())
     }
 
     /// Returns a start without a thread, or else the one with the most tasks for each of its threads.
@@ -185,6 +211,17 @@ impl StartQueue {
     }
 }
 
+/// A thread that joins a start must boot the servers once more, which takes about as long as this many drills.
+const RUNS_PER_BOOT: usize = 3;
+
+/// Returns the start with the most wanted tasks for each thread, unless its threads finish before another one has booted.
+pub(super) fn start_worth_joining(starts: &[BusyStart], is_wanted: &dyn Fn(usize) -> bool) -> Option<u64> {
+    let backlog =
+        |busy: &BusyStart| busy.tasks.iter().filter(|task| is_wanted(**task)).count() / busy.threads;
+    let (runs, start) = starts.iter().map(|busy| (backlog(busy), busy.start)).max()?;
+    (runs >= RUNS_PER_BOOT).then_some(start)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -194,13 +231,24 @@ mod tests {
         let mut queue = StartQueue::new(vec![1, 1, 2, 2, 2, 2, 3, 3], 2);
         let mut last = [None; 2];
         let taken = [0, 1, 0, 1, 1, 0, 1, 0, 0].map(|thread| {
-            let next = queue.next(last[thread]);
+            let next = queue.next(last[thread], None);
             last[thread] = next.map(|next| next.task);
             next.map(|next| (next.task, next.finished_start))
         });
         let expected =
             [(0, None), (1, None), (2, Some(1)), (6, Some(1)), (7, None), (3, None), (4, Some(3)), (5, None)];
         assert_eq!((&taken[..8], taken[8]), (&expected.map(Some)[..], None));
+    }
+
+    #[test]
+    fn a_thread_joins_a_start_only_for_enough_wanted_tasks() {
+        let mut queue = StartQueue::new(vec![1, 2, 2, 2, 2, 2], 1);
+        queue.next(None, None);
+        assert!(queue.starts_to_join(Some(0)).is_none(), "the second start has no thread yet");
+        queue.next(None, None);
+        let busy = queue.starts_to_join(Some(0)).expect("only the second start is left");
+        assert_eq!(start_worth_joining(&busy, &|task| task > 2), Some(2));
+        assert_eq!(start_worth_joining(&busy, &|task| task > 3), None);
     }
 
     /// Orders two seeds of three jobs, of which `b` and `c` have a rank, and `a` and `c` the same first fault.

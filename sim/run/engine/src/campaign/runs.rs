@@ -303,6 +303,23 @@ impl Runs {
         out.flush()
     }
 
+    /// Appends all runs of a part that was opened with the jobs of the whole campaign, whichever seeds they have.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read or written.
+    #[doc(hidden)]
+    pub fn append_all(&mut self, part: &mut Runs) -> io::Result<()> {
+        let mut text = Text::of(&mut part.medium);
+        self.medium.seek(SeekFrom::Start(self.end))?;
+        self.sorted = false;
+        for place in &part.places {
+            let length = write_whole(text.at(place)?, &mut self.medium)?;
+            self.places.push(Place { at: self.end, length, ..*place });
+            self.end += u64::from(length);
+        }
+        Ok(())
+    }
+
     /// Copies the runs to a new file, in their current order.
     pub(super) fn copy_to(&mut self, path: &Path) -> io::Result<Runs> {
         let mut copy = Runs::create(path)?;

@@ -3,6 +3,7 @@
 //!
 //! - `campaign.json` holds the plan: the scenarios with their text, the seeds, the backends and the build id.
 //! - `runs.jsonl` has one line for each run. Lines are appended as runs end, and sorted when the campaign is over.
+//! - `seeds.json` holds the seeds that were added to the plan because of the first results, if the command chose any.
 //! - `cover.json` holds the parts of the reports' summary that are not results, such as the date.
 //! - The reports are the files in `REPORTS`, the style sheet `report.css`, and the pages in `scenarios/` and `timelines/`.
 //! - `start-logs/` holds the logs of the programs in recorded runs that could not start or be simulated.
@@ -43,6 +44,10 @@ const PLAN: &str = "campaign.json";
 /// The file with the [`firedrill_reports::result::cover::Cover`] of the reports.
 #[doc(hidden)]
 pub const COVER: &str = "cover.json";
+
+/// The file with the [`firedrill_reports::result::seed_choice::SeedChoice`] of a campaign that chooses its seeds.
+#[doc(hidden)]
+pub const SEED_CHOICE: &str = "seeds.json";
 
 /// The subfolder in which a campaign starts if the folder already has results.
 const UNFINISHED: &str = "unfinished";
@@ -256,7 +261,7 @@ fn replace_campaign(folder: &Path, beside: &Path) -> Result<(), StoreError> {
 /// Removes a campaign's files from a folder, starting with the plan. Other files are left alone.
 fn remove_campaign(folder: &Path) -> Result<(), StoreError> {
     remove(
-        [PLAN, RUNS, COVER, firedrill_reports::html::STYLE_SHEET.0]
+        [PLAN, RUNS, SEED_CHOICE, COVER, firedrill_reports::html::STYLE_SHEET.0]
             .iter()
             .chain(&REPORTS)
             .map(|name| folder.join(name)),

@@ -3,7 +3,7 @@
 //! A *start* is one boot of a deployment's real programs, up to the moment at which the load begins. It is kept as a snapshot,
 //! from which the runs of several seeds continue. A start is identified by the seed with which it has booted.
 
-use super::order::StartQueue;
+use super::order::{StartQueue, start_worth_joining};
 use super::{Job, lines_of, replay_command};
 use crate::backends::activity;
 use crate::run::beginning;
@@ -49,6 +49,16 @@ pub trait Progress {
     }
 }
 
+/// Decides during a campaign which of its tasks run, and runs them. No decision may depend on the order of the calls.
+#[doc(hidden)]
+pub trait Selection: Sync {
+    /// Decides whether a task runs. It may wait for other runs, or start real programs.
+    fn is_wanted(&self, task: Task) -> bool;
+    /// Returns that decision if it is known without waiting.
+    fn decision(&self, task: Task) -> Option<bool>;
+    fn run(&self, task: Task) -> RunLine;
+}
+
 /// Executes all tasks on `threads` threads, and passes the results to `progress` on the calling thread. After an
 /// interrupt, no new runs start. Those in progress are finished and reported, unless their real programs are stopped.
 ///
@@ -83,13 +93,32 @@ pub fn execute_by_start(
     make: &(dyn Fn(&Job, u64) -> RunLine + Sync),
     progress: &mut dyn Progress,
 ) -> std::io::Result<()> {
-    // If the results must arrive in order, a task that begins early would only wait for those before it.
-    let in_order = if progress.in_order() { tasks.len() } else { in_order };
-    let schedule = match StartQueue::of(jobs, tasks, in_order) {
-        Some(queue) => Schedule::ByStart(Mutex::new(queue)),
-        None => Schedule::in_order(&|_| 1),
-    };
+    let schedule = Schedule::by_start(jobs, tasks, in_order, progress);
     execute_singly(jobs, tasks, schedule, threads, interrupt, make, progress)
+}
+
+/// Works as [`execute_by_start`], but skips the tasks that `selection` does not want. Each task is decided only when its
+/// turn comes, so no thread waits for the end of the first `in_order` tasks.
+///
+/// # Errors
+/// Fails if `progress` cannot store a result.
+#[doc(hidden)]
+pub fn execute_selected(
+    jobs: &[Job],
+    tasks: &[Task],
+    in_order: usize,
+    threads: usize,
+    interrupt: &Interrupt,
+    selection: &dyn Selection,
+    progress: &mut dyn Progress,
+) -> std::io::Result<()> {
+    let schedule = Schedule::by_start(jobs, tasks, in_order, progress);
+    let run_batch = |batch: &[Task], report: &mut Report<'_>| {
+        report(selection.run(batch[0]));
+    };
+    let pool =
+        Pool { selection: Some(selection), ..Pool::new(jobs, tasks, &schedule, &run_batch, interrupt) };
+    pool.execute(threads, progress)
 }
 
 /// Executes the tasks of a schedule whose batches have one task each.
@@ -154,8 +183,10 @@ type RunBatch<'a> = dyn Fn(&[Task], &mut Report<'_>) + Sync + 'a;
 /// Returns how many tasks from the front of the slice one worker takes at once.
 type BatchSize<'a> = dyn Fn(&[Task]) -> usize + Sync + 'a;
 
-/// The line of a run, with the index of its task.
-type TaskResult = (usize, RunLine);
+/// The index of a task, with the line of its run unless it was skipped.
+type TaskResult = (usize, Option<RunLine>);
+
+const NOT_POISONED: &str = "no worker fails while it takes tasks";
 
 /// Workers wait when this many results are unread, so that a slow disk cannot fill the memory.
 const UNREAD_RESULTS_MAX: usize = 256;
@@ -173,12 +204,25 @@ impl<'a> Schedule<'a> {
         Schedule::InOrder { next_task: Mutex::new(0), batch_size }
     }
 
+    fn by_start(jobs: &[Job], tasks: &[Task], in_order: usize, progress: &dyn Progress) -> Self {
+        // If the results must arrive in order, a task that begins early would only wait for those before it.
+        let in_order = if progress.in_order() { tasks.len() } else { in_order };
+        match StartQueue::of(jobs, tasks, in_order) {
+            Some(queue) => Schedule::ByStart(Mutex::new(queue)),
+            None => Schedule::in_order(&|_| 1),
+        }
+    }
+
     /// Returns the indices of the next tasks for a worker whose last batch began with the task `previous`, or `None` if
     /// all tasks have begun. By start, it also drops the snapshots of the previous start if no waiting task needs them.
     /// With `None` it drops nothing, so the last starts stay until they have been idle for a while or the process
     /// exits.
-    fn next_batch(&self, tasks: &[Task], previous: Option<usize>) -> Option<Range<usize>> {
-        const NOT_POISONED: &str = "no worker fails while it takes tasks";
+    fn next_batch(
+        &self,
+        tasks: &[Task],
+        previous: Option<usize>,
+        suggested_start: Option<u64>,
+    ) -> Option<Range<usize>> {
         match self {
             Schedule::InOrder { next_task, batch_size } => {
                 let mut next_task = next_task.lock().expect(NOT_POISONED);
@@ -194,7 +238,7 @@ impl<'a> Schedule<'a> {
                 Some(first..*next_task)
             }
             Schedule::ByStart(queue) => {
-                let assignment = queue.lock().expect(NOT_POISONED).next(previous)?;
+                let assignment = queue.lock().expect(NOT_POISONED).next(previous, suggested_start)?;
                 // This waits for processes to exit, so it happens outside the lock.
                 if let Some(start) = assignment.finished_start {
                     crate::backends::binary::drop_start(start);
@@ -212,6 +256,8 @@ struct Pool<'a> {
     schedule: &'a Schedule<'a>,
     run_batch: &'a RunBatch<'a>,
     interrupt: &'a Interrupt,
+    /// Without a selection, all tasks run.
+    selection: Option<&'a dyn Selection>,
     /// Set when the calling thread takes no more results.
     is_closed: AtomicBool,
 }
@@ -224,7 +270,15 @@ impl<'a> Pool<'a> {
         run_batch: &'a RunBatch<'a>,
         interrupt: &'a Interrupt,
     ) -> Self {
-        Pool { jobs, tasks, schedule, run_batch, interrupt, is_closed: AtomicBool::new(false) }
+        Pool {
+            jobs,
+            tasks,
+            schedule,
+            run_batch,
+            interrupt,
+            selection: None,
+            is_closed: AtomicBool::new(false),
+        }
     }
 
     /// Starts at least one worker, and passes the results to `progress` on the calling thread. It returns when all
@@ -250,22 +304,49 @@ impl<'a> Pool<'a> {
         !self.interrupt.load(Ordering::Relaxed) && !self.is_closed.load(Ordering::Relaxed)
     }
 
+    /// Returns a worker's next tasks, or `None` if it has no more work. Under a selection, a start has few runs, so a
+    /// worker joins the start of another only if enough of its tasks are wanted.
+    fn next_batch(&self, previous: Option<usize>) -> Option<Range<usize>> {
+        let (Some(selection), Schedule::ByStart(queue)) = (self.selection, self.schedule) else {
+            return self.schedule.next_batch(self.tasks, previous, None);
+        };
+        let busy_starts = || queue.lock().expect(NOT_POISONED).starts_to_join(previous);
+        let by_known_decisions = |starts: &[_]| {
+            start_worth_joining(starts, &|task| selection.decision(self.tasks[task]) == Some(true))
+        };
+        let Some(starts) = busy_starts() else { return self.schedule.next_batch(self.tasks, previous, None) };
+        let start = by_known_decisions(&starts).or_else(|| {
+            // The worker has nothing else to do, so it can wait for the open decisions.
+            for task in starts.iter().flat_map(|busy| &busy.tasks) {
+                activity::unless_stopped(|| selection.is_wanted(self.tasks[*task]))?;
+            }
+            by_known_decisions(&busy_starts()?)
+        })?;
+        self.schedule.next_batch(self.tasks, previous, Some(start))
+    }
+
     /// Executes one batch after another on a worker thread, until none is left or the campaign stops. A run that a
     /// signal has stopped gives no result. Any other panic is passed on, after printing the command that reproduces it.
     fn work(&self, results: &mpsc::SyncSender<TaskResult>) {
         let mut previous = None;
         while self.should_continue() {
-            let Some(batch) = self.schedule.next_batch(self.tasks, previous) else { return };
+            let Some(batch) = self.next_batch(previous) else { return };
             previous = Some(batch.start);
 
             let mut current_task = batch.start;
             let mut report = |line| {
                 // Sending fails only after the pool has closed, which the next line notices.
-                let _ = results.send((current_task, line));
+                let _ = results.send((current_task, Some(line)));
                 current_task += 1;
                 self.should_continue()
             };
-            let ran = catch_unwind(AssertUnwindSafe(|| (self.run_batch)(&self.tasks[batch], &mut report)));
+            let ran = catch_unwind(AssertUnwindSafe(|| {
+                if self.selection.is_none_or(|selection| selection.is_wanted(self.tasks[batch.start])) {
+                    (self.run_batch)(&self.tasks[batch], &mut report);
+                } else {
+                    let _ = results.send((batch.start, None));
+                }
+            }));
             if let Err(panic) = ran {
                 // A signal stops real programs by unwinding their run, which is no bug.
                 if activity::is_stop(&*panic) {
@@ -318,10 +399,12 @@ fn deliver(
             debug_assert!(task >= next_in_order && !waiting.contains_key(&task), "each task has one result");
             waiting.insert(task, line);
             while let Some(line) = waiting.remove(&next_in_order) {
-                progress.done(tasks[next_in_order], line)?;
+                if let Some(line) = line {
+                    progress.done(tasks[next_in_order], line)?;
+                }
                 next_in_order += 1;
             }
-        } else {
+        } else if let Some(line) = line {
             progress.done(tasks[task], line)?;
         }
         if progress.enough() {
@@ -330,7 +413,9 @@ fn deliver(
     }
     // After an interrupt, a run in the middle may be missing. The results after the gap are still delivered.
     for (task, line) in waiting {
-        progress.done(tasks[task], line)?;
+        if let Some(line) = line {
+            progress.done(tasks[task], line)?;
+        }
     }
     Ok(())
 }

@@ -1,0 +1,258 @@
+//! Describes the position of a scenario's victims, so that two starts of a deployment can be compared.
+//!
+//! The *victims* are all members that the faults reach, including those that only share a machine or a zone with a target.
+//! A position has their roles and says which of them hold the same shard. It has no names and no numbers of shards, so an
+//! exchange of equal members leaves it the same.
+
+use crate::faults::{Fault, Plan};
+use crate::run::rng_for_targets;
+use crate::scenario::Scenario;
+use crate::view::View;
+use crate::world::{Action, HostIndex};
+use firedrill_checkers::record::{NodeIndex, Role, Shard};
+use firedrill_protocols::contract::{Observation, stream};
+use rand_chacha::ChaCha8Rng;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The position of the victims of all faults of one run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Position {
+    /// The number of faults with each set of victims. Their order is left out, because a drill that restarts every
+    /// member in turn tests the same whichever member leads.
+    at_start: BTreeMap<Victims, usize>,
+    /// The other victims that a later fault has if an earlier one has caused a failover.
+    after_failover: BTreeSet<Victims>,
+}
+
+/// The victims of one fault, in sorted groups. Each shard is a group, and the members without data are another.
+type Victims = Vec<Vec<Victim>>;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Victim {
+    kind: Kind,
+    is_target: bool,
+    /// Whether the fault changes the clock or a link of its host.
+    is_on_affected_host: bool,
+    /// Whether it is at the far end of an affected link of a target.
+    is_across_from_target: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Kind {
+    Primary,
+    Replica,
+    Leader,
+    Arbiter,
+    /// A proxy, an application or the like. Its name has no digits, so that all instances of one service are equal.
+    Service(String),
+}
+
+impl Position {
+    /// Aims each fault of a scenario at the members of `view`, with the random choices of a seed.
+    pub(super) fn of(scenario: &Scenario, seed: u64, view: &View) -> Position {
+        let mut view = view.clone();
+        view.struck(&[]);
+        let mut rng = rng_for_targets(scenario, seed);
+        let mut position = Position { at_start: BTreeMap::new(), after_failover: BTreeSet::new() };
+        for (index, fault) in scenario.faults.iter().enumerate() {
+            let rng_before = rng.clone();
+            let plan = fault.plan(&view, &mut rng);
+            *position.at_start.entry(victims_of(&plan, &view)).or_default() += 1;
+            if index > 0 {
+                position.after_failover.extend(victims_after_failovers(fault, &plan, &view, &rng_before));
+            }
+            view.struck(&plan.targets);
+        }
+        position
+    }
+}
+
+/// Lets each replica in turn become the primary, and returns the victims of the fault wherever that changes its targets.
+fn victims_after_failovers(fault: &Fault, plan: &Plan, view: &View, rng: &ChaCha8Rng) -> Vec<Victims> {
+    let mut all = Vec::new();
+    for replica in view.servers().into_iter().filter(|node| view.is_data_node(*node)) {
+        let shard = shard_of(view, replica);
+        let Some(primary) = view.primary(shard).filter(|primary| *primary != replica) else { continue };
+        let mut later = view.clone();
+        later.observed(primary, shard, &Observation::Role(Role::Replica));
+        later.observed(replica, shard, &Observation::Role(Role::Primary));
+        let later_plan = fault.plan(&later, &mut rng.clone());
+        if later_plan.targets != plan.targets {
+            all.push(victims_of(&later_plan, &later));
+        }
+    }
+    all
+}
+
+/// Returns the running servers and services that a plan reaches, as targets or through their hosts.
+fn victims_of(plan: &Plan, view: &View) -> Victims {
+    let mut on_affected_hosts = BTreeSet::new();
+    let mut across_from_targets = BTreeSet::new();
+    let has_target = |host: HostIndex| view.processes_on(host).iter().any(|node| plan.targets.contains(node));
+    for action in &plan.actions {
+        if let Action::Clock(host, _) = action {
+            on_affected_hosts.extend(view.processes_on(*host));
+        }
+        for (near, far) in links_of(action).iter().flat_map(|&(from, to)| [(from, to), (to, from)]) {
+            on_affected_hosts.extend(view.processes_on(near));
+            if has_target(near) {
+                across_from_targets.extend(view.processes_on(far));
+            }
+        }
+    }
+
+    let mut groups = BTreeMap::<Option<Shard>, Vec<Victim>>::new();
+    for node in [view.servers(), view.services()].concat() {
+        let is_target = plan.targets.contains(&node);
+        let is_on_affected_host = on_affected_hosts.contains(&node);
+        if view.is_up(node) && (is_target || is_on_affected_host) {
+            let group = groups.entry(view.is_data_node(node).then(|| shard_of(view, node))).or_default();
+            let is_across_from_target = across_from_targets.contains(&node);
+            group.push(Victim {
+                kind: kind_of(view, node),
+                is_target,
+                is_on_affected_host,
+                is_across_from_target,
+            });
+            group.sort_unstable();
+        }
+    }
+    let mut victims = Vec::from_iter(groups.into_values());
+    victims.sort_unstable();
+    victims
+}
+
+fn links_of(action: &Action) -> &[(HostIndex, HostIndex)] {
+    match action {
+        Action::Block(links)
+        | Action::Degrade(links, _)
+        | Action::Reset(links)
+        | Action::DropIdle(links, _) => links,
+        _ => &[],
+    }
+}
+
+/// Some servers announce no role while they follow, and their systems have only one shard.
+fn shard_of(view: &View, node: NodeIndex) -> Shard {
+    view.shard_of(node).unwrap_or_default()
+}
+
+fn kind_of(view: &View, node: NodeIndex) -> Kind {
+    if view.is_data_node(node) {
+        if view.primary(shard_of(view, node)) == Some(node) { Kind::Primary } else { Kind::Replica }
+    } else if view.services().contains(&node) {
+        Kind::Service(view.name(node).replace(|c: char| c.is_ascii_digit(), ""))
+    } else if view.resolve("leader", &mut stream(0, 0, 0, 0)) == [node] {
+        // The leader is not drawn, so any random stream serves.
+        Kind::Leader
+    } else {
+        Kind::Arbiter
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::{layout_of, reread};
+    use crate::systems::{SIMULATED, SystemUnderTest, Visit};
+    use firedrill_checkers::record::{Life, SimTime};
+    use serde_json::{Value, json};
+
+    fn scenario(system: &str, faults: &Value) -> Scenario {
+        let text = json!({"name": "a", "system": {system: {}}, "faults": faults}).to_string();
+        reread(&text).expect("the scenario is valid")
+    }
+
+    /// Returns the view of a system in which every server runs and has no role.
+    fn running(scenario: &Scenario) -> View {
+        struct NewView<'a>(&'a Scenario);
+        impl Visit for NewView<'_> {
+            type Out = View;
+            fn visit<T: SystemUnderTest>(self, system: &T) -> View {
+                View::new(&layout_of(self.0, system, SIMULATED), SimTime(0))
+            }
+        }
+        let mut view = scenario.system.accept(NewView(scenario)).expect("the system has a model");
+        for node in view.servers() {
+            view.lived(node, Life::Up);
+        }
+        view
+    }
+
+    /// Returns the position in a cluster whose first three servers are the primaries, and whose next three are their
+    /// replicas. Each pair of `machines` shares one.
+    fn in_cluster(faults: &Value, machines: [[usize; 2]; 3]) -> Position {
+        let scenario = scenario("cluster", faults);
+        let mut view = running(&scenario);
+        let servers = view.servers();
+        for (node, index) in servers.iter().zip(0..6) {
+            let role = if index < 3 { Role::Primary } else { Role::Replica };
+            view.observed(*node, Shard(index % 3), &Observation::Role(role));
+        }
+        let names = machines.map(|pair| pair.map(|index| view.name(servers[index]).to_owned()).to_vec());
+        Position::of(&scenario, 1, &view.with_machines(&names))
+    }
+
+    /// Returns the position among three data nodes and three arbiters, of which these lead.
+    fn with_leaders(faults: &Value, primary: usize, leader: usize) -> Position {
+        let scenario = scenario("sentinel", faults);
+        let mut view = running(&scenario);
+        let servers = view.servers();
+        for (index, node) in servers[..3].iter().enumerate() {
+            let role = if index == primary { Role::Primary } else { Role::Replica };
+            view.observed(*node, Shard(0), &Observation::Role(role));
+        }
+        view.observed(servers[3 + leader], Shard(0), &Observation::Role(Role::Leader));
+        Position::of(&scenario, 1, &view)
+    }
+
+    fn fault(kind: &str, target: &str) -> Value {
+        json!({kind: {"target": target, "at": "20s"}})
+    }
+
+    const SPREAD: [[usize; 2]; 3] = [[0, 4], [1, 5], [2, 3]];
+    const SPREAD_OTHERWISE: [[usize; 2]; 3] = [[0, 5], [1, 3], [2, 4]];
+    const FIRST_SHARD_TOGETHER: [[usize; 2]; 3] = [[0, 3], [1, 5], [2, 4]];
+
+    #[test]
+    fn neighbours_count_only_for_faults_that_reach_the_whole_machine() {
+        for (kind, reaches_machine) in
+            [("host_crash", true), ("cut", true), ("crash", false), ("pause", false)]
+        {
+            let position = |machines| in_cluster(&json!([fault(kind, "primary")]), machines);
+            assert_eq!(position(SPREAD), position(SPREAD_OTHERWISE), "{kind}");
+            assert_eq!(position(SPREAD) != position(FIRST_SHARD_TOGETHER), reaches_machine, "{kind}");
+        }
+    }
+
+    #[test]
+    fn a_later_fault_also_reaches_the_neighbours_of_the_next_primary() {
+        // The first primary has a replica of another shard beside it in both, but its own replica has other neighbours.
+        let beside_replica = [[0, 4], [1, 2], [3, 5]];
+        let once = json!([fault("host_crash", "primary")]);
+        assert_eq!(in_cluster(&once, SPREAD), in_cluster(&once, beside_replica));
+        let twice = json!([fault("host_crash", "primary"), fault("host_crash", "primary")]);
+        assert_ne!(in_cluster(&twice, SPREAD), in_cluster(&twice, beside_replica));
+    }
+
+    #[test]
+    fn the_role_of_a_victim_counts_and_its_name_does_not() {
+        let of_primary = json!([fault("host_crash", "primary")]);
+        assert_eq!(with_leaders(&of_primary, 0, 0), with_leaders(&of_primary, 1, 2));
+        let of_arbiter = json!([fault("crash", "sentinel-3")]);
+        assert_eq!(with_leaders(&of_arbiter, 0, 0), with_leaders(&of_arbiter, 1, 1));
+        assert_ne!(with_leaders(&of_arbiter, 0, 0), with_leaders(&of_arbiter, 0, 2));
+        let in_turn = json!(["sentinel-1", "sentinel-2", "sentinel-3"].map(|name| fault("crash", name)));
+        assert_eq!(with_leaders(&in_turn, 0, 0), with_leaders(&in_turn, 1, 2));
+    }
+
+    #[test]
+    fn targets_are_drawn_as_the_run_of_that_seed_draws_them() {
+        let scenario = scenario("sentinel", &json!([{"crash": {"target": "anybody", "at": "20s..21s"}}]));
+        for seed in 1..=4 {
+            let (_, injected) = crate::run::injected(&scenario, seed).expect("the system has a model");
+            let plan = scenario.faults[0].plan(&running(&scenario), &mut rng_for_targets(&scenario, seed));
+            assert_eq!(plan.targets, injected[0].plan.targets, "seed {seed}");
+        }
+    }
+}
