@@ -72,7 +72,10 @@ const WHERE_IT_RUNS: &str = "What runs:
   no option        Firedrill's model of the servers, in virtual time
   --real           the containers of your files, or the installed servers, in virtual time
   --run PROGRAM    as --real, with this installation of the server
-  --backend tcp    real processes in real time: the model's nodes, or with --run your server";
+  --backend tcp    real processes in real time: the model's nodes, or with --run your server
+
+With --real and the files of a deployment, each drill runs one seed, and up to two more where they can differ.
+--runs 3 runs all three.";
 
 fn with_groups(mut run: Command) -> Command {
     for (order, (heading, id)) in

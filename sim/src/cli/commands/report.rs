@@ -5,6 +5,7 @@ use crate::campaign::{ENGINE, Job, Plan, Runs, open_runs, read_plan, unfinished,
 use crate::cli::support::conclude::print_runs;
 use crate::cli::support::format::{Format, show};
 use crate::cli::support::keep::{capsule_name, shelf};
+use crate::cli::support::seed_choice::Choice;
 use crate::cli::{Exit, Failure};
 use crate::scenario::load_recorded;
 use clap::ValueEnum;
@@ -170,6 +171,16 @@ pub(crate) fn planned_jobs(plan: &Plan) -> Result<Vec<Job>, Failure> {
     }
 }
 
+/// Returns the jobs of the campaign in a folder with the seeds that it has chosen, and that choice if it makes one.
+pub(super) fn stored_jobs(plan: &Plan, folder: &Path) -> Result<(Vec<Job>, Option<Choice>), Failure> {
+    let mut jobs = planned_jobs(plan)?;
+    let choice = Choice::stored(plan, folder)?;
+    if let Some(choice) = &choice {
+        choice.add_to(&mut jobs);
+    }
+    Ok((jobs, choice))
+}
+
 /// What a campaign's folder holds.
 pub(crate) struct Stored {
     pub(crate) jobs: Vec<Job>,
@@ -180,9 +191,9 @@ pub(crate) struct Stored {
 /// The campaign of a folder, judged again from its runs.
 pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
     let plan = read_plan(folder)?;
-    let jobs = planned_jobs(&plan)?;
+    let (jobs, choice) = stored_jobs(&plan, folder)?;
     let mut runs = open_runs(folder, &jobs)?;
-    let partial = !runs.missing(&jobs).is_empty();
+    let partial = !runs.missing(&jobs).is_empty() || choice.as_ref().is_some_and(|it| !it.chosen.is_complete);
     let mut campaign = crate::cli::support::conclude::judge_campaign(&jobs, &mut runs, None)?;
     campaign.partial = partial;
     describe_stored(&mut campaign, &jobs, folder, &plan.engine);
@@ -190,6 +201,7 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
     let described =
         || if plan.engine == ENGINE { crate::cli::support::cover::of(&jobs) } else { Default::default() };
     campaign.cover = crate::cli::support::cover::stored(folder)?.unwrap_or_else(described);
+    campaign.cover.seed_choice = choice.map(|choice| choice.chosen);
     crate::cli::support::baseline::restore_comparison(folder, &mut campaign);
     if campaign.partial && campaign.exit() == 0 {
         campaign.exit = Some(Verdict::Inconclusive.exit());

@@ -138,6 +138,8 @@ pub(crate) struct ComposeArgs {
 /// The scenarios that a command line stands for.
 pub(crate) struct Drills {
     pub(crate) names: Vec<String>,
+    /// The paths of the drills whose seeds a hint has set.
+    pub(crate) with_given_seeds: Vec<PathBuf>,
     temporary: Option<TempDir>,
 }
 
@@ -185,7 +187,8 @@ impl ComposeArgs {
         results: Option<&Path>,
     ) -> Result<Drills, Failure> {
         let Some(first_file) = self.first_file(names) else {
-            return Ok(Drills { names: self.choose_among_written_scenarios(names)?, temporary: None });
+            let names = self.choose_among_written_scenarios(names)?;
+            return Ok(Drills { names, with_given_seeds: Vec::new(), temporary: None });
         };
         must_be_one_deployment(first_file, names)?;
         let (folder, temporary) = folder_for_drills(results)?;
@@ -198,7 +201,8 @@ impl ComposeArgs {
             Err(other) => return Err(other),
         };
         eprintln!("{}", report.findings());
-        Ok(Drills { names: self.chosen_drills(&folder, Some(&report))?, temporary })
+        let with_given_seeds = report.files_with_given_seeds().iter().map(|file| folder.join(file)).collect();
+        Ok(Drills { names: self.chosen_drills(&folder, Some(&report))?, with_given_seeds, temporary })
     }
 
     /// Reads the files of a deployment, and writes its drills into `folder`. With real programs, this starts the deployment

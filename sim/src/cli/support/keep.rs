@@ -12,7 +12,7 @@ use crate::cli::Failure;
 use crate::run::{Detail, Outcome, measure};
 use firedrill_checkers::record::{Fact, NodeIndex, Records};
 use firedrill_reports::lanes::node_name;
-use firedrill_reports::result::{FailureLine, ScenarioResult, Seed, Shelf, StoredRun};
+use firedrill_reports::result::{FailureLine, ScenarioResult, ScenarioSummary, Seed, Shelf, StoredRun};
 use firedrill_reports::text::printable;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,6 +20,10 @@ use std::sync::{Arc, Mutex};
 
 /// The folder with the logs of programs that did not work.
 pub(crate) const LOGS: &str = "start-logs";
+
+/// The folder of the recorded runs that a report draws, and that of the samples, which it does not read.
+const DRAWN: &str = "records";
+const SAMPLES: &str = "records/samples";
 
 /// At most this many failing seeds of a scenario get a capsule.
 const CAPSULES_MAX: usize = 10;
@@ -31,9 +35,13 @@ pub(crate) fn capsule_name(scenario: &str, seed: Seed) -> String {
     format!("capsules/{}-{seed}.json", file_name(scenario))
 }
 
+fn record_name(scenario: &str, seed: Seed, folder: &str) -> String {
+    format!("{folder}/{}-{seed}{PACKED}", file_name(scenario))
+}
+
 /// Returns a reader for the recorded runs in a campaign's folder.
 pub(crate) fn shelf(folder: &Path) -> Shelf {
-    let folder = folder.join("records");
+    let folder = folder.join(DRAWN);
     let take = move |scenario: &str, seed| {
         let path = folder.join(format!("{}-{seed}{PACKED}", file_name(scenario)));
         // Other programs may have unpacked it.
@@ -77,7 +85,7 @@ impl RunArchive<'_> {
         results: &mut [ScenarioResult],
         threads: usize,
     ) -> Result<Option<StoreError>, Failure> {
-        if self.needs_replays_of_programs(jobs) && signals::heard().is_none() {
+        if self.needs_replays_of_programs(jobs, results) && signals::heard().is_none() {
             progress::say("all runs are done; replaying the worst ones for the pictures of the report");
         }
         let total = results.len();
@@ -105,10 +113,44 @@ impl RunArchive<'_> {
         Ok(no_room.into_inner().expect(NOT_POISONED))
     }
 
-    fn needs_replays_of_programs(&self, jobs: &[Job]) -> bool {
-        jobs.iter().zip(&self.seeds).any(|(job, seeds)| {
-            job.backend == Backend::Binary && seeds.iter().any(|seed| !self.made.has(job, *seed))
+    fn needs_replays_of_programs(&self, jobs: &[Job], results: &[ScenarioResult]) -> bool {
+        let lacks = |job: &Job, seed: Seed| {
+            let name = record_name(&job.loaded.scenario.name, seed, DRAWN);
+            !self.made.has(job, seed.0) && self.folders().all(|folder| !folder.join(&name).is_file())
+        };
+        jobs.iter().zip(&self.seeds).zip(results).any(|((job, seeds), result)| {
+            job.backend == Backend::Binary
+                && runs_to_keep(seeds, &result.summary, self.keep)
+                    .into_iter()
+                    .any(|(seed, _)| lacks(job, seed))
         })
+    }
+
+    /// Returns the folders that can have files of this campaign's runs: those of its parts, and its own if it is resumed.
+    fn folders(&self) -> impl Iterator<Item = &Path> {
+        self.parts.iter().map(PathBuf::as_path).chain([self.store.folder()])
+    }
+
+    /// Returns a run of real programs that a part or an earlier command has recorded for its report, which saves a
+    /// replay. The run gets the reason and the command of this campaign.
+    fn recorded_earlier(
+        &self,
+        job: &Job,
+        seed: Seed,
+        why: &str,
+        summary: &ScenarioSummary,
+    ) -> Option<StoredRun> {
+        if job.backend != Backend::Binary {
+            return None;
+        }
+        let replay = match summary.failures.iter().find(|failure| failure.seed == seed) {
+            Some(failure) => failure.replay.clone(),
+            None => {
+                checked_replay(job, summary.gathered.as_ref()?.slowest.iter().find(|line| line.seed == seed)?)
+            }
+        };
+        let run = unpack_run(&self.read_earlier(&record_name(&summary.name, seed, DRAWN))?).ok()?;
+        Some(StoredRun { why: why.to_owned(), replay, ..run })
     }
 
     /// Writes the records of a scenario's worst runs and samples. After the first error, which goes to `no_room`, no thread
@@ -121,9 +163,7 @@ impl RunArchive<'_> {
         no_room: &Mutex<Option<StoreError>>,
     ) -> Result<(), Failure> {
         for (seed, why) in runs_to_keep(seeds, &result.summary, self.keep) {
-            // A report reads and draws what lies in `records/`, not the samples below it.
-            let folder = if why == SAMPLE { "records/samples" } else { "records" };
-            let name = format!("{folder}/{}-{seed}{PACKED}", file_name(&result.summary.name));
+            let name = record_name(&result.summary.name, seed, if why == SAMPLE { SAMPLES } else { DRAWN });
             let Some(bytes) = self.replay_and_pack(job, seed, why, &name, result)? else { continue };
             let mut no_room = no_room.lock().expect(NOT_POISONED);
             if no_room.is_none() {
@@ -145,21 +185,14 @@ impl RunArchive<'_> {
         result: &mut ScenarioResult,
     ) -> Result<Option<Vec<u8>>, Failure> {
         let is_sample = why == SAMPLE;
-        if is_sample && let Some(bytes) = self.read_from_parts(name) {
+        if is_sample && let Some(bytes) = self.read_earlier(name) {
             return Ok(Some(bytes));
         }
-        let is_interrupted = signals::heard().is_some();
-        if is_interrupted && job.backend.repeats() && !self.made.has(job, seed.0) {
-            return Ok(None);
-        }
-        let outcome = whole_run(job, seed.0, &Detail { notes: true, ..Detail::default() }, self.made)?;
-        if let Some(failure) = result.summary.failures.iter().find(|failure| failure.seed == seed)
-            && warn_if_replay_differs(job, failure, &outcome)
-        {
-            return Ok(None);
-        }
-
-        let mut stored = record_of(job, seed, why, outcome);
+        let recorded = match self.recorded_earlier(job, seed, &why, &result.summary) {
+            Some(stored) => Some(stored),
+            None => self.record(job, seed, why, &result.summary)?,
+        };
+        let Some(mut stored) = recorded else { return Ok(None) };
         let bytes = pack_run(&stored, name);
         if !stored.measurement.problems().is_empty() {
             self.write_logs(&result.summary.name, &stored)?;
@@ -170,6 +203,28 @@ impl RunArchive<'_> {
             result.stored.push(stored);
         }
         Ok(Some(bytes))
+    }
+
+    /// Records a run from its stored outcome or from a replay. Returns `None` if it needs a replay after an interrupt, or if
+    /// its replay is another run.
+    fn record(
+        &self,
+        job: &Job,
+        seed: Seed,
+        why: String,
+        summary: &ScenarioSummary,
+    ) -> Result<Option<StoredRun>, Failure> {
+        let is_interrupted = signals::heard().is_some();
+        if is_interrupted && job.backend.repeats() && !self.made.has(job, seed.0) {
+            return Ok(None);
+        }
+        let outcome = whole_run(job, seed.0, &Detail { notes: true, ..Detail::default() }, self.made)?;
+        if let Some(failure) = summary.failures.iter().find(|failure| failure.seed == seed)
+            && warn_if_replay_differs(job, failure, &outcome)
+        {
+            return Ok(None);
+        }
+        Ok(Some(record_of(job, seed, why, outcome)))
     }
 
     /// Writes the log of each program, because a run that could not start has no timeline worth reading.
@@ -187,9 +242,9 @@ impl RunArchive<'_> {
         Ok(())
     }
 
-    /// Reads a file of a run from the folder of the part that has made the run.
-    fn read_from_parts(&self, name: &str) -> Option<Vec<u8>> {
-        self.parts.iter().find_map(|folder| std::fs::read(folder.join(name)).ok())
+    /// Reads a file of a run from the folder of the part or the interrupted command that has made the run.
+    fn read_earlier(&self, name: &str) -> Option<Vec<u8>> {
+        self.folders().find_map(|folder| std::fs::read(folder.join(name)).ok())
     }
 
     /// Writes a capsule, the file from which a run can be replayed, for each of the first [`CAPSULES_MAX`] failing
@@ -200,7 +255,7 @@ impl RunArchive<'_> {
         for failure in result.summary.failures.iter_mut().take(CAPSULES_MAX) {
             let name = capsule_name(&scenario.name, failure.seed);
             // The machine that made the run knows its circumstances.
-            if let Some(capsule) = self.read_from_parts(&name)
+            if let Some(capsule) = self.read_earlier(&name)
                 && RunDigest::of_failure(failure).is_some()
             {
                 self.store.write(&name, &capsule)?;

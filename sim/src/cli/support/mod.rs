@@ -26,6 +26,7 @@ pub(super) mod page;
 pub(super) mod progress;
 pub(super) mod real;
 mod risk_terms;
+pub(super) mod seed_choice;
 pub(super) mod seeds;
 pub(super) mod select;
 pub(super) mod signals;

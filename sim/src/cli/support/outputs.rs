@@ -60,7 +60,9 @@ pub(crate) fn must_not_be_an_input(flag: &str, path: &Path) -> Result<(), Failur
             || beginning(path).contains("\"capsule\":")
             || crate::campaign::holds_records(path)
             || (path.with_file_name("campaign.json").is_file()
-                && ["campaign.json", "cover.json", "runs.jsonl"].iter().any(|name| path.ends_with(name))));
+                && ["campaign.json", "seeds.json", "cover.json", "runs.jsonl"]
+                    .iter()
+                    .any(|name| path.ends_with(name))));
     match is_input {
         true => Err(Failure::Usage(format!(
             "{flag} would overwrite {}, which is not a report\n  help: name a new file after {flag}",

@@ -35,6 +35,12 @@ pub(crate) fn judge(risk: &Risk, result: &ScenarioResult, day: &str) -> Acceptan
     acceptance
 }
 
+/// Whether a result has failed within the terms of a risk, apart from their last day.
+pub(crate) fn holds_on_some_day(risk: &Risk, result: &ScenarioResult) -> bool {
+    // Days are compared as texts, and the empty one is before all others.
+    judge(risk, result, "").applies
+}
+
 /// Without a bound or a kind, the user has accepted every failure of the drill. A bound covers only what it measures.
 fn covers(risk: &Risk, expectation: &str) -> bool {
     let parsed = firedrill_checkers::expect::parse(expectation).ok();

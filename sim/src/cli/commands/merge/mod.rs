@@ -1,17 +1,22 @@
 //! Implements `firedrill merge`, which joins the parts of a campaign that several machines ran into one folder.
 
+mod chosen_seeds;
 mod drills;
 mod other_build;
 
-use super::report::planned_jobs;
-use crate::campaign::{ENGINE, Interrupt, Keep, Plan, Runs, cores, open_runs, read_plan, unfinished};
+use super::report::{planned_jobs, stored_jobs};
+use crate::campaign::{
+    ENGINE, Interrupt, Job, Keep, Plan, Runs, Store, cores, open_runs, read_plan, unfinished,
+};
 use crate::cli::support::conclude::{Outputs, conclude, judge_campaign};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::format::Format;
 use crate::cli::support::outputs::{Kind, must_be_free};
+use crate::cli::support::seed_choice::{Choice, Purpose};
 use crate::cli::support::{advise, baseline, cover, stdout};
 use crate::cli::{Exit, Failure};
 use firedrill_reports::compare::Gate;
+use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
 use firedrill_search::Folder;
 use std::collections::BTreeMap;
@@ -43,7 +48,7 @@ pub(crate) struct Args {
     baseline: Option<PathBuf>,
     #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]
     gate: Gate,
-    /// Store the runs as a baseline.
+    /// Store the runs as a baseline. Seeds of drills that the parts have left out run here.
     #[arg(long, value_name = "FILE")]
     save_baseline: Option<PathBuf>,
     #[command(flatten)]
@@ -51,6 +56,12 @@ pub(crate) struct Args {
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
+}
+
+impl Args {
+    fn threads(&self) -> usize {
+        self.jobs.unwrap_or_else(cores)
+    }
 }
 
 const EXAMPLE: &str = "Example:
@@ -102,7 +113,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     let parts = in_order(stored.collect::<Result<_, _>>()?)?;
     let plan = Plan { part: None, ..parts[0].plan_with_drills_in(&args.out) };
     drills::must_be_free(&parts[0], &args.out)?;
-    let jobs = planned_jobs(&plan)?;
+    let mut jobs = planned_jobs(&plan)?;
     let is_own = plan.engine == ENGINE;
     if is_own {
         // The runs that a report draws are made again.
@@ -117,18 +128,18 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
         )));
     }
     let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
-    let mut runs = complete(&parts)?;
+    let runs = complete(&parts)?;
     let mut cover = match is_own {
         true => cover::of_parts(&args.parts, &jobs)?,
         false => other_build::cover(&args.parts, &jobs)?,
     };
-    let (mut store, mut all) = crate::cli::support::store::open(&args.out, &plan, &jobs, false)?;
-    all.join(&jobs, &mut runs).map_err(|error| store.explained(error))?;
-    store.replace_earlier()?;
-    drop(runs);
-    drills::copy(&parts, &args.out, &mut cover)?;
+    let purpose = Purpose { baseline: earlier.as_deref(), measures_advice: args.advise };
+    let (store, mut all) = match chosen_seeds::of_parts(&parts, &plan)? {
+        Some(choice) => join_chosen(args, &parts, &plan, choice, purpose, &mut jobs, &mut cover)?,
+        None => join_planned(args, &parts, &plan, runs, &jobs, &mut cover)?,
+    };
     let mut campaign = judge_campaign(&jobs, &mut all, Some(&store))?;
-    let threads = args.jobs.unwrap_or_else(cores);
+    let threads = args.threads();
     baseline::compare_with(
         earlier,
         (&args.gate, is_own.then_some(threads)),
@@ -157,6 +168,55 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
         baseline::save(path, &jobs, &mut all, &(0..0), 0)?;
     }
     concluded.map(|()| Exit::of(&campaign))
+}
+
+/// Writes the plan, the runs and the drills of parts with fixed seeds into the folder of `--out`.
+fn join_planned(
+    args: &Args,
+    parts: &[Stored],
+    plan: &Plan,
+    mut runs: Vec<Runs>,
+    jobs: &[Job],
+    cover: &mut Cover,
+) -> Result<(Store, Runs), Failure> {
+    let (mut store, mut all) = crate::cli::support::store::open(&args.out, plan, jobs, false)?;
+    all.join(jobs, &mut runs).map_err(|error| store.explained(error))?;
+    store.replace_earlier()?;
+    drills::copy(parts, &args.out, cover)?;
+    Ok((store, all))
+}
+
+/// Works as [`join_planned`] for parts that have chosen seeds, and adds those to the jobs. It also makes the runs that a
+/// single machine would have added for the options of this command.
+fn join_chosen(
+    args: &Args,
+    parts: &[Stored],
+    plan: &Plan,
+    mut choice: Choice,
+    purpose: Purpose<'_>,
+    jobs: &mut [Job],
+    cover: &mut Cover,
+) -> Result<(Store, Runs), Failure> {
+    let needs_all_seeds = args.save_baseline.is_some();
+    let plan = if needs_all_seeds { chosen_seeds::plan_all(&choice, plan, jobs)? } else { plan.clone() };
+    let (mut store, mut all) = crate::cli::support::store::open(&args.out, &plan, jobs, false)?;
+    chosen_seeds::join(parts, jobs, &mut all, &store)?;
+    store.replace_earlier()?;
+    drills::copy(parts, &args.out, cover)?;
+
+    if !needs_all_seeds {
+        choice.add_to(jobs);
+        // Another build's runs cannot be mixed with new ones.
+        if plan.engine == ENGINE {
+            choice.revise(jobs, &mut all, purpose)?;
+            choice.add_to(jobs);
+        }
+        choice.store(&store)?;
+        cover.seed_choice = Some(choice.chosen);
+    }
+    cover::set_seeds(cover.provenance.get_or_insert_default(), &Plan::of(jobs, None));
+    chosen_seeds::run_missing(jobs, &mut all, &store, args.threads())?;
+    Ok((store, all))
 }
 
 fn same_folder(a: &Path, b: &Path) -> bool {
@@ -230,17 +290,19 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
                 folder.display()
             )));
         }
-        let jobs = planned_jobs(plan)?;
+        let (jobs, choice) = stored_jobs(plan, folder)?;
         let mut runs = open_runs(folder, &jobs)?;
         match plan.engine == ENGINE {
             true => crate::cli::support::store::must_be_own(folder, &jobs, &mut runs)?,
             false => settings.must_agree(folder, &jobs, &mut runs)?,
         }
         let lacks = runs.missing(&jobs).len();
+        let is_undecided = choice.is_some_and(|choice| !choice.chosen.is_complete);
         if let Some(part) = plan.part
-            && lacks > 0
+            && (lacks > 0 || is_undecided)
         {
-            missing.push(format!("{} of {part} in {}", plural(lacks as u64, "run"), folder.display()));
+            let what = if lacks > 0 { plural(lacks as u64, "run") } else { "the further seeds".to_owned() };
+            missing.push(format!("{what} of {part} in {}", folder.display()));
         }
         all.push(runs);
     }

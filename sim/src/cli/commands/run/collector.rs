@@ -1,7 +1,7 @@
 //! Stores the results of a campaign as they arrive, and tells the user what is known so far.
 
 use crate::backends::binary;
-use crate::campaign::{Job, Progress, Runs, Store, Task};
+use crate::campaign::{Job, Progress, Runs, Selection, Store, Task};
 use crate::cli::Failure;
 use crate::cli::support::budget::Budget;
 use crate::cli::support::conclude::{judge_campaign, write_campaign};
@@ -19,18 +19,26 @@ use std::time::Duration;
 const ESTIMATE_AFTER: usize = 3;
 /// Models that have less work left than this go straight to their result, without messages on the way.
 const LONG_WAIT: Duration = Duration::from_secs(20);
+/// About this part of the optional seeds that depend on their start will run.
+const SHARE_OF_UNDECIDED: f64 = 0.15;
 
 /// Receives the result of each run. The *first pass* of a campaign is the first seed of every job. These runs come
 /// first, so that the user soon has a provisional result for each scenario.
 pub(super) struct Collector<'a> {
     jobs: &'a [Job],
+    tasks: &'a [Task],
+    /// Decides which of the tasks run. Without it, all do.
+    selection: Option<&'a dyn Selection>,
     runs: &'a mut Runs,
     store: Option<&'a Store>,
     cover: &'a Cover,
     fail_fast: bool,
     /// The time limit of `--for`. It is set only while the seeds that it adds are running.
     budget: Option<&'a Budget>,
+    /// The number of runs that are known to be needed, and that of the tasks which the selection has not decided yet.
     runs_planned: usize,
+    runs_undecided: usize,
+    work_done: f64,
     runs_done: usize,
     runs_failed: usize,
     tasks_in_first_pass: usize,
@@ -55,7 +63,7 @@ impl<'a> Collector<'a> {
     /// after `--resume`, is no part of the first pass.
     pub(super) fn new(
         jobs: &'a [Job],
-        tasks: &[Task],
+        tasks: &'a [Task],
         runs: &'a mut Runs,
         store: Option<&'a Store>,
         cover: &'a Cover,
@@ -66,12 +74,16 @@ impl<'a> Collector<'a> {
         let last_of_first_pass = tasks.iter().rposition(|task| has_first_seed(jobs, task));
         Collector {
             jobs,
+            tasks,
+            selection: None,
             runs,
             store,
             cover,
             fail_fast,
             budget: None,
             runs_planned: tasks.len(),
+            runs_undecided: 0,
+            work_done: 0.0,
             runs_done: 0,
             runs_failed: 0,
             tasks_in_first_pass: last_of_first_pass.map_or(0, |last| last + 1),
@@ -86,6 +98,37 @@ impl<'a> Collector<'a> {
             work_per_run,
             has_accepted_risk: jobs.iter().map(|job| accept::risk_of(job).is_some()).collect(),
         }
+    }
+
+    /// Lets the progress count only the tasks that `selection` wants, whose number grows during the campaign.
+    pub(super) fn with_selection(mut self, selection: &'a dyn Selection) -> Self {
+        self.selection = Some(selection);
+        self.count_selected_tasks();
+        let planned = runs_in_words(self.runs_planned, self.runs_undecided);
+        self.bar = ProgressBar::saying(self.bar.total(), format!("0 of {planned}"));
+        self
+    }
+
+    /// Counts the runs that the selection wants so far, and renews the estimate of the remaining work.
+    fn count_selected_tasks(&mut self) {
+        let Some(selection) = self.selection else { return };
+        self.runs_planned = 0;
+        self.runs_undecided = 0;
+        let mut work = 0.0;
+        for task in self.tasks {
+            match selection.decision(*task) {
+                Some(true) => {
+                    self.runs_planned += 1;
+                    work += self.work_per_run[task.job];
+                }
+                Some(false) => {}
+                None => {
+                    self.runs_undecided += 1;
+                    work += SHARE_OF_UNDECIDED * self.work_per_run[task.job];
+                }
+            }
+        }
+        self.bar.expect(work - self.work_done);
     }
 
     /// Returns the number of tasks up to the last one that has the first seed of its job.
@@ -111,12 +154,14 @@ impl<'a> Collector<'a> {
             return true;
         }
         let is_slow = self.jobs[task.job].backend.has_programs() || self.bar.time_left() > LONG_WAIT;
-        is_slow && self.runs_done < self.runs_planned
+        is_slow && self.runs_done < self.runs_planned + self.runs_undecided
     }
 
     fn advance_bar(&mut self, task: Task) {
         let done = self.runs_done;
         let failed = self.runs_failed;
+        self.count_selected_tasks();
+        self.work_done += self.work_per_run[task.job];
         self.bar.advance(self.work_per_run[task.job], || match self.budget {
             Some(_) => {
                 format!("{}, {failed} failed; new seeds until the time is up", plural(done as u64, "run"))
@@ -124,7 +169,7 @@ impl<'a> Collector<'a> {
             None => format!(
                 "{} of {}, {failed} failed",
                 count(done as u64),
-                plural(self.runs_planned as u64, "run")
+                runs_in_words(self.runs_planned, self.runs_undecided)
             ),
         });
     }
@@ -140,7 +185,8 @@ impl<'a> Collector<'a> {
     fn print_time_left(&self) {
         let runs = plural((self.runs_planned - self.runs_done) as u64, "run");
         let time = HumanDuration(self.bar.time_left());
-        say(&format!("progress: the remaining {runs} will take about {time}"));
+        let further = if self.runs_undecided > 0 { " and some further seeds" } else { "" };
+        say(&format!("progress: the remaining {runs}{further} will take about {time}"));
     }
 
     fn warn_once_of_lacking_memory(&mut self) {
@@ -181,7 +227,11 @@ impl<'a> Collector<'a> {
             message += &format!("; until the end, see {}", store.folder().join("report.html").display());
         }
         let time_left = HumanDuration(self.bar.time_left());
-        say(&printable(&format!("{message}; the other seeds take about {time_left}")));
+        let rest = match self.selection {
+            Some(_) => "further seeds run where they can differ".to_owned(),
+            None => format!("the other seeds take about {time_left}"),
+        };
+        say(&printable(&format!("{message}; {rest}")));
         Ok(())
     }
 }
@@ -228,6 +278,12 @@ impl Progress for Collector<'_> {
     fn in_order(&self) -> bool {
         self.fail_fast
     }
+}
+
+/// Words the number of planned runs, which is only a lower bound while some tasks are undecided.
+fn runs_in_words(planned: usize, undecided: usize) -> String {
+    let runs = plural(planned as u64, "run");
+    if undecided > 0 { format!("at least {runs}") } else { runs }
 }
 
 /// Estimates the number of operations in one run of a job. The time that a run takes is nearly proportional to it.

@@ -4,11 +4,13 @@ use super::collector::Collector;
 use super::{Args, Session};
 use crate::backends::Backend;
 use crate::campaign::{
-    Interrupt, Job, MadeRuns, Plan, Task, breadth_first, execute, execute_by_start, line_of,
-    line_until_broken, line_without_digest,
+    Interrupt, Job, MadeRuns, Plan, Progress, Selection, Task, breadth_first, can_end_at_violation, execute,
+    execute_by_start, execute_selected, line_of, line_until_broken, line_without_digest,
 };
 use crate::cli::Failure;
 use crate::cli::support::format::Format;
+use crate::cli::support::known_failures::Known;
+use crate::cli::support::seed_choice::{Chooser, Purpose};
 use crate::cli::support::{accept, cover};
 use firedrill_reports::result::RunLine;
 use std::sync::atomic::Ordering;
@@ -17,45 +19,107 @@ impl Session<'_> {
     /// Makes the remaining runs, and stores their result lines. An interrupt is no error: it only leaves runs missing.
     /// Unless it does, this campaign then replaces an earlier one in the folder of `--out`.
     pub(super) fn execute(&mut self, interrupt: &Interrupt) -> Result<(), Failure> {
-        let tasks = self.remaining_tasks();
+        let runs_before = self.runs.len();
+        if let Err(error) = self.make_runs(interrupt) {
+            return Err(self.failure_from(error));
+        }
         // A resumed campaign to which no run is added keeps the date of its report.
         if self.args.resume
-            && tasks.is_empty()
+            && self.runs.len() == runs_before
+            && self.runs_missing == 0
             && let Some(store) = &self.store
             && let Some(stored) = cover::stored(store.folder())?
         {
             self.cover.date = stored.date;
         }
+        self.add_choice_to_cover();
+        self.add_extra_seeds_to_plan()?;
 
-        if let Err(error) = self.run_tasks(&tasks, interrupt) {
-            return Err(self.failure_from(error));
-        }
-
-        // The plan must list the seeds that `--for` has added, because `report` and `--resume` read it.
-        if let Some(budget) = &self.budget {
-            budget.add_seeds_that_ran(&mut self.jobs, &self.runs);
-            if let Some(store) = &self.store {
-                store.write_plan(&Plan::of(&self.jobs, None))?;
-            }
-        }
         // An earlier campaign in the same folder is kept until this one no longer needs `--resume`.
         let was_interrupted = self.runs_missing > 0 && interrupt.load(Ordering::Relaxed);
-        if let Some(store) = &mut self.store
-            && !was_interrupted
-        {
-            store.replace_earlier()?;
+        if let Some(store) = &mut self.store {
+            if !was_interrupted {
+                store.replace_earlier()?;
+            }
+            if let Some((choice, _)) = &self.choice {
+                choice.store(store)?;
+            }
         }
         Ok(())
     }
 
-    /// Returns the runs without a result, with those first that are likeliest to fail.
-    fn remaining_tasks(&self) -> Vec<Task> {
-        let mut tasks = self.runs.missing(&self.jobs);
-        breadth_first(&self.jobs, &mut tasks, &failure_rank);
-        if let Some(known) = &self.known_failures {
-            known.put_first(&self.jobs, &mut tasks);
+    /// Makes the planned runs, and those of the optional seeds that their results call for.
+    fn make_runs(&mut self, interrupt: &Interrupt) -> std::io::Result<()> {
+        self.run_and_choose(interrupt)?;
+        if let Some((choice, _)) = &mut self.choice {
+            choice.add_to(&mut self.jobs);
+            if self.runs_missing > 0 {
+                return Ok(());
+            }
+            choice.revise(&self.jobs, &mut self.runs, purpose(self.args, self.baseline.as_deref()))?;
+            choice.add_to(&mut self.jobs);
         }
-        tasks
+        let tasks = in_order(&self.jobs, self.runs.missing(&self.jobs), self.known_failures.as_ref());
+        self.run_tasks(&tasks, interrupt)
+    }
+
+    /// Makes the planned runs of a campaign with optional seeds, and decides each of those from its drill's first run.
+    /// If the campaign stops before all are decided and made, the choice stays incomplete, and `--resume` repeats it.
+    fn run_and_choose(&mut self, interrupt: &Interrupt) -> std::io::Result<()> {
+        let args = self.args;
+        let made_runs = self.made_runs();
+        let Some((choice, starts)) = self.choice.as_mut().filter(|(choice, _)| !choice.chosen.is_complete)
+        else {
+            return Ok(());
+        };
+        let jobs = &self.jobs;
+        let run = |job: &Job, seed: u64| run_one(args, &made_runs, job, seed);
+        let chooser = Chooser::new(
+            choice,
+            jobs,
+            &mut self.runs,
+            purpose(args, self.baseline.as_deref()),
+            starts,
+            &run,
+        )?;
+        let tasks = [self.runs.missing(jobs), chooser.optional_tasks(&self.runs)].concat();
+        let tasks = in_order(jobs, tasks, self.known_failures.as_ref());
+
+        self.cover.seed_choice = Some(choice.chosen.clone());
+        let mut collector =
+            Collector::new(jobs, &tasks, &mut self.runs, self.store.as_ref(), &self.cover, args.fail_fast)
+                .with_selection(&chooser);
+        let first_pass = collector.tasks_in_first_pass();
+        execute_selected(jobs, &tasks, first_pass, args.threads(), interrupt, &chooser, &mut collector)?;
+        let possible = tasks.iter().filter(|task| chooser.decision(**task) != Some(false)).count();
+        // After `--fail-fast`, it depends on the threads how many seeds were decided, so the choice never counts as complete.
+        self.runs_missing = (possible - collector.runs_done()).max(usize::from(collector.enough()));
+        drop(collector);
+
+        choice.add_finished(jobs, &self.runs, &chooser.into_reasons());
+        choice.chosen.is_complete = self.runs_missing == 0;
+        Ok(())
+    }
+
+    /// Lets the reports state the seeds that were chosen. A part describes the whole campaign, whose choice only `merge` knows.
+    fn add_choice_to_cover(&mut self) {
+        let Some((choice, _)) = &self.choice else { return };
+        self.cover.seed_choice = Some(choice.chosen.clone());
+        if self.args.partition.is_none() {
+            cover::set_seeds(self.cover.provenance.get_or_insert_default(), &Plan::of(&self.jobs, None));
+        }
+    }
+
+    /// The plan must list the seeds that `--for` has added, because `report` and `--resume` read it.
+    fn add_extra_seeds_to_plan(&mut self) -> Result<(), Failure> {
+        let Some(budget) = &self.budget else { return Ok(()) };
+        budget.add_seeds_that_ran(&mut self.jobs, &self.runs);
+        let Some(store) = &self.store else { return Ok(()) };
+        let plan = match &self.choice {
+            Some((choice, _)) => Plan::of(&choice.as_planned(&self.jobs), None),
+            None => Plan::of(&self.jobs, None),
+        };
+        Ok(store.write_plan(&plan)?)
     }
 
     /// Executes the tasks on all threads, and counts in `runs_missing` those that got no result. If none is missing,
@@ -94,6 +158,19 @@ impl Session<'_> {
     }
 }
 
+fn purpose<'a>(args: &Args, baseline: Option<&'a [RunLine]>) -> Purpose<'a> {
+    Purpose { baseline, measures_advice: args.advise }
+}
+
+/// Puts those tasks first that are likeliest to fail.
+fn in_order(jobs: &[Job], mut tasks: Vec<Task>, known_failures: Option<&Known>) -> Vec<Task> {
+    breadth_first(jobs, &mut tasks, &failure_rank);
+    if let Some(known) = known_failures {
+        known.put_first(jobs, &mut tasks);
+    }
+    tasks
+}
+
 /// Returns the place of a job among the standard drills that fail most often. A drill's name follows the last slash.
 fn failure_rank(job: &Job) -> Option<usize> {
     let drill = job.loaded.scenario.name.rsplit('/').next()?;
@@ -110,7 +187,7 @@ fn run_one(args: &Args, made_runs: &MadeRuns, job: &Job, seed: u64) -> RunLine {
         return made_runs.line_of(job, seed);
     }
     // An accepted risk has limits, and only a complete run shows whether a failure stays within them.
-    if args.fail_fast && accept::risk_of(job).is_none() {
+    if args.fail_fast && can_end_at_violation(&job.loaded.scenario) && accept::risk_of(job).is_none() {
         return line_until_broken(job, seed);
     }
     // Real programs in virtual time can be replayed, but storing their records is much cheaper.

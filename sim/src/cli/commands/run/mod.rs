@@ -8,12 +8,13 @@ mod execute;
 mod prepare;
 mod publish;
 
-use crate::campaign::{Job, Keep, MadeRuns, Part, Runs, Store, cores};
+use crate::campaign::{Job, Keep, MadeRuns, Part, Runs, StartViews, Store, cores};
 use crate::cli::support::budget::Budget;
 use crate::cli::support::compose::ComposeArgs;
 use crate::cli::support::format::Format;
 use crate::cli::support::known_failures::Known;
 use crate::cli::support::real::BackendArgs;
+use crate::cli::support::seed_choice::Choice;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{advise, baseline, signals};
 use crate::cli::{Cli, Exit, Failure};
@@ -64,7 +65,7 @@ pub(crate) struct Args {
     baseline: Option<PathBuf>,
     #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]
     gate: Gate,
-    /// Store the runs of this campaign as a baseline; a campaign that was stopped replaces none.
+    /// Store the runs of this campaign as a baseline, for which each drill runs all its seeds. A campaign that was stopped replaces none.
     #[arg(long, value_name = "FILE")]
     save_baseline: Option<PathBuf>,
     /// Run K seeds of each scenario on turmoil too, and compare verdicts and times.
@@ -98,7 +99,7 @@ impl Args {
     }
 }
 
-/// Writes the drills of a deployment or loads the named scenarios, runs them with all seeds, judges the runs, and reports.
+/// Writes the drills of a deployment or loads the named scenarios, runs them, judges the runs, and reports.
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut session = Session::prepare(cli, args)?;
     // From here on, a signal stops the runs but not the command, so that the finished runs are still reported.
@@ -119,6 +120,8 @@ struct Session<'a> {
     runs: Runs,
     /// The number of planned runs that were not made, because of a signal or `--fail-fast`.
     runs_missing: usize,
+    /// The optional seeds of the drills of a deployment, and the starts from which some of them are chosen.
+    choice: Option<(Choice, StartViews)>,
     /// The folder of `--out`.
     store: Option<Store>,
     /// The description of the deployment and the command, with which the report begins.

@@ -2,10 +2,11 @@
 
 use super::{Args, Session};
 use crate::backends::Backend;
-use crate::campaign::{Job, Part, Plan, Runs};
+use crate::campaign::{Job, Part, Plan, Runs, StartViews};
 use crate::cli::support::budget::Budget;
 use crate::cli::support::known_failures::Known;
 use crate::cli::support::outputs::{Kind, must_be_free};
+use crate::cli::support::seed_choice::{self, Choice, FIRST_SEED};
 use crate::cli::support::{
     accept, advise, baseline, changes, compose, cover, fit_to_programs, select, stdout, store,
 };
@@ -14,6 +15,7 @@ use crate::scenario::Seeds;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::{plural, shell_word};
+use std::path::{Path, PathBuf};
 
 impl<'a> Session<'a> {
     /// Does everything that comes before the first run: it writes the drills of a deployment, loads the jobs, and opens
@@ -26,8 +28,12 @@ impl<'a> Session<'a> {
         let seeds = args.seeds.chosen()?;
         let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
 
-        let mut all_jobs =
+        // A pipe shows what it holds only before it is read.
+        let chooses_seeds = chooses_seeds(args);
+        let (mut all_jobs, with_given_seeds) =
             write_drills_and_load_jobs(cli, args, seeds.as_ref(), baseline.as_deref().unwrap_or_default())?;
+        let first_seeds =
+            if chooses_seeds { keep_first_seeds(&mut all_jobs, &with_given_seeds) } else { Vec::new() };
         if args.advise {
             advise::announce(&all_jobs);
         }
@@ -40,8 +46,9 @@ impl<'a> Session<'a> {
         let budget = args.r#for.map(|time| Budget::new(time, all_jobs.len()));
 
         // The plan always lists the whole campaign. With `--partition`, this machine runs only some of its seeds.
+        let starts = (!first_seeds.is_empty()).then(|| StartViews::of(&all_jobs));
         let (plan, jobs) = match args.partition {
-            Some(part) => plan_part(part, args, seeds.as_ref(), &all_jobs)?,
+            Some(part) => plan_part(part, args, seeds.as_ref(), &all_jobs, &first_seeds)?,
             None => (Plan::of(&all_jobs, None), all_jobs),
         };
         cover::set_seeds(cover.provenance.get_or_insert_default(), &plan);
@@ -53,19 +60,54 @@ impl<'a> Session<'a> {
             }
             None => (None, Runs::in_memory()),
         };
-        Ok(Session { args, jobs, runs, runs_missing: 0, store, cover, baseline, known_failures, budget })
+        let choice = match &store {
+            Some(store) => Choice::stored(&plan, store.folder())?,
+            None => Choice::of(&plan)?,
+        };
+        let choice = choice.zip(starts);
+        Ok(Session {
+            args,
+            jobs,
+            runs,
+            runs_missing: 0,
+            choice,
+            store,
+            cover,
+            baseline,
+            known_failures,
+            budget,
+        })
     }
+}
+
+/// Whether the command may leave out seeds of the drills that it writes. A baseline must serve any later choice, and
+/// `--twins` counts on the seeds too.
+fn chooses_seeds(args: &Args) -> bool {
+    args.compose.first_file(&args.names).is_some() && args.save_baseline.is_none() && args.twins <= 1
+}
+
+/// Leaves each standard drill only its first seed, so that its others become optional. Returns the indices of those jobs.
+fn keep_first_seeds(jobs: &mut [Job], with_given_seeds: &[PathBuf]) -> Vec<usize> {
+    let mut changed = Vec::new();
+    for (index, job) in jobs.iter_mut().enumerate() {
+        let has_given_seeds = with_given_seeds.iter().any(|path| path == Path::new(&job.loaded.path));
+        if !has_given_seeds && seed_choice::can_begin_with_one_seed(job) {
+            job.seeds = vec![FIRST_SEED];
+            changed.push(index);
+        }
+    }
+    changed
 }
 
 /// Returns the jobs that the command line names. The files of a deployment stand for its standard drills, which are
 /// written here; with real programs, that boots the deployment once. A job that its backend cannot run is an error if
-/// it needs that backend, and is skipped otherwise.
+/// it needs that backend, and is skipped otherwise. The paths are those of the drills whose seeds a hint has set.
 fn write_drills_and_load_jobs(
     cli: &Cli,
     args: &Args,
     seeds: Option<&Seeds>,
     baseline: &[RunLine],
-) -> Result<Vec<Job>, Failure> {
+) -> Result<(Vec<Job>, Vec<PathBuf>), Failure> {
     let names_deployment = args.compose.first_file(&args.names).is_some();
     if names_deployment && args.partition.is_some() && args.names.iter().any(|name| compose::is_pipe(name)) {
         let what = "all parts of a campaign must read the same files, and a pipe is none\n  help: save it in a file, and give that";
@@ -80,8 +122,9 @@ fn write_drills_and_load_jobs(
     }
 
     let options = args.compose.with_fault_lengths_of(baseline);
-    let scenario_names =
-        options.discover_and_write_drills(&args.names, &args.real, args.out.as_deref())?.keep_files();
+    let drills = options.discover_and_write_drills(&args.names, &args.real, args.out.as_deref())?;
+    let with_given_seeds = drills.with_given_seeds.clone();
+    let scenario_names = drills.keep_files();
     let backend = args.real.backend();
     let mut jobs = match args.partition {
         // A campaign in parts may have too many seeds to list, so `plan_part` lists only those of this part.
@@ -103,7 +146,7 @@ fn write_drills_and_load_jobs(
     for job in &mut jobs {
         args.real.apply_to(&mut job.loaded)?;
     }
-    select::skip_or_refuse_unsupported(jobs)
+    Ok((select::skip_or_refuse_unsupported(jobs)?, with_given_seeds))
 }
 
 /// Filters the scenarios when the command names none. The backend `binary` keeps the systems that accept a server
@@ -144,16 +187,20 @@ fn add_known_failures(args: &Args, jobs: &mut Vec<Job>) -> Result<Option<Known>,
 }
 
 /// Returns the plan of the whole campaign, and the jobs of one part. To save memory, `all_jobs` list only the seeds of
-/// `--known`. The others come from `seeds`, or else from each scenario.
+/// `--known`. The others come from `seeds`, or else from each scenario. Only the jobs of `listed` have all theirs.
 fn plan_part(
     part: Part,
     args: &Args,
     seeds: Option<&Seeds>,
     all_jobs: &[Job],
+    listed: &[usize],
 ) -> Result<(Plan, Vec<Job>), Failure> {
     must_allow_parts(part, args, all_jobs)?;
     let mut plan = Plan::of(all_jobs, Some(part));
-    for (planned, job) in plan.jobs.iter_mut().zip(all_jobs) {
+    for (index, (planned, job)) in plan.jobs.iter_mut().zip(all_jobs).enumerate() {
+        if listed.contains(&index) {
+            continue;
+        }
         let asked = seeds.unwrap_or(&fit_to_programs::seeds(job)).resolved(0)?;
         planned.seeds = if job.seeds.is_empty() {
             asked
