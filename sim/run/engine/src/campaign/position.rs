@@ -14,6 +14,9 @@ use firedrill_protocols::contract::{Observation, stream};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// An operator's command can act on the whole node of its target, as a drain does, only through this variable.
+const NODE_VARIABLE: [&str; 2] = ["$NODE", "${NODE}"];
+
 /// The position of the victims of all faults of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Position {
@@ -31,7 +34,7 @@ type Victims = Vec<Vec<Victim>>;
 struct Victim {
     kind: Kind,
     is_target: bool,
-    /// Whether the fault changes the clock or a link of its host.
+    /// Whether the fault changes the clock or a link of its host, or is a command about its node.
     is_on_affected_host: bool,
     /// Whether it is at the far end of an affected link of a target.
     is_across_from_target: bool,
@@ -84,22 +87,37 @@ fn victims_after_failovers(fault: &Fault, plan: &Plan, view: &View, rng: &ChaCha
     all
 }
 
-/// Returns the running servers and services that a plan reaches, as targets or through their hosts.
-fn victims_of(plan: &Plan, view: &View) -> Victims {
-    let mut on_affected_hosts = BTreeSet::new();
-    let mut across_from_targets = BTreeSet::new();
-    let has_target = |host: HostIndex| view.processes_on(host).iter().any(|node| plan.targets.contains(node));
+/// Returns the hosts whose clocks or links a plan changes, and those on a node that one of its commands is about.
+fn affected_hosts(plan: &Plan, view: &View) -> BTreeSet<HostIndex> {
+    let mut hosts = BTreeSet::new();
     for action in &plan.actions {
         if let Action::Clock(host, _) = action {
-            on_affected_hosts.extend(view.processes_on(*host));
+            hosts.insert(*host);
         }
-        for (near, far) in links_of(action).iter().flat_map(|&(from, to)| [(from, to), (to, from)]) {
-            on_affected_hosts.extend(view.processes_on(near));
-            if has_target(near) {
-                across_from_targets.extend(view.processes_on(far));
-            }
+        hosts.extend(links_of(action).iter().flat_map(|&(from, to)| [from, to]));
+    }
+    for (target, words) in &plan.commands {
+        if NODE_VARIABLE.iter().any(|variable| words.contains(variable)) {
+            hosts.extend(view.hosts_of(&[*target]));
         }
     }
+    hosts
+}
+
+/// Returns the hosts at the far ends of the targets' links that a plan changes.
+fn hosts_across_from_targets(plan: &Plan, view: &View) -> BTreeSet<HostIndex> {
+    let has_target = |host: HostIndex| view.processes_on(host).iter().any(|node| plan.targets.contains(node));
+    let links = plan.actions.iter().flat_map(links_of).flat_map(|&(from, to)| [(from, to), (to, from)]);
+    links.filter(|(near, _)| has_target(*near)).map(|(_, far)| far).collect()
+}
+
+/// Returns the running servers and services that a plan reaches, as targets or through their hosts.
+fn victims_of(plan: &Plan, view: &View) -> Victims {
+    let members_on = |hosts: BTreeSet<HostIndex>| {
+        Vec::from_iter(hosts.into_iter().flat_map(|host| view.processes_on(host)))
+    };
+    let on_affected_hosts = members_on(affected_hosts(plan, view));
+    let across_from_targets = members_on(hosts_across_from_targets(plan, view));
 
     let mut groups = BTreeMap::<Option<Shard>, Vec<Victim>>::new();
     for node in [view.servers(), view.services()].concat() {
@@ -159,8 +177,10 @@ mod tests {
     use serde_json::{Value, json};
 
     fn scenario(system: &str, faults: &Value) -> Scenario {
-        let text = json!({"name": "a", "system": {system: {}}, "faults": faults}).to_string();
-        reread(&text).expect("the scenario is valid")
+        let text = json!({"name": "a", "system": {system: {}}}).to_string();
+        let faults = serde_json::from_value(faults.clone()).expect("these are faults");
+        // The faults are not validated, because a model does not know the commands of Kubernetes.
+        Scenario { faults, ..reread(&text).expect("the scenario is valid") }
     }
 
     /// Returns the view of a system in which every server runs and has no role.
@@ -222,6 +242,17 @@ mod tests {
             let position = |machines| in_cluster(&json!([fault(kind, "primary")]), machines);
             assert_eq!(position(SPREAD), position(SPREAD_OTHERWISE), "{kind}");
             assert_eq!(position(SPREAD) != position(FIRST_SHARD_TOGETHER), reaches_machine, "{kind}");
+        }
+    }
+
+    #[test]
+    fn a_command_reaches_the_neighbours_only_if_it_is_about_the_node() {
+        for (words, reaches_machine) in [("kubectl drain $NODE", true), ("kubectl delete pod $POD", false)] {
+            let faults = json!([{"command": {"target": "primary", "at": "20s", "words": words}}]);
+            assert_eq!(
+                in_cluster(&faults, SPREAD) != in_cluster(&faults, FIRST_SHARD_TOGETHER),
+                reaches_machine
+            );
         }
     }
 
