@@ -3,23 +3,11 @@
 use crate::analysis::cover::listed;
 use crate::result::Campaign;
 use crate::result::seed_choice::{SeedReason, SeedSummary};
-use crate::text::plural;
 use std::collections::BTreeMap;
 
-/// Returns `None` if the campaign has run fixed seeds.
-pub(crate) fn summary(campaign: &Campaign) -> Option<SeedSummary> {
-    let choice = campaign.cover.seed_choice.as_ref()?;
-    let runs = campaign.scenarios.iter().map(|result| result.summary.runs).sum();
-    let note = format!(
-        "Firedrill made {}, and repeated a drill only where another seed could differ; --runs 3 runs all seeds.",
-        plural(runs, "run")
-    );
-    Some(SeedSummary { runs, note, repeated: choice.repeated.clone() })
-}
-
-/// Returns the note on the choice, followed by a sentence with the drills of each reason.
+/// Returns the note on the choice, followed by a sentence with the drills of each reason. A campaign with fixed seeds has none.
 pub(crate) fn in_words(campaign: &Campaign) -> Option<String> {
-    let SeedSummary { note, repeated, .. } = summary(campaign)?;
+    let SeedSummary { note, repeated, .. } = SeedSummary::of(campaign)?;
     let mut by_reason = BTreeMap::<SeedReason, Vec<String>>::new();
     for (drill, further) in repeated {
         by_reason.entry(further.reason).or_default().push(drill);

@@ -1007,7 +1007,7 @@ impl Campaign {
             scenarios: self.scenarios.iter().map(|s| s.summary.clone()).collect(),
             comparison: self.comparison.clone(),
             advice: self.cover.advice.clone(),
-            seed_choice: crate::analysis::seed_choice::summary(self),
+            seed_choice: seed_choice::SeedSummary::of(self),
         }
     }
 

@@ -1,6 +1,7 @@
 //! Defines what a campaign records if it runs one seed of each drill, and further seeds only where they can differ.
 
-use super::Seed;
+use super::{Campaign, Seed};
+use firedrill_checkers::text::plural;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -54,4 +55,17 @@ pub struct SeedSummary {
     pub note: String,
     /// The drills with further seeds, by their names.
     pub repeated: BTreeMap<String, FurtherSeeds>,
+}
+
+impl SeedSummary {
+    /// Returns `None` if the campaign has run fixed seeds.
+    pub(crate) fn of(campaign: &Campaign) -> Option<SeedSummary> {
+        let choice = campaign.cover.seed_choice.as_ref()?;
+        let runs = campaign.scenarios.iter().map(|result| result.summary.runs).sum();
+        let note = format!(
+            "Firedrill made {}, and repeated a drill only where another seed could differ; --runs 3 runs all seeds.",
+            plural(runs, "run")
+        );
+        Some(SeedSummary { runs, note, repeated: choice.repeated.clone() })
+    }
 }
