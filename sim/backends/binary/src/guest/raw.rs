@@ -24,23 +24,26 @@ impl CpuTimes {
     }
 }
 
-/// The exact CPU time of a process.
+/// A CPU clock of a process. Its id is that of Linux's `make_process_cpuclock`.
 #[derive(Clone, Copy)]
 pub struct ProcessClock(libc::clockid_t);
 
 impl ProcessClock {
-    pub(super) fn of(process: Pid) -> Option<ProcessClock> {
-        let mut clock = 0;
-        // SAFETY: the call writes only to the variable.
-        let error = unsafe { libc::clock_getcpuclockid(process.as_raw(), &raw mut clock) };
-        (error == 0).then_some(ProcessClock(clock))
+    /// `CPUCLOCK_VIRT` counts the time in the process's own code, in ticks of the host. It is much cheaper than [`CpuTimes::of`].
+    pub(super) fn of_own_code(process: Pid) -> ProcessClock {
+        ProcessClock((!process.as_raw() << 3) | 1)
+    }
+
+    /// `CPUCLOCK_SCHED` counts all its time exactly.
+    pub(super) fn of_all_work(process: Pid) -> ProcessClock {
+        ProcessClock((!process.as_raw() << 3) | 2)
     }
 
     /// Returns `None` once the process is gone.
     pub fn read(self) -> Option<Duration> {
         let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-        // SAFETY: the call writes only to the variable.
-        let result = unsafe { libc::clock_gettime(self.0, &raw mut time) };
+        // SAFETY: the call writes only to `time`.
+        let result = unsafe { libc::syscall(libc::SYS_clock_gettime, self.0, &raw mut time) };
         (result == 0).then(|| Duration::new(time.tv_sec as u64, time.tv_nsec as u32))
     }
 }
@@ -89,14 +92,4 @@ pub(super) fn reap(thread: Pid) -> CpuTimes {
             Err(_) => return CpuTimes::default(),
         }
     }
-}
-
-/// The time that a process has spent in its own code. This is much cheaper than [`CpuTimes::of`], but counts in ticks of the host.
-pub(super) fn user_time(process: Pid) -> Option<Duration> {
-    // Linux's `make_process_cpuclock` with `CPUCLOCK_VIRT`.
-    let clock = (!process.as_raw() << 3) | 1;
-    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // SAFETY: the call writes only to `time`.
-    let result = unsafe { libc::syscall(libc::SYS_clock_gettime, clock, &raw mut time) };
-    (result == 0).then(|| Duration::new(time.tv_sec as u64, time.tv_nsec as u32))
 }

@@ -227,13 +227,13 @@ impl Tracee {
         CpuTimes::of(self.process)
     }
 
-    pub fn process_clock(&self) -> Option<raw::ProcessClock> {
-        raw::ProcessClock::of(self.process)
+    pub fn process_clock(&self) -> raw::ProcessClock {
+        raw::ProcessClock::of_all_work(self.process)
     }
 
     /// The time that its whole process has spent in its own code.
     pub fn user_time(&self) -> Option<std::time::Duration> {
-        raw::user_time(self.process)
+        raw::ProcessClock::of_own_code(self.process).read()
     }
 
     /// The process's share of the memory that it uses, in bytes.

@@ -34,7 +34,7 @@ impl Linux {
         let has_begun = self.origin > 0 && self.now >= self.origin;
         let time =
             has_begun.then(|| Duration::from_nanos((self.now - self.origin) / STEP_NANOS * STEP_NANOS));
-        let clock = self.threads[id].tracee.process_clock()?;
+        let clock = self.threads[id].tracee.process_clock();
         Some(SliceStart {
             origin: Origin { program: self.program_of(id), time },
             clock,
