@@ -53,6 +53,10 @@ impl Io {
     }
 }
 
+fn has_error_line(reply: &[u8]) -> bool {
+    reply.split(|byte| *byte == b'\n').any(|line| line.starts_with(b"-"))
+}
+
 impl Router {
     /// Sends bytes on the connection of the last poll if that is still quiet and open, or else on a new one.
     pub(super) async fn poll(
@@ -70,7 +74,10 @@ impl Router {
         let reply = match connection.read_until(is_complete).await {
             Ok(reply) => reply,
             Err(failure) if connection.is_open() => return Err(failure),
-            Err(failure) => Some(connection.take_input()).filter(|part| !part.is_empty()).ok_or(failure)?,
+            // Redis resets a connection that it has refused, and its error says why. Any other part of a reply proves nothing.
+            Err(failure) => {
+                Some(connection.take_input()).filter(|part| has_error_line(part)).ok_or(failure)?
+            }
         };
         if connection.is_usable() {
             self.polled = Some((server.clone(), connection));
