@@ -75,7 +75,7 @@ fn a_run_watches_for_a_late_reaction_to_a_short_fault_and_says_how_long() {
     };
     let short = watched("whole-short", json!({"stays": "3s"}));
     let long = watched("whole-long", json!({"stays": "3s", "at_least": "12s"}));
-    assert!((2_500.0..4_000.0).contains(&short) && (10_000.0..12_000.0).contains(&long), "{short}, {long}");
+    assert!((2_500.0..4_000.0).contains(&short) && (10_000.0..15_000.0).contains(&long), "{short}, {long}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Lists the drills in which the primary's disk is slow, full or stuck.
 
 use super::Planner::One;
-use super::{Drill, Need, OnModels, Topic};
+use super::{Drill, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed, at};
@@ -58,7 +58,7 @@ pub(super) const DISK_FULL: Drill = Drill {
     needs: &[Need::GrowingFiles],
     on_models: OnModels::If(|model| matches!(model.disk_test(), DiskTest::FailedSnapshot { .. })),
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
         let (lasts, description, loss) = match fit.model.map(ModelFacts::disk_test) {

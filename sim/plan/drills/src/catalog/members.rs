@@ -106,7 +106,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
     needs: &[Need::Failover],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::LateFailure],
     plan: Variants(|fit| {
         require(!fit.profile.without.contains_key("volume-lost"), "`volume-lost` is left out")?;
         let plan = |(variant, victim)| {

@@ -227,8 +227,8 @@ const PLANNED_RESTART: Drill = Drill {
     needs: &[Need::NoKubernetes],
     on_models: OnModels::All,
     evidence: &[],
-    // One node is enough even if no primary is known, because `rolling-restart` restarts each.
     pitfalls: &[],
+    // One node is enough even if no primary is known, because `rolling-restart` restarts each.
     plan: One(|fit| {
         let outage = if fit.model.is_some() { RecoveryWithin(10_000) } else { Recovery };
         let expect = [outage, fit.lost(Loss::None)];

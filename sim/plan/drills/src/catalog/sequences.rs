@@ -220,7 +220,7 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     needs: &[Need::Failover, Need::UnattendedStart],
     on_models: OnModels::Never,
     evidence: &[Evidence::Failover],
-    pitfalls: &[Pitfall::ShortRace],
+    pitfalls: &[Pitfall::ShortRace, Pitfall::LateFailure],
     plan: One(|fit| {
         let injection = fit.platform.power_cycle_all();
         let step = fit.step(fit.platform.setting().brief(injection.fault, injection.description), None);

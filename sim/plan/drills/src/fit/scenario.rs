@@ -18,6 +18,8 @@ const START_WITHIN_MS: u64 = 30_000;
 const SHORT_WATCH_MS: u64 = 3_000;
 /// This time replaces it where a restart loop or a further outage can follow the recovery.
 const LONG_WATCH_MS: u64 = 20_000;
+/// A drill waits at most this long from the beginning of a short fault for a reaction to it. This is Patroni's usual `ttl`.
+const REACTION_MAX_MS: u64 = 30_000;
 /// If the members may need longer for their data, a run costs ten times as much as usual, and a drill gets only one seed.
 const LONG_REBUILD_MS: u64 = 600_000;
 /// An experiment begins at this time or earlier.
@@ -122,7 +124,7 @@ impl Fit<'_> {
         } else {
             terms["stays"] = json!(ms(SHORT_WATCH_MS));
             // The deployment may look whole after a short fault, while the timers that the fault has started still run.
-            terms["at_least"] = json!(ms(self.recovery.min(LONG_WATCH_MS)));
+            terms["at_least"] = json!(ms(self.recovery.min(REACTION_MAX_MS)));
         }
         // One long wait shows how late the application is, so a drill with several faults need not repeat it.
         if self.topology.application.is_some() && plan.waits() == 0 {

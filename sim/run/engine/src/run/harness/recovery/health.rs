@@ -24,6 +24,8 @@ pub(super) enum Status {
 #[derive(Clone, Default)]
 pub(super) struct Health {
     pub(super) next_check: SimTime,
+    /// The beginning of the last check that was completed.
+    pub(super) last_check: SimTime,
     /// The beginning of the first check without a problem, if no later check has found one.
     healthy_since: Option<SimTime>,
     /// Whether any check before the first fault has found no problem.
@@ -125,6 +127,7 @@ impl Health {
         } else {
             self.healthy_since = None;
         }
+        self.last_check = began;
         self.next_check = began.later_by(self.pause_after_check(began, is_healthy));
 
         if is_before_faults {

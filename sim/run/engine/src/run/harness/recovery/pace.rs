@@ -2,7 +2,7 @@
 
 use super::check::last_acknowledged_write;
 use super::health::Status;
-use super::{Harness, waits_for_health};
+use super::{Harness, Recovery, waits_for_health};
 use crate::faults::Fault;
 use crate::run::alarms::Alarm;
 use crate::run::time::Moment;
@@ -171,12 +171,12 @@ impl Harness<'_> {
         let now = world.now();
         let recovery = self.recovery();
         let fault_ended = self.fault_free_since(now);
-        let has_stayed_healthy = now >= healthy_since.later_by(recovery.limits.stays.0);
+        let has_stayed_healthy = self.has_watched_long_enough(healthy_since, now);
         // The probes measure the recovery time, so a short drill waits for their success, but no longer than `within`.
         let awaits_probes = recovery.may_end_between_checks()
             && now < fault_ended.later_by(recovery.limits.within.0)
             && !self.have_last_probes_succeeded(fault_ended);
-        if has_stayed_healthy && !awaits_probes && !self.awaits_reaction(now) {
+        if has_stayed_healthy && !awaits_probes {
             self.end_load_early(world);
         } else {
             // Commands heal only now, because their consequences have lasted until now.
@@ -184,10 +184,15 @@ impl Harness<'_> {
         }
     }
 
-    /// Whether the last fault began so recently that the deployment may still react to it, as after a short cut.
-    fn awaits_reaction(&self, now: SimTime) -> bool {
-        let Some(at_least) = self.recovery().limits.at_least else { return false };
-        self.injections.last().is_some_and(|last| now < last.began.later_by(at_least.0))
+    /// Whether the deployment has been healthy for `stays`. With `at_least`, it must also have had that time to react to the
+    /// last fault, and a further check must confirm both, because some problems show only in a check.
+    fn has_watched_long_enough(&self, healthy_since: SimTime, now: SimTime) -> bool {
+        let Recovery { limits, health, .. } = self.recovery();
+        let healthy_enough = healthy_since.later_by(limits.stays.0);
+        let Some((at_least, last_fault)) = limits.at_least.zip(self.injections.last()) else {
+            return now >= healthy_enough;
+        };
+        health.last_check >= healthy_enough.max(last_fault.began.later_by(at_least.0))
     }
 
     /// Gives up on a recovery that has taken longer than `limit`, unless a further fault begins without that recovery.
