@@ -58,7 +58,7 @@ mod tests {
         campaign.cover.seed_choice = Some(SeedChoice { is_complete: true, repeated });
         campaign.cover.provenance = Some(Default::default());
         let words = in_words(&campaign).unwrap();
-        assert!(words.starts_with("Firedrill made 4 runs,"), "{words}");
+        assert!(words.starts_with("The verdicts rest on 4 runs."), "{words}");
         assert!(words.ends_with("--runs 3 runs all seeds. Repeated for a short race: short-cut."), "{words}");
 
         let screen = screen::Screen { style: Style::Plain, width: 100, next: None };

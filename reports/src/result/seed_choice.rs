@@ -16,7 +16,7 @@ pub enum SeedReason {
     ShortRace,
     /// A figure is close to its limit, or to the bound of an accepted risk.
     NearLimit,
-    /// A run differs from the baseline's run of that seed, or the baseline lacks it.
+    /// A run differs from the baseline's run of that seed, or the baseline lacks it, or has failed or come near a limit.
     Baseline,
     /// The drill has failed, and `--advise` must measure its fixes with all seeds.
     Advice,
@@ -49,7 +49,7 @@ pub struct SeedChoice {
 #[serde(default)]
 #[non_exhaustive]
 pub struct SeedSummary {
-    /// The number of all runs of the campaign.
+    /// The number of runs in the campaign. Runs that only decide a comparison with a baseline do not count.
     pub runs: u64,
     /// A sentence that explains the choice.
     pub note: String,
@@ -63,7 +63,7 @@ impl SeedSummary {
         let choice = campaign.cover.seed_choice.as_ref()?;
         let runs = campaign.scenarios.iter().map(|result| result.summary.runs).sum();
         let note = format!(
-            "Firedrill made {}, and repeated a drill only where another seed could differ; --runs 3 runs all seeds.",
+            "The verdicts rest on {}. A drill got its second and third seed only where they could differ; --runs 3 runs all seeds.",
             plural(runs, "run")
         );
         Some(SeedSummary { runs, note, repeated: choice.repeated.clone() })

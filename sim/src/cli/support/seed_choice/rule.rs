@@ -8,17 +8,15 @@ use crate::scenario::risks::Risk;
 use crate::scenario::{At, Scenario};
 use firedrill_checkers::expect::registry::Unit;
 use firedrill_checkers::expect::{Subject, parse};
+use firedrill_checkers::symptoms::Symptom;
 use firedrill_reports::compare::compare;
 use firedrill_reports::result::seed_choice::SeedReason;
 use firedrill_reports::result::{ExpectationResult, Judgement, RunLine, ScenarioResult, Verdict};
 use std::time::Duration;
 
-/// A figure is near its limit above this part of it. The recovery times of seeds that place the victims alike usually
+/// A time is near its limit above this part of it. The recovery times of seeds that place the victims alike usually
 /// differ by less than 15 %.
 const NEAR: f64 = 0.7;
-
-/// A lower limit on a count describes a state, such as one primary, and every healthy run reaches it.
-const LEAST_LIMIT_OF_AMOUNT: f64 = 10.0;
 
 /// What a command does with the runs, apart from judging them.
 #[derive(Clone, Copy, Default)]
@@ -55,7 +53,7 @@ pub(super) fn need(job: &Job, lines: &[RunLine], purpose: Purpose<'_>) -> Need {
         SeedReason::ShortRace
     } else if is_near_a_limit(scenario, &result, accepted.as_ref()) {
         SeedReason::NearLimit
-    } else if purpose.baseline.is_some_and(|baseline| differs_from(baseline, lines)) {
+    } else if purpose.baseline.is_some_and(|baseline| differs_from(baseline, lines) || is_doubtful_in(baseline, job)) {
         SeedReason::Baseline
     } else if has_failed && purpose.measures_advice {
         SeedReason::Advice
@@ -103,10 +101,17 @@ fn widest_window_ms(scenario: &Scenario) -> f64 {
 
 fn is_nearly_broken(result: &ExpectationResult, window_ms: f64) -> bool {
     let Ok(expectation) = parse(&result.expect) else { return false };
-    let is_time = matches!(&expectation.subject, Subject::Known(metric) if metric.0.unit == Unit::Time);
-    let limits_amount = expectation.is_limit() && (is_time || expectation.bound >= LEAST_LIMIT_OF_AMOUNT);
-    let spread = if ScenarioResult::is_recovery_metric(expectation.subject.name()) { window_ms } else { 0.0 };
-    limits_amount && result.verdict == Judgement::Ok && is_near(result.measured, result.bound, spread)
+    if !expectation.is_limit() || result.verdict != Judgement::Ok {
+        return false;
+    }
+    if matches!(&expectation.subject, Subject::Known(metric) if metric.0.unit == Unit::Time) {
+        let is_recovery = ScenarioResult::is_recovery_metric(expectation.subject.name());
+        return is_near(result.measured, result.bound, if is_recovery { window_ms } else { 0.0 });
+    }
+    // A limit of 1 on the redundancy describes a state, such as one primary, which every healthy run reaches.
+    let is_state = expectation.bound == 1.0 && Symptom::of(&result.expect) == Some(Symptom::Redundancy);
+    // Counts, such as lost writes, can double from one seed to the next.
+    !is_state && result.measured.is_some_and(|count| count > 0.0)
 }
 
 /// The limit on a full recovery counts from the end of a fault, and the measured time from its beginning.
@@ -138,6 +143,20 @@ fn differs_from(baseline: &[RunLine], lines: &[RunLine]) -> bool {
         let lacks_figures = compared.without_partner > 0 || compared.metrics.is_empty();
         has_other_verdict || lacks_figures || compared.metrics.iter().any(|it| it.worse + it.better > 0)
     })
+}
+
+/// Whether the baseline's runs of this drill have failed or come near a limit. Seed 1 alone may hide that.
+fn is_doubtful_in(baseline: &[RunLine], job: &Job) -> bool {
+    let scenario = &job.loaded.scenario;
+    let earlier = Vec::from_iter(baseline.iter().filter(|line| line.scenario == scenario.name).cloned());
+    if earlier.is_empty() {
+        return false;
+    }
+    let seeds = Vec::from_iter(earlier.iter().map(|line| line.seed.0));
+    let result = judge(&Job { seeds, own_seeds: false, ..job.clone() }, earlier);
+    let accepted = accept::risk_of(job).filter(|risk| risk_terms::holds_on_some_day(risk, &result));
+    let has_failed = result.summary.verdict != Verdict::Ok && accepted.is_none();
+    has_failed || is_near_a_limit(scenario, &result, accepted.as_ref())
 }
 
 #[cfg(test)]
@@ -202,15 +221,18 @@ mod tests {
     }
 
     #[test]
-    fn a_count_that_every_healthy_run_reaches_is_not_near_its_limit() {
-        let need_with = |limit: u64| {
-            let job = drill("machine-lost", &json!({"expect": [format!("load.failed <= {limit}")]}));
+    fn any_count_above_zero_is_near_its_limit_unless_it_describes_a_state() {
+        let need_with = |expect: &str, lost: u64| {
+            let job = drill("machine-lost", &json!({ "expect": [expect] }));
             let mut line = run(&job, 1, 2.0);
-            line.measurement.load.failed = limit;
+            line.measurement.rpo.writes = Some(lost);
+            line.measurement.extra.insert("sentinels.primaries".to_owned(), 1.0);
             need(&job, &[line], Purpose::default())
         };
-        assert_eq!(need_with(1), Need::OtherPositions);
-        assert_eq!(need_with(50), Need::AllSeeds(SeedReason::NearLimit));
+        assert_eq!(need_with("rpo.writes_max <= 10", 0), Need::OtherPositions);
+        assert_eq!(need_with("rpo.writes_max <= 10", 4), Need::AllSeeds(SeedReason::NearLimit));
+        assert_eq!(need_with("rpo.writes_max <= 1", 1), Need::AllSeeds(SeedReason::NearLimit));
+        assert_eq!(need_with("sentinels.primaries <= 1", 0), Need::OtherPositions);
     }
 
     #[test]
@@ -262,12 +284,16 @@ mod tests {
     }
 
     #[test]
-    fn only_a_difference_from_the_baseline_gets_all_seeds() {
+    fn a_difference_from_the_baseline_or_a_doubtful_baseline_gets_all_seeds() {
         let job = plain();
         let need_against = |baseline: &[RunLine]| {
             need(&job, &[run(&job, 1, 5.0)], Purpose { baseline: Some(baseline), ..Purpose::default() })
         };
-        assert_eq!(need_against(&[run(&job, 1, 5.1), run(&job, 2, 9.0)]), Need::OtherPositions);
+        assert_eq!(need_against(&[run(&job, 1, 5.1), run(&job, 2, 6.0)]), Need::OtherPositions);
+        for seconds in [9.0, 11.0] {
+            let doubtful = [run(&job, 1, 5.0), run(&job, 2, seconds)];
+            assert_eq!(need_against(&doubtful), Need::AllSeeds(SeedReason::Baseline));
+        }
         assert_eq!(need_against(&[run(&drill("other", &json!({})), 1, 1.0)]), Need::OtherPositions);
         for other in [run(&job, 1, 4.0), run(&job, 1, 6.0), run(&job, 2, 5.0)] {
             assert_eq!(need_against(&[other]), Need::AllSeeds(SeedReason::Baseline));
