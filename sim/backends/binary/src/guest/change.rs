@@ -27,6 +27,15 @@ impl Change {
         Change::Calls { data: [text, &[0]].concat(), calls }
     }
 
+    /// About this much memory holds it.
+    pub fn bytes(&self) -> usize {
+        let held = match self {
+            Change::Calls { data, calls } => data.len() + size_of_val(&calls[..]),
+            Change::Write { bytes, .. } | Change::Poke { bytes, .. } => bytes.len(),
+        };
+        size_of::<Change>() + held
+    }
+
     pub fn apply(&self, tracee: &mut Tracee, page: &mut Page) -> io::Result<()> {
         match self {
             Change::Calls { data, calls } => tracee.native_all(page, data, calls).map(drop),

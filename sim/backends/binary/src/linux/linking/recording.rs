@@ -53,8 +53,9 @@ pub(super) struct Recorder {
 impl Recording {
     /// About this much memory holds it.
     pub(super) fn bytes(&self) -> u64 {
-        (self.answers.capacity() * size_of::<Answer>() + self.requests.capacity() * size_of::<Request>())
-            as u64
+        let changes: usize = self.answers.iter().flat_map(|answer| &answer.changes).map(Change::bytes).sum();
+        let answers = self.answers.capacity() * size_of::<Answer>();
+        (answers + changes + self.requests.capacity() * size_of::<Request>()) as u64
     }
 }
 
