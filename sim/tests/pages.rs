@@ -154,19 +154,30 @@ fn is_current(path: &Path, fresh: &str) -> bool {
 
 const RENEW: &str = "run this test with FIREDRILL_WRITE_DOCS=1, then again";
 
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn the_pages_show_what_the_program_prints() {
+/// Runs the commands of the chosen pages, and compares their output.
+fn assert_pages_are_current(is_chosen: impl Fn(&Path) -> bool, folder: &str) {
     let mut stale = Vec::new();
-    for (path, text) in pages() {
+    for (path, text) in pages().into_iter().filter(|(path, _)| is_chosen(path)) {
         let is_manual = path.starts_with(root().join("docs/manual"));
-        let fresh = renewed(&text, is_manual, &folder_with_examples("pages"));
+        let fresh = renewed(&text, is_manual, &folder_with_examples(folder));
         if !is_current(&path, &fresh) {
             let lines = fresh.lines().filter(|line| !text.contains(line)).collect::<Vec<_>>().join("\n");
             stale.push(format!("{} should show:\n{lines}", path.display()));
         }
     }
     assert!(stale.is_empty(), "{RENEW}\n{}", stale.join("\n"));
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn the_readme_shows_what_the_program_prints() {
+    assert_pages_are_current(|path| path == root().join("README.md"), "readme");
+}
+
+#[test]
+#[ignore = "slow, so the nightly runs it"]
+fn the_pages_show_what_the_program_prints() {
+    assert_pages_are_current(|path| path != root().join("README.md"), "pages");
 }
 
 #[test]

@@ -216,7 +216,7 @@ const OTHER_DRILLS: &[Drill] = &[
 ];
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn the_other_systems_over_real_sockets() {
     play_all(OTHER_DRILLS);
 }
@@ -268,7 +268,7 @@ fn campaign(folder: &Path, fault: &str, seconds: u32) -> Command {
 
 /// A second run would differ in the number of messages.
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn the_records_that_are_kept_are_those_of_the_run_that_was_judged() {
     let folder = folder("kept");
     let crash = r#"{ "crash": { "target": "replica", "at": "6s", "restart_after": "1s" } }"#;

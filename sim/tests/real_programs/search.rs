@@ -12,7 +12,7 @@ fn with_script(name: &str, script: &str) -> Folder {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
     // Twenty sends from one place would take the fast path.
     let script = r#"[ -e began ] && echo "found $(ls step* | paste -sd,) $(cat step* | paste -sd,)." && exit
@@ -75,7 +75,7 @@ fn a_suspension_has_an_effect_only_on_a_running_server() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
     let script = r#"say() { echo '{"antithesis_assert": {"assert_type": "'$1'", "hit": '$2', "condition": false, "message": "'$3'"} }'; }
         exec >> $ANTITHESIS_SDK_LOCAL_OUTPUT; say always false declared; say sometimes true rare
@@ -96,7 +96,7 @@ fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn an_assertion_that_the_disk_never_fails_is_no_finding() {
     let failed = r#"{"antithesis_assert": {"assert_type": "always", "hit": true, "condition": false, "message": "synced"} }"#;
     let script = format!(
@@ -179,7 +179,7 @@ fn digests_see_a_key_that_a_command_wrote_to_one_copy() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn a_server_that_crashes_because_of_a_setting_keeps_the_search_from_passing() {
     let server = "firedrill node --role data --listen {{ ip }}:6379 --data /data --keep log-always";
     let command = format!("[ {{{{ keep }}}} != all ] || kill -SEGV $$; exec {server}");
@@ -190,7 +190,7 @@ fn a_server_that_crashes_because_of_a_setting_keeps_the_search_from_passing() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn the_scenario_or_the_description_can_keep_the_search_from_the_strict_disk() {
     let folder = with_script("search-disk-mode", "");
     let quick = "detection: 200ms\nrejoins: 2s\nmajority_may_fail: false";

@@ -27,7 +27,7 @@ fn with_id(name: &str, store: &str) -> Folder {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn an_unsafe_write_of_the_first_start_is_found_with_its_last_call_and_replays() {
     for (name, store, call) in [
         ("sweep-in-place", "echo 7 > id; sync", "create"),
@@ -48,7 +48,7 @@ fn an_unsafe_write_of_the_first_start_is_found_with_its_last_call_and_replays() 
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn a_safe_server_passes_all_classes_with_any_threads_and_interruptions() {
     let folder = with_id("sweep-safe", "echo 7 > new; sync new; mv new id; sync .");
     let whole = folder.json(&format!("{SWEEP} --jobs 1 --format json"));
@@ -60,7 +60,7 @@ fn a_safe_server_passes_all_classes_with_any_threads_and_interruptions() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
+#[ignore = "slow, so the nightly runs it"]
 fn a_crash_during_the_recovery_from_another_crash_is_found() {
     let script = "if [ -e busy ]; then touch mending; rm busy; rm mending; fi
         [ ! -e mending ] || { echo the repair is unfinished; exit 1; }

@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    #[cfg_attr(not(debug_assertions), ignore = "long")]
+    #[ignore = "slow, so the nightly runs it"]
     fn a_thousand_failing_scenarios_still_fit_into_a_comment() {
         let mut campaign = sample::campaign(sample::Size::Small);
         let mut bad = campaign.scenarios[1].clone();

@@ -53,7 +53,10 @@ pub(super) fn need(job: &Job, lines: &[RunLine], purpose: Purpose<'_>) -> Need {
         SeedReason::ShortRace
     } else if is_near_a_limit(scenario, &result, accepted.as_ref()) {
         SeedReason::NearLimit
-    } else if purpose.baseline.is_some_and(|baseline| differs_from(baseline, lines) || is_doubtful_in(baseline, job)) {
+    } else if purpose
+        .baseline
+        .is_some_and(|baseline| differs_from(baseline, lines) || is_doubtful_in(baseline, job))
+    {
         SeedReason::Baseline
     } else if has_failed && purpose.measures_advice {
         SeedReason::Advice
