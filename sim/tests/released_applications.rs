@@ -58,8 +58,12 @@ fn a_released_server_description_gives_the_same_faults() {
         let folder = copy_of("server", "fields");
         folder.run("new --system ./mine --out new", 0);
         for name in drills_of(&folder, "drills") {
-            let [released, now] =
+            let [mut released, now] =
                 ["drills", "new"].map(|drills| stored(&folder, &format!("{drills}/{name}")));
+            // The time for which a drill watches after the recovery is no part of the description.
+            if let Some(Value::Object(limits)) = released.pointer_mut("/workload/register/until_whole") {
+                limits.remove("stays");
+            }
             for field in ["system", "workload", "faults", "zones", "network"] {
                 assert_kept(&released[field], &now[field], &format!("{name}: {field}"));
             }
