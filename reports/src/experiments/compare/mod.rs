@@ -298,9 +298,6 @@ fn next_step(comparison: &Comparison) -> Option<String> {
             "store the baseline again with the scenarios and seeds of this command".to_owned()
         }
         (Change::Unpaired, _) => "name only figures in --gate that both sides have".to_owned(),
-        (Change::Undecided, Some(1)) => {
-            "store a baseline that has more than one run of each scenario, as --save-baseline does".to_owned()
-        }
         (Change::Undecided, Some(pairs)) => {
             let runs = RUNS_ADVISED.max(2 * pairs);
             format!("store the baseline with --runs {runs}, and compare again with --runs {runs}")
