@@ -70,7 +70,7 @@ fn loses_data(data: Keeps, is_new_pod: bool) -> bool {
 /// Experiments of one kind and length, with the specification of each.
 type Experiments = (TemplateType, Option<Duration>, Vec<Value>);
 
-/// What one injection of a fault hits, and for how long.
+/// The targets and the duration of one injection of a fault.
 struct Hit<'a> {
     nodes: &'a [NodeIndex],
     /// The hosts that are pods.
