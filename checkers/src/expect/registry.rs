@@ -284,7 +284,7 @@ const ENTRIES: &[Entry] = &[
     metric("whole.after", &["whole.after_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.after),
         "longest time from a fault until the deployment was whole again").shows(Redundancy).needs(RecoveryChecks),
     metric("whole.watched", &["whole.watched_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.watched),
-        "time for which the load went on after the deployment was whole again").shows(Redundancy).needs(RecoveryChecks),
+        "time for which the load went on after the full recovery").shows(Redundancy).needs(RecoveryChecks),
     metric("size.fits", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(m.data.as_ref()?.exceeded.is_empty()),
         "by calculation, the declared data and writes fit the limits of memory and buffers").shows(Redundancy),
     metric("application.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.recovery),

@@ -101,7 +101,7 @@ pub struct UntilWhole {
     pub within: Span,
     /// The load ends when the deployment has been whole for this long after the last fault.
     pub stays: Span,
-    /// The load goes on until a roll call has passed that began this long after the last fault did, so that a late reaction can show.
+    /// The load goes on until a recovery check has passed that began this long after the last fault did, so that a late reaction can show.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_least: Option<Span>,
     /// The time by which a copy may be behind the primary.
