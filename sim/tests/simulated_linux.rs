@@ -126,6 +126,21 @@ fn a_feature_of_the_cpu_reaches_set_up_and_server_and_an_unknown_one_is_named() 
 }
 
 #[test]
+fn a_small_write_arrives_in_parts_only_if_the_scenario_allows_that() {
+    let folder = Folder::new("linux-split");
+    let exchange = "perl -MIO::Socket -e '$l = IO::Socket::INET->new(Listen => 1, LocalAddr => q(127.0.0.1)); \
+        $w = IO::Socket::INET->new(q(127.0.0.1:) . $l->sockport); $r = $l->accept; \
+        for (1..200) { syswrite($w, q(x) x 50); $n = 0; $n += sysread($r, $b, 50), $reads++ while $n < 50 } \
+        print $reads > 200 ? q(parts) : q(whole)' > seen";
+    // This seed is among the quarter that splits segments.
+    let replay = "replay a.json --real --seed 1 --at 1s --on db-1 --exec cat__seen";
+    describe(&folder, exchange, &json!({}));
+    folder.says(replay, 0, &["whole"]);
+    describe(&folder, exchange, &json!({"network": {"split_segments": true}}));
+    folder.says(replay, 0, &["parts"]);
+}
+
+#[test]
 fn the_mtu_of_a_scenario_reaches_its_connections_and_a_model_refuses_it() {
     let folder = Folder::new("linux-mtu");
     let size = "perl -MSocket=:all -e 'socket(S, AF_INET, SOCK_STREAM, 0); print unpack(q(i), getsockopt(S, 6, TCP_MAXSEG))'";

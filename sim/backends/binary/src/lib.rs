@@ -104,6 +104,9 @@ pub struct Deployment {
     pub date: Option<Duration>,
     /// The size of the largest packet between machines, if it is not Ethernet's.
     pub mtu: Option<u16>,
+    /// Whether some seeds let small TCP segments arrive in two parts.
+    #[doc(hidden)]
+    pub splits_segments: bool,
     /// The features that the CPU shows in addition to the usual ones, by their names in `/proc/cpuinfo`.
     pub cpu_features: Vec<String>,
     /// The missing calls and options that may fail without making the run inconclusive, among [`refusal_names`].

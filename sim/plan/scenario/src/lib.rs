@@ -195,6 +195,11 @@ pub struct Network {
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "mtu")]
     #[schemars(with = "Option<u16>")]
     pub mtu: Option<u16>,
+    /// Whether a quarter of the seeds let one TCP segment in twenty arrive in two parts, however small it is. This finds
+    /// programs that expect a whole message from one read. The default is false, except in `hunt --bugs`. It applies only
+    /// to the backend `binary`, and to containers only after their start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub split_segments: Option<bool>,
     /// Encrypts every stream with TLS 1.3 and certificates on both sides. Datagrams are not encrypted. The backend
     /// `binary` does not support this.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -225,6 +230,7 @@ impl Default for Network {
             syn_linear_timeouts: USUAL_SYN_LINEAR_TIMEOUTS,
             tcp_user_timeout: None,
             mtu: None,
+            split_segments: None,
             tls: None,
         }
     }

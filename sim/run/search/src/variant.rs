@@ -72,6 +72,10 @@ fn applies(scope: &Scope, when: Option<&Formula>) -> Result<bool, FormulaError> 
 impl Variant {
     pub fn new(mut base: Value, backend: Backend, description: &Description) -> Result<Variant, String> {
         base["duration"] = json!("10m");
+        // A search looks for bugs of the programs, so it tries all that TCP permits.
+        if backend == Backend::Binary && base["network"]["split_segments"].is_null() {
+            base["network"]["split_segments"] = json!(true);
+        }
         let scenario = checked(&base)?;
         let view = view_of(&scenario);
         let (data, arbiters): (Vec<_>, Vec<_>) =

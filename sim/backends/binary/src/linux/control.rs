@@ -146,8 +146,8 @@ impl Linux {
             |(host, at): (&Host, u32)| Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0));
         let nodes: Vec<Node> =
             nodes.into_iter().zip(0..).map(|(spec, at)| Node::new(spec, seed, at)).collect();
-        let mut net = Net::new(settings, &hosts.iter().map(|host| host.ip).collect::<Vec<_>>());
-        let schedule = Schedule::new(seed, &mut net);
+        let net = Net::new(settings, &hosts.iter().map(|host| host.ip).collect::<Vec<_>>());
+        let schedule = Schedule::new(seed);
         let mut linux = Linux {
             net,
             tracer: Tracer::new(),
@@ -239,7 +239,7 @@ impl Linux {
 
     /// Draws again what is drawn once for a whole run, such as the kind of its schedule.
     pub fn redraw(&mut self, settings: &Settings, seed: u64) {
-        self.schedule = Schedule::new(seed, &mut self.net);
+        self.schedule = Schedule::new(seed);
         self.draw_lateness(settings, seed);
         self.machines
             .iter_mut()

@@ -16,7 +16,6 @@ use crate::guest::Stop;
 use crate::guest::arch::CounterRead;
 use crate::guest::layout::{CALL_NANOS, CALL_YIELD, READING_NANOS, field};
 use firedrill_contract::{ChaCha8Rng, Random, stream};
-use firedrill_simulator::shared::net::Net;
 use linux_raw_sys::general::{SIGKILL, SIGTRAP};
 use std::io;
 use std::time::Duration;
@@ -34,6 +33,8 @@ pub(super) struct Schedule {
     shuffles: bool,
     /// One slice in this many ends after a few calls; none if zero.
     short_slice_in: u64,
+    /// This many TCP segments in a million arrive in two parts, if the run allows that.
+    split_ppm: u32,
     /// The time at which the latest slice began, plus the naps in it.
     pub(super) slice_began: TrueTime,
     /// The thread that has the present slice. It is `None` between slices.
@@ -66,13 +67,19 @@ impl CpuUsage {
 }
 
 impl Schedule {
-    pub(super) fn new(seed: u64, net: &mut Net) -> Schedule {
+    pub(super) fn new(seed: u64) -> Schedule {
         let mut random = stream(seed, super::purpose::SCHEDULE, 0, 0);
-        // In a quarter of the runs, one segment in twenty arrives in two parts.
-        net.split_segments(if random.chance(1, 4) { 50_000 } else { 0 });
+        let split_ppm = if random.chance(1, 4) { 50_000 } else { 0 };
         let shuffles = random.chance(1, 2);
         let short_slice_in = [0, 0, 32, 4][random.between(0, 3) as usize];
-        Schedule { random, shuffles, short_slice_in, slice_began: TrueTime::default(), running: None }
+        Schedule {
+            random,
+            shuffles,
+            short_slice_in,
+            split_ppm,
+            slice_began: TrueTime::default(),
+            running: None,
+        }
     }
 }
 
@@ -84,6 +91,12 @@ enum Next {
 }
 
 impl Linux {
+    /// Lets small segments arrive in two parts, if the present schedule is one that splits them. TCP permits that, but a
+    /// network splits only what exceeds a packet, and some servers rely on it.
+    pub fn allow_split_segments(&mut self) {
+        self.net.split_segments(self.schedule.split_ppm);
+    }
+
     pub(super) fn enqueue(&mut self, thread: ThreadId) {
         debug_assert!(!self.runnable.contains(&thread), "a thread is queued twice");
         self.runnable.push_back(thread);

@@ -33,6 +33,7 @@ pub(crate) struct Clients {
     members: Vec<(Member, RealNode)>,
     settings: Settings,
     values: Values,
+    splits_segments: bool,
     inspections: Vec<(Duration, usize, Command)>,
     upgrades: Vec<(usize, Rc<Upgrade>)>,
 }
@@ -66,6 +67,7 @@ pub(crate) fn divide<S: System>(
         members: members.split_off(first).into_iter().zip(programs).collect(),
         settings: settings.clone(),
         values: deployment.values,
+        splits_segments: deployment.splits_segments,
         inspections: std::mem::take(&mut deployment.inspections),
         upgrades,
     };
@@ -102,7 +104,10 @@ impl Clients {
     pub(crate) fn identity(&self) -> String {
         let members: Vec<&Member> = self.members.iter().map(|(member, _)| member).collect();
         let upgrades: String = self.upgrades.iter().map(|(_, it)| it.identity.as_str()).collect();
-        format!("{:?}{upgrades}", (&self.hosts, members, self.values, &self.inspections))
+        format!(
+            "{:?}{upgrades}",
+            (&self.hosts, members, self.values, self.splits_segments, &self.inspections)
+        )
     }
 }
 
@@ -139,6 +144,13 @@ impl Servers {
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
         if let Some(mtu) = deployment.mtu {
             linux.net.set_mtu(mtu);
+        }
+        // The discovery watches each start of containers, and needs an unbroken series of logins that succeed.
+        if deployment.splits_segments
+            && deployment.containers.is_empty()
+            && deployment.orchestration.is_none()
+        {
+            linux.allow_split_segments();
         }
         linux.accepted_refusals.clone_from(&deployment.accepted_refusals);
         if let Some(date) = deployment.date {
@@ -244,6 +256,9 @@ impl BinaryWorld {
         let seed = StableHasher::digest(&("branch", seed));
         self.reseed(seed);
         self.shared.linux.redraw(&clients.settings, seed);
+        if clients.splits_segments {
+            self.shared.linux.allow_split_segments();
+        }
         self.shared.linux.disk_history = self.shared.notes.then(Default::default);
     }
 

@@ -463,6 +463,7 @@ fn fit_to_scenario<S: System>(deployment: &mut Deployment, scenario: &Scenario, 
     deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
     deployment.disk_mode = scenario.disk.mode;
     deployment.mtu = scenario.network.mtu;
+    deployment.splits_segments = scenario.network.split_segments == Some(true);
     // Containers get their questions from the discovery.
     if !scenario.system.runs_containers() {
         let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
