@@ -2,9 +2,11 @@
 //! `stalls` judges the containers whether or not a check reaches them, `unsent` notes the writes that it keeps from its database,
 //! and `managed` fails its database over.
 //!
-//! Requests come at a steady rate, whether or not earlier ones were answered. Bursts make a pool open several connections, and later
-//! make it use those that have been idle. A command is not started again until it ends or is late, because tests often share their data.
+//! Requests come at a steady rate, whether or not earlier ones were answered. Bursts, which `bursts` sizes, make a pool open its
+//! connections, and later make it use those that have been idle. A command is not started again until it ends or is late,
+//! because tests often share their data.
 
+mod bursts;
 mod diagnosis;
 mod managed;
 mod stalls;
@@ -26,7 +28,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-const BURST: usize = 6;
 const BURST_EVERY: u64 = 10 * SECOND;
 /// The first rounds are all bursts, so that the pools are warm before the first fault.
 const FIRST_BURSTS: u32 = 3;
@@ -57,8 +58,9 @@ struct Repeater {
     rounds: u32,
     last_round: u64,
     next_burst: u64,
-    /// A burst has failed or was late before any fault, so the application cannot take one.
-    avoids_bursts: bool,
+    bursts: bursts::Bursts,
+    /// The beginning of the last burst that has failed or was late before any fault.
+    overloaded_at: Option<u64>,
     /// The end of the first failure since the last success.
     failing_since: Option<u64>,
     /// The beginning of the latest attempt that has failed or is late, and that of the latest which has passed since.
@@ -80,6 +82,8 @@ struct Open {
     check: usize,
     began: u64,
     is_in_burst: bool,
+    /// Whether its burst is larger than any that has passed, so that its failure says nothing about the application's health.
+    is_trial: bool,
     traffic: Traffic,
     command: Option<(usize, JobId)>,
     output: Vec<u8>,
@@ -213,7 +217,7 @@ impl BinaryWorld {
 
     fn begin_round(&mut self, check: usize) {
         let now = self.shared.linux.now();
-        let traffic = self.traffic_of_members();
+        self.grow_bursts(check);
         let tested = &mut self.application;
         let plan = &tested.plan.checks[check];
         let own = &mut tested.repeaters[check];
@@ -227,34 +231,38 @@ impl BinaryWorld {
         let usual = plan.pace.pause.map_or(SECOND / 2, |it| it.as_nanos() as u64);
         let pause = if is_request { (failing / 60).max(usual) } else { (failing / 30).max(SECOND) };
         let is_running = |it: &Open| it.check == check && now - it.began <= plan.limits().0;
-        let is_due = tested.quiet.is_empty() && (is_request || !tested.open.values().any(is_running));
+        // An ordinary attempt must not fail because a burst on trial has overloaded the application.
+        let is_due = tested.quiet.is_empty()
+            && !own.bursts.is_trying()
+            && (is_request || !tested.open.values().any(is_running));
         let is_burst = plan.can_burst()
-            && !own.avoids_bursts
+            && own.bursts.are_possible()
             && failing == 0
-            && (own.rounds < FIRST_BURSTS || now >= own.next_burst);
-        let is_examined = is_due && is_burst && self.has_had_fault;
+            && (own.rounds < FIRST_BURSTS || own.bursts.is_trial_due() || now >= own.next_burst);
         if is_due {
-            own.rounds += 1;
-            own.next_burst = if is_burst { now + BURST_EVERY } else { own.next_burst };
-            own.last_round = now;
-            // An application may reach its database only after it has answered.
-            let before = std::mem::replace(&mut own.traffic, traffic);
-            for _ in 0..if is_burst { BURST } else { 1 } {
-                let (command, output) = Default::default();
-                self.begin_attempt(Open {
-                    check,
-                    began: now,
-                    is_in_burst: is_burst,
-                    traffic: before,
-                    command,
-                    output,
-                });
-            }
+            self.begin_attempts(check, is_burst);
         }
-        if is_examined {
+        if is_due && is_burst && self.has_had_fault {
             self.examine_members();
         }
         self.plan(now + pause, Task::Check(CheckTask::Round(check)));
+    }
+
+    fn begin_attempts(&mut self, check: usize, is_in_burst: bool) {
+        let began = self.shared.linux.now();
+        let count = if is_in_burst { self.begin_burst(check) } else { 1 };
+        let latest = self.traffic_of_members();
+        let own = &mut self.application.repeaters[check];
+        own.rounds += 1;
+        own.next_burst = if is_in_burst { began + BURST_EVERY } else { own.next_burst };
+        own.last_round = began;
+        // An application may reach its database only after it has answered.
+        let traffic = std::mem::replace(&mut own.traffic, latest);
+        let is_trial = own.bursts.is_trying();
+        let open = Open { check, began, is_in_burst, is_trial, traffic, command: None, output: Vec::new() };
+        for _ in 0..count {
+            self.begin_attempt(open.clone());
+        }
     }
 
     fn begin_attempt(&mut self, open: Open) {
@@ -321,7 +329,10 @@ impl BinaryWorld {
         let Some(open) = self.application.open.get(&number) else { return };
         let check = &mut Rc::make_mut(&mut self.application.plan).checks[open.check];
         let outcome = check.take_answer(answer);
-        check.pace.see(&outcome, Duration::from_nanos(self.shared.linux.now()));
+        // A smaller burst is enough to stay below a limit that only the largest one has met.
+        if !(open.is_trial && matches!(outcome, Outcome::Limited(_))) {
+            check.pace.see(&outcome, Duration::from_nanos(self.shared.linux.now()));
+        }
         self.end_attempt(number, outcome);
     }
 
@@ -357,6 +368,7 @@ impl BinaryWorld {
         let error = match outcome {
             Outcome::Passed => None,
             Outcome::Failed(why) | Outcome::Wrong(why) => Some(why),
+            Outcome::Limited(_) if open.is_trial => return self.reduce_bursts(open.check, open.began, true),
             Outcome::Limited(_) => return self.see_limit(&open),
         };
         self.shared.trace("check", open.check, &error);
@@ -366,9 +378,10 @@ impl BinaryWorld {
         let is_violation = is_wrong && self.application.plan.checks[open.check].is_invariant;
         let own = &mut self.application.repeaters[open.check];
         let service = &self.application.plan.checks[open.check].service;
+        let may_be_overload = open.is_trial || open.is_in_burst && !self.has_had_fault;
         let note = match (&attempt.error, own.failing_since) {
-            (error, _) if (error.is_some() || attempt.is_late) && open.is_in_burst && !self.has_had_fault => {
-                return self.avoid_bursts(open.check);
+            (error, _) if (error.is_some() || attempt.is_late) && may_be_overload => {
+                return self.reduce_bursts(open.check, open.began, open.is_trial);
             }
             (Some(error), _) if !self.has_had_fault && !is_violation => {
                 self.is_over = true;
@@ -397,19 +410,6 @@ impl BinaryWorld {
     fn see_limit(&mut self, open: &Open) {
         self.shared.trace("limited", open.check, &None::<String>);
         self.application.record.checks[open.check].limited.push(self.shared.now());
-    }
-
-    fn avoid_bursts(&mut self, check: usize) {
-        if !std::mem::replace(&mut self.application.repeaters[check].avoids_bursts, true) {
-            let text = format!(
-                "failed or was slow when it got {BURST} requests at once, so it got only one at a time"
-            );
-            self.note_finding(
-                self.application.plan.checks[check].service.clone(),
-                diagnosis::Symptom::NoBursts,
-                text,
-            );
-        }
     }
 
     fn see_result(&mut self, check: usize, began: u64, has_passed: bool) {
