@@ -61,9 +61,18 @@ impl Costs {
     }
 
     fn is_log(&self, file: &Kind) -> bool {
-        let Kind::Regular { path, .. } = file else { return false };
-        self.logs.iter().any(|part| memmem::find(path, part.as_bytes()).is_some())
+        self.logs.iter().any(|part| has_in_path(file, part))
     }
+
+    /// The pace at which a server that keeps its data in memory loads this file or connection.
+    fn load_throughput_of(&self, file: &Kind) -> Option<Throughput> {
+        let tail = self.tail.as_ref().filter(|it| has_in_path(file, &it.after));
+        Some(self.load_throughput()?.limited_by(tail.map(|it| Throughput(it.load))))
+    }
+}
+
+fn has_in_path(file: &Kind, part: &str) -> bool {
+    matches!(file, Kind::Regular { path, .. } if memmem::find(path, part.as_bytes()).is_some())
 }
 
 impl Linux {
@@ -75,6 +84,14 @@ impl Linux {
     /// As [`Linux::sample`], but only if this node may hold the sample. The connections of other nodes are not searched.
     fn sample_on(&self, node: usize) -> Option<Rc<Costs>> {
         self.sample().filter(|it| !it.other_nodes.contains(&node))
+    }
+
+    /// Whether a connection carries only the recent writes of a group. Galera sends those to a joiner after its state transfer, and
+    /// the sample is recent enough to be among them.
+    fn is_of_group(&self, costs: &Costs, id: FileId) -> bool {
+        let Kind::Tcp(socket) = self.files[id].kind else { return false };
+        let ends = [self.net.local_address(socket), self.net.peer_address(socket)];
+        ends.into_iter().flatten().any(|end| costs.group_ports.contains(&end.port()))
     }
 
     /// Whether reads of files are searched for marks, so that the fast path must not serve them.
@@ -132,7 +149,7 @@ impl Linux {
         let is_server = self.is_server(&costs, call.process);
         let is_socket = self.files[id].is_socket();
         // The sender sets the pace at which a tool receives.
-        if length < MARK.len() || is_socket && !is_server {
+        if length < MARK.len() || is_socket && !is_server || self.is_of_group(&costs, id) {
             return;
         }
         let marks = self.files[id].costs.seen.add(&buffers.read(length).unwrap_or_default());
@@ -147,7 +164,7 @@ impl Linux {
 
         if !is_server {
             self.charge_read_of_tool(call, costs.size_of(marks), costs.disk_throughput());
-        } else if let Some(throughput) = costs.load_throughput() {
+        } else if let Some(throughput) = costs.load_throughput_of(&self.files[id].kind) {
             // The server reads on without having passed the marks of its previous read on, so it has loaded those.
             let loaded = std::mem::replace(&mut progress.undecided_marks, marks);
             if loaded > 0 {
@@ -243,7 +260,7 @@ impl Linux {
         if connection.is_throttled {
             return 0;
         }
-        if self.threads[call.thread].costs.sample.has_read_log {
+        if self.threads[call.thread].costs.sample.has_read_log || self.is_of_group(&costs, id) {
             return bytes.len();
         }
         let time_per_mark = costs.send_throughput().time_for(costs.size_of(1));
@@ -255,6 +272,9 @@ impl Linux {
     pub(in crate::linux) fn charge_marks_sent(&mut self, call: &Call, id: FileId, bytes: &[u8]) {
         self.charge_send(call.thread, bytes.len());
         let Some(costs) = self.sample_on(call.node) else { return };
+        if self.is_of_group(&costs, id) {
+            return;
+        }
         let progress = &mut self.threads[call.thread].costs.sample;
         let connection = &mut self.files[id].costs;
         let is_short_message = bytes.len() <= SMALL_SEND && connection.seen.is_empty();
