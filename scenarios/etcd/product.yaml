@@ -25,16 +25,30 @@ audit:
     - {has: 'advertise.client.urls\W+https?://(?:localhost|127\.|0\.0\.0\.0)[\w.:]*(?:[^\w.:,]|$)', means: "advertises no address for other machines, so a client that follows the list of members cannot use this one"}
 size:
   rates: {load: 120MB/s, copy: 620MB/s}
-  settings: {quota-backend-bytes: 0, etcd-quota-backend-bytes: 0}
-  suggests: [{setting: quota-backend-bytes, bytes: quota_backend_bytes or etcd_quota_backend_bytes}]
+  settings: {quota-backend-bytes: 0, auto-compaction-retention: "", auto-compaction-mode: periodic}
+  prefix: etcd-
+  suggests: [{setting: quota-backend-bytes, bytes: "[quota_backend_bytes, 0] | max"}]
   logs: [/member/wal/]
   # The server reads its file through a mapping, which no system call shows.
   steps: [{work: load, opens: member/snap/db, bytes: data_size}]
   limits:
     - kind: quota
       needs: data_size
-      has: "(quota_backend_bytes or etcd_quota_backend_bytes or 2147483648) if quota_backend_bytes + etcd_quota_backend_bytes >= 0"
+      has: &quota (quota_backend_bytes or 2147483648) if quota_backend_bytes >= 0
       means: "needs {needs} for its data, and refuses writes above its `quota-backend-bytes` of {has}"
+  fills:
+    - when: auto_compaction_retention in ['', '0', 0] and quota_backend_bytes >= 0
+      quota: *quota
+      means: keeps all old revisions unless a client compacts them, because `auto-compaction-retention` is not set, and refuses writes above its quota
+    - when: auto_compaction_retention in ['', '0', 0] and quota_backend_bytes < 0
+      means: keeps all old revisions unless a client compacts them, because `auto-compaction-retention` is not set
+    # A number without a unit counts hours. Compactions are one retention apart, and at most an hour.
+    - when: auto_compaction_retention not in ['', '0', 0] and auto_compaction_mode != 'revision'
+      keeps: >-
+        write_rate * (auto_compaction_retention + [auto_compaction_retention, 3600] | min
+        if auto_compaction_retention is number else (auto_compaction_retention | int + 1) * 3600)
+      quota: *quota
+      means: keeps more old revisions for its `auto-compaction-retention` than it has room for, and refuses writes above its quota
 signs:
   - kind: forced-new-cluster
     log: [forcing restart of member, forcing restart member]

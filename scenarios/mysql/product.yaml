@@ -20,7 +20,26 @@ files:
 size:
   rates: {import: 11MB/s, replay: 32MB/s}
   held: {ask: "select sum(data_length + index_length) from information_schema.tables where table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')"}
-  settings: {innodb_buffer_pool_size: 134217728, innodb_redo_log_capacity: 0, innodb_log_file_size: 100663296, innodb_log_files_in_group: 1}
+  settings:
+    innodb_buffer_pool_size: 134217728
+    innodb_redo_log_capacity: 0
+    innodb_log_file_size: 100663296
+    innodb_log_files_in_group: 1
+    log_bin: "OFF"
+    binlog_expire_logs_seconds: 0
+    expire_logs_days: 0
+    binlog_expire_logs_auto_purge: "ON"
+    binlog_space_limit: 0
+    wsrep_on: "OFF"
+    wsrep_sst_method: rsync
+  copies_files: wsrep_on == 'ON' and wsrep_sst_method != 'mysqldump'
+  # The binary log is taken to grow as fast as the redo log. MariaDB and Percona Server can also limit its size.
+  fills:
+    - when: log_bin == 'ON'
+      keeps: >-
+        [binlog_space_limit, write_rate * (binlog_expire_logs_seconds or expire_logs_days * 86400) * (binlog_expire_logs_auto_purge == 'ON') | int] | select | min
+        if binlog_space_limit or binlog_expire_logs_auto_purge == 'ON' and (binlog_expire_logs_seconds or expire_logs_days)
+      means: lets its binary logs expire too late or never (`binlog_expire_logs_seconds`)
   suggests: [{setting: innodb_buffer_pool_size, bytes: innodb_buffer_pool_size}]
   prepare: [{send: "flush tables {table} for export"}]
   logs: [/ib_logfile, "/#innodb_redo/", /ibdata, .dblwr, /galera.cache]

@@ -169,6 +169,14 @@ advice:
     helps: [wal-removed]
     bears_on: [redundancy]
     edits: [{option: use_slots, to: "true", under: dcs.postgresql}]
+  - change: Give each member a permanent slot of its own name under `slots`, because Patroni drops any other slot of an absent member.
+    design: true
+    cost: A member that never returns then fills the primary's disk, unless `max_slot_wal_keep_size` limits that.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s slots.MEMBER.type=physical` for each member. Use Patroni 3.2 or later, which also advances these slots on the replicas. A replica whose WAL is gone already needs `patronictl reinit`.
+      source: Patroni's documentation of its dynamic configuration
+    needs: replicas > 0
+    helps: [wal-removed]
   - change: "Set `remove_data_directory_on_diverged_timelines: true` and `remove_data_directory_on_rewind_failure: true`, so that a member that cannot follow takes a new copy."
     cost: Patroni then deletes the data of that member without asking.
     rollout:

@@ -69,7 +69,7 @@ fn lost_log(records: &Records, node: NodeIndex) -> Limit {
     limit.kind = ClueKind::LogOutrun.name().to_owned();
     limit.member = records.topology.nodes[usize::from(node.0)].name.clone();
     limit.text = format!(
-        "{} would have missed more writes than its primary's log keeps without a slot or an archive, and would never catch up (calculated)",
+        "{} would have missed more writes than its primary's log is certain to keep, and would never catch up if a checkpoint came meanwhile (calculated)",
         limit.member
     );
     limit

@@ -67,7 +67,17 @@ size:
   rates: {replay: 150MB/s, copy: 230MB/s, import: 81MB/s}
   held: {ask: "select sum(pg_database_size(oid)) from pg_database where not datistemplate"}
   # The sizes of WAL are in MiB, and that of the buffers is in pages.
-  settings: {max_wal_size: 1024, wal_keep_size: 0, checkpoint_timeout: 300, checkpoint_completion_target: 0.9, shared_buffers: 16384, primary_slot_name: "", restore_command: ""}
+  settings:
+    max_wal_size: 1024
+    wal_keep_size: 0
+    wal_keep_segments: 0
+    wal_segment_size: 16777216
+    max_slot_wal_keep_size: -1
+    checkpoint_timeout: 300
+    checkpoint_completion_target: 0.9
+    shared_buffers: 16384
+    primary_slot_name: ""
+    restore_command: ""
   suggests: [{setting: shared_buffers, bytes: shared_buffers * 8192}]
   # A standby that connects again gets its whole segment once more.
   prepare:
@@ -75,7 +85,35 @@ size:
     - {send: checkpoint, when: is_primary}
     - {send: checkpoint, when: not is_primary}
   logs: [/pg_wal/]
-  log_keeps: "(wal_keep_size + max_wal_size) * 1048576 if not (is_primary or primary_slot_name or restore_command)"
+  # A checkpoint removes all other segments, however large `max_wal_size` is.
+  log_keeps: >-
+    [wal_keep_size * 1048576, wal_keep_segments * wal_segment_size, max_slot_wal_keep_size * 1048576 if primary_slot_name else 0] | max
+    if not (is_primary or restore_command or primary_slot_name and max_slot_wal_keep_size < 0)
+  fills:
+    # Patroni drops the slot of an absent member, unless it is one of the permanent `slots`.
+    - when: primary_slot_name != '' and (not manager or manager.slots | default([], true) | length > 0)
+      keeps: max_slot_wal_keep_size * 1048576 if max_slot_wal_keep_size >= 0
+      means: has a replication slot, for which its primary keeps WAL while it is away. `max_slot_wal_keep_size` sets no limit, or too high a limit
+    - {when: wal_keep_size > 0, keeps: wal_keep_size * 1048576, means: keeps more WAL for `wal_keep_size` than it has room for}
+  # Each switch uses up a segment. The pauses let the other standbys keep up, as they would at the real rate.
+  advance:
+    most: 201326592
+    command:
+      - send: >-
+          ask() { psql -XAtqw -v ON_ERROR_STOP=1 -p "$FIREDRILL_PORT" -d postgres "$@"; };
+          own=${PGPASSWORD:-${PATRONI_SUPERUSER_PASSWORD:-${POSTGRES_PASSWORD:-}}};
+          admits() { export PGHOST="$1" PGUSER="$2" PGPASSWORD="$3"; [ "$(ask -c 'show is_superuser' 2> /dev/null)" = on ]; };
+          for host in "" /tmp 127.0.0.1 "$(hostname)"; do
+          admits "$host" "${POSTGRES_USER:-postgres}" "$own" || admits "$host" "$FIREDRILL_USER" "$FIREDRILL_PASSWORD" && break; done;
+          ask
+      - when: wal_keep_size > 128 and missed > wal_keep_size * 1048576 and missed > written
+        send: -c "alter system set wal_keep_size = 128" -c "select pg_reload_conf()"
+      - when: max_slot_wal_keep_size > 128 and missed > max_slot_wal_keep_size * 1048576 and missed > written
+        send: -c "alter system set max_slot_wal_keep_size = 128" -c "select pg_reload_conf()"
+      - send: >-
+          -c "select pg_logical_emit_message(false, current_user, current_user), pg_switch_wal(), pg_sleep(12 / segments)
+          from (select ceil({written}.0 / pg_size_bytes(current_setting('wal_segment_size'))) segments) log, generate_series(1, segments)"
+          -c checkpoint -c checkpoint > /dev/null
   steps:
     # The replay begins where the last complete checkpoint began.
     - work: replay
@@ -89,7 +127,7 @@ size:
 signs:
   - {kind: not-admitted, log: [no pg_hba.conf entry for replication], means: shows that pg_hba.conf does not admit a node for replication, explains: [redundancy, outage]}
   - {kind: diverged, log: [forked off current database system timeline], means: "has WAL that its new primary lacks, and was not rewound", explains: [redundancy]}
-  - {kind: wal-removed, log: [has already been removed], means: needs WAL that the primary has removed, explains: [redundancy]}
+  - {kind: wal-removed, log: [has already been removed, can no longer access replication slot], means: needs WAL that the primary has removed, explains: [redundancy]}
 options: {flag: "-c {option}={value}", file: 'postgresql.*\.conf$', line: "{option} = {value}", images: [postgres]}
 advice:
   - change: Admit every node for replication in pg_hba.conf, also the one that begins as the primary.
@@ -135,7 +173,7 @@ advice:
       steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart, and one from `ALTER SYSTEM` overrides the file. A standby whose WAL is gone already needs a new base backup. Before PostgreSQL 13, the option is `wal_keep_segments`. Under Patroni, use `patronictl edit-config -p NAME=VALUE`, because an existing cluster ignores `bootstrap.dcs`.
       source: PostgreSQL's documentation of its server configuration
     needs: replicas > 0
-    helps: [wal-removed]
+    helps: [wal-removed, log-outrun]
     edits: [{option: wal_keep_size, to: 1GB, below: 1024, unit: MB, default: 0}]
   - change: Let an old primary run `pg_rewind` before it starts as a standby.
     design: true

@@ -58,6 +58,7 @@ size:
     appendonly: ""
     appenddirname: ""
     aof-use-rdb-preamble: "yes"
+    auto-aof-rewrite-percentage: 100
     save: ""
     maxmemory: 0
     repl-backlog-size: 1048576
@@ -76,6 +77,28 @@ size:
     - {send: BGREWRITEAOF, when: "appendonly == 'yes'"}
     - {send: SAVE, when: "save != ''"}
   log_keeps: repl_backlog_size
+  # The commands since the last rewrite grow to this share of the base file. Without rewrites, those of an hour are assumed.
+  tail:
+    after: .base.rdb
+    bytes: "(data_size * auto_aof_rewrite_percentage / 100 or write_rate * 3600) if write_rate and data_size and appendonly == 'yes'"
+  fills:
+    - when: appendonly == 'yes' and auto_aof_rewrite_percentage == 0
+      means: never rewrites its append-only file by itself, because `auto-aof-rewrite-percentage` is 0
+  # The script seeks a key that this node serves. A primary that refuses writes without the replica has no log to advance.
+  advance:
+    most: 4194304
+    command:
+      - send: "redis:"
+      - when: repl_backlog_size > 2097152 and missed > repl_backlog_size and missed > written
+        send: CONFIG SET repl-backlog-size 2mb;
+      - send: >-
+          EVAL "local reply; for tag = 1, 10000 do local key = 'firedrill-advance-' .. tag;
+          reply = redis.pcall('SET', key, '');
+          if not reply.err then
+          for left = {written}, 1, -65536 do redis.call('SET', key, string.rep('x', math.min(left, 65536))) end;
+          return redis.call('DEL', key)
+          elseif reply.err:find('NOREPLICAS') then return 1 end end;
+          return reply" 0
   steps: [{work: fork, bytes: data_size}]
   limits:
     - {kind: out-of-memory, needs: data_size, has: memory_limit if memory_limit, means: "needs {needs} for its data, and its memory limit is {has}"}

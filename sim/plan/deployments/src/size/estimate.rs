@@ -1,11 +1,12 @@
 //! Calculates what a sample cannot show, from the declared figures and the settings of the data nodes.
 
 use super::{Folder, Size};
-use firedrill_binary::data::{CalculatedWork, Costs, MARKS_PER_VALUE, Trigger, VALUES_MAX};
+use firedrill_binary::data::{CalculatedWork, Costs, MARKS_PER_VALUE, Tail, Trigger, VALUES_MAX};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{Limit, WorkKind};
 use firedrill_checkers::text::{data_size, ms};
-use firedrill_servers::formula::{Formula, Scope};
+use firedrill_contract::units::Span;
+use firedrill_servers::formula::{Formula, FormulaError, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,6 +25,8 @@ pub(crate) struct NodeSettings {
     pub settings: BTreeMap<String, String>,
     pub is_primary: bool,
     pub memory_limit: Option<u64>,
+    /// The settings that a manager on the node has reported, or null.
+    pub manager: Value,
 }
 
 pub(crate) struct Estimate<'a> {
@@ -39,12 +42,20 @@ fn like(default: &Value, text: &str) -> Value {
     match default {
         Value::Number(_) => number(text).unwrap_or_else(|| default.clone()),
         Value::Array(_) => text.split_whitespace().map(|word| number(word).unwrap_or(word.into())).collect(),
-        _ => text.into(),
+        _ => seconds_of_parts(text).map_or_else(|| text.into(), Value::from),
     }
 }
 
+/// Reads a time as Go writes it, such as `1h30m0s`.
+fn seconds_of_parts(text: &str) -> Option<f64> {
+    let parts =
+        text.split_inclusive(['h', 'm', 's']).map(|part| Some(part.parse::<Span>().ok()?.0.as_secs_f64()));
+    if text.is_empty() { None } else { parts.sum() }
+}
+
 impl Estimate<'_> {
-    fn scope(&self, node: &NodeSettings) -> Scope {
+    /// Returns the variables of a node's formulas, with these further ones.
+    pub(super) fn scope_with(&self, node: &NodeSettings, further: &[(&str, u64)]) -> Scope {
         let mut variables = json!({
             "data_size": self.size.data_size.map_or(0.0, |it| it.0 as f64),
             "write_rate": self.size.write_rate.map_or(0.0, |it| it.0 as f64),
@@ -52,27 +63,37 @@ impl Estimate<'_> {
             "load_time": self.size.load_time().as_secs_f64(),
             "memory_limit": node.memory_limit.unwrap_or(0),
             "is_primary": node.is_primary,
+            "manager": node.manager,
         });
+        for (name, value) in further {
+            variables[name] = json!(value);
+        }
         for (name, default) in &self.folder.settings {
             // The reader of YAML keeps a fraction as it is written.
             let fraction = default.as_str().and_then(|it| it.parse::<f64>().ok()).map(Value::from);
             let default = fraction.as_ref().unwrap_or(default);
-            variables[name] = node
+            let own = name.replace('_', "-");
+            let text = node
                 .settings
-                .get(&name.replace('_', "-"))
-                .map_or_else(|| default.clone(), |text| like(default, text));
+                .get(&own)
+                .or_else(|| node.settings.get(&format!("{}{own}", self.folder.prefix)));
+            variables[name] = text.map_or_else(|| default.clone(), |text| like(default, text));
         }
         Scope::new(&variables)
     }
 
+    pub(super) fn mistake(&self, why: FormulaError) -> String {
+        format!("{}: size: {why}", self.folder.place)
+    }
+
     pub fn holds(&self, node: &NodeSettings, formula: &Formula) -> Result<bool, String> {
-        self.scope(node).condition(formula).map_err(|why| format!("{}: size: {why}", self.folder.place))
+        self.scope_with(node, &[]).condition(formula).map_err(|why| self.mistake(why))
     }
 
     /// Returns the value of a formula on each node.
     pub fn bytes(&self, formula: &Formula) -> Result<Vec<Option<u64>>, String> {
-        let all = self.nodes.iter().map(|node| self.scope(node).bytes(formula));
-        all.collect::<Result<_, _>>().map_err(|why| format!("{}: size: {why}", self.folder.place))
+        let all = self.nodes.iter().map(|node| self.scope_with(node, &[]).bytes(formula));
+        all.collect::<Result<_, _>>().map_err(|why| self.mistake(why))
     }
 
     /// Returns the reason why no sample can stand for the data with these settings.
@@ -87,10 +108,32 @@ impl Estimate<'_> {
         Ok(None)
     }
 
+    /// Returns the data for which the log after a loaded file stands, or 0 if the server has no such log.
+    pub(super) fn tail_bytes(&self) -> Result<u64, String> {
+        let Some(tail) = self.folder.tail.as_ref() else { return Ok(0) };
+        Ok(self.bytes(&tail.bytes)?.into_iter().flatten().max().unwrap_or(0))
+    }
+
+    /// Returns the rate at which the data is loaded at a start, which includes the time for the log after it.
+    fn rate_with_tail(&self) -> Result<u64, String> {
+        let rate = self.size.rates.with_disk(self.size.rates.load);
+        let data = u128::from(self.size.data_size.map_or(0, |it| it.0));
+        let slowed = (u128::from(rate) * data).checked_div(data + u128::from(self.tail_bytes()?));
+        Ok(slowed.filter(|it| *it > 0).map_or(rate, |it| it as u64))
+    }
+
+    /// Returns the time in which a server that restarts loads its data and the log after it.
+    pub(super) fn restart_time(&self) -> Result<Duration, String> {
+        match self.tail_bytes()? {
+            0 => Ok(self.size.load_time()),
+            _ => Ok(self.size.time_at(self.rate_with_tail()?)),
+        }
+    }
+
     /// Returns the number of values in the sample of each shard.
     pub fn values(&self) -> Result<u64, String> {
         let Some(size) = self.size.data_size.filter(|it| it.0 > 0) else { return Ok(0) };
-        let longest = self.size.copy_time().max(self.size.load_time());
+        let longest = self.size.copy_time().max(self.restart_time()?);
         let [wanted, needed] =
             STEPS.map(|step| (longest.div_duration_f64(step) / MARKS_PER_VALUE as f64).ceil() as u64);
         if needed > VALUES_MAX {
@@ -159,12 +202,17 @@ impl Estimate<'_> {
         let steps = BTreeMap::from_iter(
             self.steps()?.into_iter().map(|it| (it.kind, it.bytes as f64 / it.rate as f64)),
         );
-        let loading = if self.folder.in_memory { self.size.load_time() } else { Duration::ZERO };
+        let loading = if self.folder.in_memory { self.restart_time()? } else { Duration::ZERO };
         let start = steps.values().sum::<f64>() + loading.as_secs_f64();
         // A copy may first be saved, and a replica may execute its primary's whole log in the place of one.
         let total = |copy: Duration| 1.1 * (start + replicas as f64 * (copy.as_secs_f64() + start));
         let seconds = total(2 * self.size.copy_time());
-        let with_log = total(self.size.time_at(self.size.rates.with_disk(self.size.rates.import)));
+        let mut with_log = 0.0;
+        for node in self.nodes {
+            if !self.holds(node, &self.folder.copies_files)? {
+                with_log = total(self.size.time_at(self.size.rates.with_disk(self.size.rates.import)));
+            }
+        }
         match seconds <= REBUILD_MAX.as_secs_f64() {
             true => Ok(Duration::from_secs(seconds.max(with_log).ceil() as u64).min(REBUILD_MAX)),
             false => Err(format!(
@@ -188,6 +236,9 @@ impl Estimate<'_> {
             costs.weight = size.0.saturating_sub(held.unwrap_or(0)).div_ceil(marks);
             costs.arguments = self.folder.arguments.clone();
             costs.logs = self.folder.logs.clone();
+            if let Some(tail) = &self.folder.tail {
+                costs.tail = Some(Tail { after: tail.after.clone(), load: self.rate_with_tail()? });
+            }
         }
         costs.steps = self.steps()?;
         let known = &mut costs.known;
@@ -203,9 +254,28 @@ impl Estimate<'_> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use firedrill_servers::Catalog;
+
+    /// Gives `ask` the estimate for one node of a built-in server.
+    pub fn with_estimate<T>(
+        server: &str,
+        size: Value,
+        settings: &[(&str, &str)],
+        ask: impl Fn(Estimate<'_>) -> T,
+    ) -> T {
+        let catalog = Catalog::built_in();
+        let folder = Folder::of(catalog, catalog.by_id(server).unwrap()).unwrap().unwrap();
+        let mut size: Size = serde_json::from_value(size).unwrap();
+        size.rates = size.rates.or(&folder.rates);
+        let settings = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        ask(Estimate {
+            folder: &folder,
+            size: &size,
+            nodes: &[NodeSettings { settings, ..NodeSettings::default() }],
+        })
+    }
 
     fn costs(
         server: &str,
@@ -213,17 +283,48 @@ mod tests {
         settings: &[(&str, &str)],
         memory_limit: Option<u64>,
     ) -> Result<Costs, String> {
-        let catalog = Catalog::built_in();
-        let folder = Folder::of(catalog, catalog.by_id(server).unwrap())?.unwrap();
-        let mut size: Size = serde_json::from_value(size).unwrap();
-        size.rates = size.rates.or(&folder.rates);
-        let settings = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        Estimate {
-            folder: &folder,
-            size: &size,
-            nodes: &[NodeSettings { settings, memory_limit, ..NodeSettings::default() }],
-        }
-        .costs(None)
+        with_estimate(server, size, settings, |estimate| {
+            let settings = estimate.nodes[0].settings.clone();
+            let nodes = &[NodeSettings { settings, memory_limit, ..NodeSettings::default() }];
+            Estimate { nodes, ..estimate }.costs(None)
+        })
+    }
+
+    #[test]
+    fn a_restart_executes_the_append_only_tail_only_with_a_write_rate() {
+        let seconds = |rate: Option<&str>, settings: &[(&str, &str)]| {
+            let size = json!({"data_size": "1GB", "write_rate": rate, "rates": {"load": "100MB/s"}});
+            with_estimate("valkey", size, settings, |it| it.restart_time().unwrap().as_secs())
+        };
+        let appends = ("appendonly", "yes");
+        assert_eq!([seconds(None, &[appends]), seconds(Some("1MB/s"), &[])], [10, 10]);
+        assert_eq!(seconds(Some("1MB/s"), &[appends]), 20);
+        assert_eq!(seconds(Some("1MB/s"), &[appends, ("auto-aof-rewrite-percentage", "25")]), 12);
+    }
+
+    #[test]
+    fn a_drill_waits_for_no_import_if_a_state_transfer_copies_files() {
+        let minutes = |settings: &[(&str, &str)]| {
+            let size = json!({"data_size": "100GiB"});
+            with_estimate("mariadb", size, settings, |it| it.rebuild(2).unwrap().as_secs() / 60)
+        };
+        let galera = ("wsrep-on", "ON");
+        assert_eq!(
+            [minutes(&[galera]), minutes(&[galera, ("wsrep-sst-method", "mysqldump")]), minutes(&[])],
+            [15, 231, 231]
+        );
+    }
+
+    #[test]
+    fn a_standby_can_rely_only_on_the_kept_wal_and_on_its_slot() {
+        let kept = |settings: &[(&str, &str)]| {
+            costs("postgresql", json!({"write_rate": "1MB/s"}), settings, None).unwrap().known.log_keeps
+        };
+        let slot = ("primary-slot-name", "second");
+        assert_eq!([kept(&[]), kept(&[("wal-keep-size", "64")])], [Some(0), Some(64 << 20)]);
+        assert_eq!(kept(&[("wal-keep-segments", "4")]), Some(64 << 20));
+        assert_eq!([kept(&[slot]), kept(&[slot, ("max-slot-wal-keep-size", "32")])], [None, Some(32 << 20)]);
+        assert_eq!(kept(&[("restore-command", "cp /archive/%f %p")]), None);
     }
 
     #[test]

@@ -17,6 +17,8 @@ pub(crate) struct Folder {
     pub held: Option<Held>,
     /// The defaults of the settings that its formulas name.
     pub settings: Map<String, Value>,
+    /// A setting that a node lacks is also sought with this beginning, as in the name of a variable.
+    pub prefix: String,
     pub suggests: Vec<Suggestion>,
     pub uncovered: Vec<Exception>,
     pub arguments: Vec<String>,
@@ -25,6 +27,11 @@ pub(crate) struct Folder {
     pub log_keeps: Formula,
     pub steps: Vec<WorkRule>,
     pub limits: Vec<Limit>,
+    /// The condition under which a member without data gets its peer's files, and never executes a dump or a whole log.
+    pub copies_files: Formula,
+    pub tail: Option<Tail>,
+    pub fills: Vec<Growth>,
+    pub advance: Option<Advance>,
 }
 
 /// The statement that tells the size of the data, and the beginning of the row that has it.
@@ -80,6 +87,37 @@ pub(crate) struct Limit {
     pub means: String,
 }
 
+/// The log that a server executes after it has loaded the file whose path contains `after`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Tail {
+    pub after: String,
+    pub bytes: Formula,
+}
+
+/// An entry of `fills`: something that grows at the write rate.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Growth {
+    pub when: Formula,
+    /// The size at which it stops growing, if there is one.
+    #[serde(default)]
+    pub keeps: Formula,
+    /// The quota that it fills together with the data. Without one, it fills the volume.
+    pub quota: Option<Formula>,
+    pub means: String,
+}
+
+/// The way to advance the log of a primary.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Advance {
+    /// The most bytes that a drill really writes.
+    pub most: u64,
+    /// The parts of an operator's command.
+    pub command: Vec<Statement>,
+}
+
 impl Folder {
     /// The server's own parts replace those of the folder that its `advice_from` names. A server without any is not covered.
     pub fn of(catalog: &Catalog, product: &Product) -> Result<Option<Folder>, String> {
@@ -97,6 +135,8 @@ impl Folder {
             return Err(mistake(&"a step needs `logs` or `opens`"));
         } else if folder.in_memory && folder.rates.load.is_none() {
             return Err(mistake(&"`in_memory` needs the rate `load`"));
+        } else if folder.tail.is_some() && !folder.in_memory {
+            return Err(mistake(&"`tail` needs `in_memory`"));
         }
         Ok(Some(Folder { place: own.place.clone(), ..folder }))
     }

@@ -1,10 +1,14 @@
 //! Defines the size of the data in production, and the rates at which it moves. `folder` reads what a server's folder says about them,
-//! and `estimate` applies that to the settings of the data nodes.
+//! and `estimate` applies that to the settings of the data nodes. `advance` and `growth` calculate what the writes do over time.
 
+mod advance;
 mod estimate;
 mod folder;
+mod growth;
 mod words;
 
+#[doc(hidden)]
+pub use advance::LogAdvance;
 pub(crate) use estimate::{Estimate, NodeSettings};
 pub(crate) use folder::Folder;
 pub(crate) use words::Findings;
@@ -89,6 +93,10 @@ settings! {
         /// The time that the drills leave the members for loading and copying that data.
         #[serde(skip_serializing_if = "Option::is_none")]
         rebuild: Option<Span> = None,
+        /// The way in which the drill `replica-away` advances the primary's log.
+        #[doc(hidden)]
+        #[serde(skip_serializing_if = "Option::is_none")]
+        advance: Option<LogAdvance> = None,
         /// A digest of the hints from which these figures follow. If it changes, the drills must be updated.
         #[serde(skip_serializing_if = "Option::is_none")]
         basis: Option<String> = None,

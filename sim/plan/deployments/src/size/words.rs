@@ -39,6 +39,8 @@ impl Estimate<'_> {
         self.values()?;
         found.size.rebuild = Some(Span(self.rebuild(replicas)?));
         found.warnings = self.limits()?.into_iter().map(|it| it.text).collect();
+        found.warnings.extend(self.growth_warnings(volume)?);
+        found.size.advance = self.advance()?;
         if self.size.write_rate.is_none() {
             found.assumed.push("hardly any writes, so no log needs replaying and no buffer overflows (`--write-rate` sets yours)".to_owned());
         }
@@ -46,6 +48,11 @@ impl Estimate<'_> {
             let bytes = data_size(step.bytes);
             let time = ms(step.bytes as f64 * 1e3 / step.rate as f64);
             found.assumed.push(format!("a crash comes just before a checkpoint, so a server replays {bytes} of its log in {time} (calculated)"));
+        }
+        let tail = self.restart_time()?.saturating_sub(self.size.load_time());
+        if !tail.is_zero() {
+            let time = ms(tail.as_secs_f64() * 1e3);
+            found.assumed.push(format!("a restart comes just before a rewrite of the log, so loading takes {time} longer (calculated)"));
         }
         Ok(found)
     }

@@ -7,6 +7,7 @@ use crate::size::{Estimate, Folder, NodeSettings, Size};
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::data::sample_value;
 use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
+use firedrill_servers::Purpose;
 
 /// A request is tried in this many rounds, because a server may still be busy with the one before.
 const ATTEMPTS: usize = 5;
@@ -63,7 +64,13 @@ impl Watch<'_> {
             let options = options.filter_map(|(name, mut values)| {
                 Some((name.trim_end_matches(':').to_owned(), values.pop_last()?))
             });
+            let managers = formation
+                .servers
+                .iter()
+                .filter(|it| it.node == server.node && it.product.purpose == Purpose::Manager);
+            let manager = managers.filter_map(|it| self.memory.reported.get(&(it.node, it.port))).next();
             Ok(NodeSettings {
+                manager: manager.cloned().unwrap_or_default(),
                 name: self.name(server.node).to_owned(),
                 settings: variables.chain(options).collect(),
                 is_primary: server.node == formation.first_target(),
@@ -134,6 +141,8 @@ impl Watch<'_> {
             .filter(|node| data.iter().all(|it| it.node != *node))
             .collect();
         costs.data_nodes = data.iter().map(|it| it.node).collect();
+        let layers = formation.timing.folders.iter().filter_map(|id| self.subject.catalog.by_id(id));
+        costs.group_ports = layers.flat_map(|it| it.group_ports.clone()).collect();
         costs.is_encrypted = self.known_account(&data[0]).login().tls.is_some();
         if !self.world.set_costs(costs) && size.is_declared() {
             return Err(not_covered(
