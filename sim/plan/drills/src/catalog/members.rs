@@ -9,9 +9,12 @@ use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::model::{DiskTest, ModelFacts};
 use crate::platform::{Injection, Reason, Victim};
+use crate::profile::millis;
 use crate::standard::in_words;
+use firedrill_checkers::text::data_size;
 use firedrill_deployments::compose::NodeRole;
-use firedrill_scenario::faults::Reset;
+use firedrill_deployments::size::LogAdvance;
+use firedrill_scenario::faults::{Command, Reset};
 
 pub(super) const GROUP: Group = Group {
     title: "The other members",
@@ -19,6 +22,7 @@ pub(super) const GROUP: Group = Group {
     needs: &[Need::OwnDatabase],
     drills: &[
         REPLICA_LOST,
+        REPLICA_AWAY,
         REPLICA_VOLUME_LOST,
         ARBITER_LOST,
         MEMBER_LOST,
@@ -96,6 +100,55 @@ pub(super) const REPLICA_LOST: Drill = Drill {
         Ok(loses_power(fit, &victim))
     }),
 };
+
+const REPLICA_AWAY: Drill = Drill {
+    name: "replica-away",
+    title: "A replica is away for minutes",
+    topic: Topic::Crashes,
+    failure_rank: None,
+    about: "Its machine has no power for 3 minutes, while [the primary's log advances](data-size.md#a-replica-that-stays-away). \
+        It needs `--write-rate`, and containers with PostgreSQL, Redis or Valkey.",
+    needs: &[Need::Peer],
+    on_models: OnModels::Never,
+    evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
+    plan: Variants(|fit| {
+        let size = &fit.topology.size;
+        require(size.write_rate.is_some(), "no write rate is given (`--write-rate`)")?;
+        require(fit.topology.has_primary, "nothing tells which data node is the primary")?;
+        let advance = size.advance.as_ref().ok_or("no command is known that advances the server's log")?;
+        let plan = |(variant, victim)| stays_away(fit, &victim, advance).named(variant);
+        Ok(kinds_of_replicas(fit).into_iter().map(plan).collect())
+    }),
+};
+
+fn stays_away(fit: &Fit<'_>, victim: &Victim, advance: &LogAdvance) -> Plan {
+    let down = millis(advance.absence);
+    let mut description = format!(
+        "The {} loses power for {}. Meanwhile the primary's log grows by {}.",
+        fit.platform.part_of(victim, "machine"),
+        in_words(down),
+        data_size(advance.missed.0)
+    );
+    if advance.written < advance.missed {
+        description += &format!(
+            " Only {} are really written, and a limit of the log that the rest would pass is lowered.",
+            data_size(advance.written.0)
+        );
+    }
+    let time_to_start = fit.platform.power_off(victim).lasts.saturating_sub(fit.platform.outage());
+    let injection = Injection::lasting(down, fault::host_crash(&victim.target, down), description);
+    let mut plan = fit.once(
+        Injection { lasts: down + time_to_start, ..injection },
+        fit.repair("replica-away").or(fit.rejoin("machine-lost")),
+        &[Recovery, fit.lost(Loss::Failures(1))],
+    );
+    // The log advances as late as possible, when the primary has given up whatever it held for the replica.
+    let lead = millis(fit.profile.round) + Command::PATIENCE.as_millis() as u64;
+    let command = fault::follow_up_on_each(&Target::Primary, &advance.command);
+    plan.faults.push(command.starting(fit.after(down.saturating_sub(lead))));
+    plan
+}
 
 const REPLICA_VOLUME_LOST: Drill = Drill {
     name: "replica-volume-lost",
