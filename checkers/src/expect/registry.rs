@@ -171,6 +171,8 @@ const ENTRIES: &[Entry] = &[
         "age of the oldest lost write when the new primary became writable").of_rpo(),
     metric("rpo.before_faults", &[], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.before_faults").copied()),
         "age of the oldest lost write when the first of all faults began").of_rpo(),
+    metric("rpo.before_host_crash", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.before_host_crash").copied()),
+        "lost writes of the workload and the probes that the last `host_crash` does not explain; all of them if no machine was lost").of_rpo(),
     metric("rpo.holes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.holes").copied()),
         "lost appends after which a surviving one was made before any node stopped; a log that only loses its end has none").of_rpo(),
     metric("rpo.post", &["rpo.post_ms"], Time, Target, LeftOut, EachRun, |m| at_least_if(is_losing(m), m.rpo.post_ms),

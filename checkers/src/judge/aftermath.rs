@@ -19,6 +19,7 @@ pub(super) fn add_named_figures(terms: &Terms, records: &Records, figures: &mut 
     add("digests", &|| digests_among(&records.digests).map(|count| count as f64));
     add("last_fault.failovers", &|| failovers(records));
     add("rpo.before_faults", &|| loss_before_faults(terms, records));
+    add("rpo.before_host_crash", &|| loss_before_host_crash(terms, records).map(|count| count as f64));
     add("rpo.holes", &|| holes(terms, records));
     add("nodes_down", &|| Some(nodes_down(records) as f64));
     add("shared_epochs", &|| Some(shared_epochs(records) as f64));
@@ -94,6 +95,34 @@ fn loss_before_faults(terms: &Terms, records: &Records) -> Option<f64> {
     let first = records.journal.faults.first().map_or(records.end, |fault| fault.began.at);
     let oldest = lost_writes(records, &terms.meter)?.iter().filter_map(|write| write.completed).min();
     Some(oldest.map_or(0.0, |oldest| SimTime(first.0.saturating_sub(oldest.at.0)).as_ms()))
+}
+
+/// Counts the lost writes that the last loss of a machine does not explain, or returns `None` if the final state is
+/// unknown. That fault explains the writes since the full recovery before it, and those since the last write of their
+/// shard that has survived.
+fn loss_before_host_crash(terms: &Terms, records: &Records) -> Option<usize> {
+    let lost = lost_writes(records, &terms.meter)?;
+    let mut faults = records.journal.faults.iter();
+    let Some(crash) = faults.rfind(|it| it.fault_kind() == FaultKind::HostCrash && it.began.at < records.end)
+    else {
+        return Some(lost.len());
+    };
+    let recoveries = records.roll_calls.iter().flat_map(|checks| &checks.spells).filter_map(|(_, end)| *end);
+    let recovered = recoveries.filter(|at| *at <= crash.began.at).max().unwrap_or(crash.began.at);
+
+    let shard = |write: &Operation| records.history.keys[write.key.0 as usize].shard;
+    let missing = BTreeSet::from_iter(lost.iter().map(|it| it.invoked));
+    let mut last_survivors = BTreeMap::new();
+    for write in records.history.operations.iter().filter(|it| it.is_write() && it.outcome.is_ok()) {
+        if write.completed < Some(crash.began) && !missing.contains(&write.invoked) {
+            last_survivors.insert(shard(write), write.invoked.at);
+        }
+    }
+    let is_earlier = |write: &&&Operation| {
+        let Some(survivor_sent) = last_survivors.get(&shard(write)) else { return false };
+        write.completed.is_some_and(|acknowledged| acknowledged.at < recovered.min(*survivor_sent))
+    };
+    Some(lost.iter().filter(is_earlier).count())
 }
 
 /// Counts the lost writes after which a later write to the same shard survived, before any process stopped. Returns

@@ -1,6 +1,9 @@
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: valkey}
+metadata:
+  name: valkey
+  # The outage of a final failover would hide the short gaps that this example compares.
+  annotations: {firedrill/hints: "{drills: {final_failover: false}}"}
 data:
   valkey.conf: |
     protected-mode no

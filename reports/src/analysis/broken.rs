@@ -5,7 +5,7 @@ use crate::text::{measured, of_metric};
 use firedrill_checkers::expect::{Aggregation, Subject, parse};
 
 /// The sentence for each metric that the standard drills judge, with `{}` in the place of its value.
-const SENTENCES: [(&str, &str); 33] = [
+const SENTENCES: [(&str, &str); 34] = [
     ("rto", "the recovery took {}"),
     ("rto.longest", "the longest outage lasted {}"),
     ("rpo.longest", "the acknowledged writes of {} were lost"),
@@ -17,6 +17,7 @@ const SENTENCES: [(&str, &str); 33] = [
     ("rto.after_heal", "the recovery took {} after the fault had ended"),
     ("last_fault.write_gap", "no write was acknowledged for {} during the last fault"),
     ("rpo.writes", "acknowledged writes were lost: {}"),
+    ("rpo.before_host_crash", "acknowledged writes were lost before any machine failed: {}"),
     ("rpo.bytes", "the lost writes had {}"),
     ("rpo.span", "the acknowledged writes of {} were lost"),
     ("clients.lost_later", "the acknowledged writes of {} were lost"),

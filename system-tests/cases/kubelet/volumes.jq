@@ -1,5 +1,6 @@
 # Prints volumes that put the $pods pods of the StatefulSet $name on the same nodes on both sides. The real CoreDNS runs on none of them.
-{apiVersion: "v1", kind: "ConfigMap", metadata: {name: "hints", annotations: {"firedrill/hints": "{dns_pods: 0}"}}},
+# The script for the real cluster injects no failover after a rolling update.
+{apiVersion: "v1", kind: "ConfigMap", metadata: {name: "hints", annotations: {"firedrill/hints": "{dns_pods: 0, drills: {final_failover: false}}"}}},
 (range($pods) as $pod | "\($name)-\($pod)" as $volume | {storageClassName: "pinned", accessModes: ["ReadWriteOnce"]} as $common |
   {apiVersion: "v1", kind: "PersistentVolume", metadata: {name: $volume}, spec: ($common + {capacity: {storage: "1Gi"},
     hostPath: {path: "/var/lib/pinned/\($pod)", type: "DirectoryOrCreate"},

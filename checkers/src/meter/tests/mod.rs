@@ -2,6 +2,7 @@
 
 pub(super) mod builder;
 mod consequences;
+mod final_failover;
 mod open_ended;
 mod probes;
 mod property;

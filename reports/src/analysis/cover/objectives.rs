@@ -242,8 +242,15 @@ pub(crate) fn shortened(text: &str, length_max: usize) -> String {
 
 const RECOVERY_METRICS: [&str; 3] = ["rto.longest", "rto", "rto.write_gap"];
 const APPLICATION_METRICS: [&str; 3] = ["application.outage", "application.rto", "application.delay"];
-const LOSS_METRICS: [&str; 6] =
-    ["restore.loss", "rpo.longest", "rpo.span", "clients.lost_later", "rpo.writes", "rpo.bytes"];
+const LOSS_METRICS: [&str; 7] = [
+    "restore.loss",
+    "rpo.longest",
+    "rpo.span",
+    "clients.lost_later",
+    "rpo.writes",
+    "rpo.bytes",
+    "rpo.before_host_crash",
+];
 
 /// The upper limit on one of these metrics. Of several, a broken one comes first, and then one on the worst run.
 fn limit<'a>(s: &'a ScenarioSummary, metrics: &[&str]) -> Option<(Expectation, &'a ExpectationResult)> {

@@ -12,6 +12,7 @@ const RESTORE_TIME: &str = "restore.rto.max";
 const LEAST_RESTORE_TIME: &str = "restore.least_time.max";
 const LOST_WRITES: &str = "rpo.writes_max";
 const LOSS: &str = "rpo.longest.max";
+const LOSS_BEFORE_HOST_CRASH: &str = "rpo.before_host_crash";
 const RESTORE_LOSS: &str = "restore.loss.max";
 
 /// The metrics that `--rto` limits. The drills of earlier releases have the last three.
@@ -26,7 +27,8 @@ pub(crate) const RTO_METRICS: [&str; 8] = [
     "application.rto.max",
 ];
 /// The metrics that `--rpo` limits. The drills of earlier releases have the last one.
-pub(crate) const RPO_METRICS: [&str; 4] = [LOST_WRITES, LOSS, RESTORE_LOSS, "rpo.span_max"];
+pub(crate) const RPO_METRICS: [&str; 5] =
+    [LOST_WRITES, LOSS, LOSS_BEFORE_HOST_CRASH, RESTORE_LOSS, "rpo.span_max"];
 
 /// One expectation of a drill. The numbers are the assumed targets, which an objective replaces.
 #[derive(Clone, Copy, Debug)]
@@ -91,6 +93,9 @@ pub enum Expect {
     /// A restore of the drill's own little data does not take longer than the RTO.
     #[doc(hidden)]
     LeastRestoreTime,
+    /// Only the last loss of a machine may lose writes.
+    #[doc(hidden)]
+    NoLossBeforeHostCrash,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
@@ -154,6 +159,7 @@ impl Objectives {
             (Expect::LostWrites(limit), None) => format!("{LOST_WRITES} <= {limit}"),
             (Expect::LossWithin(limit), None) => format!("{LOSS} <= {}", ms(limit)),
             (Expect::LossWithin(_) | Expect::Loses(_), _) => self.text(Expect::LostWrites(0)),
+            (Expect::NoLossBeforeHostCrash, _) => format!("{LOSS_BEFORE_HOST_CRASH} == 0"),
             (Expect::NoDivergence, _) => "split_brain.lost_writes == 0".to_owned(),
             (Expect::Linearizable, _) => "linearizable".to_owned(),
             (Expect::Handover, _) => "failovers >= 1".to_owned(),

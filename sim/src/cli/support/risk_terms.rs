@@ -9,7 +9,8 @@ use firedrill_reports::result::{Acceptance, ScenarioResult, ScenarioSummary, Ver
 use firedrill_reports::text::ms;
 
 /// These metrics count only writes that the time of a loss includes.
-const LOSS_METRICS: [&str; 9] = [
+const LOSS_METRICS: [&str; 10] = [
+    "rpo.before_host_crash",
     "rpo.longest",
     "rpo.span",
     "rpo.writes",

@@ -378,6 +378,9 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
     if let Some(proxy) = formation.with_role(NodeRole::Proxy).first() {
         profile["proxy"] = json!(subject.nodes[proxy.node].name);
     }
+    if subject.managed.is_none() && data.len() > 1 && formation.lacks_manager() {
+        profile["final_failover"] = json!(false);
+    }
     if subject.managed.is_some() {
         profile["without"] = json!({});
     } else if formation.never_syncs {

@@ -127,7 +127,8 @@ const ROLLING_UPDATE: Drill = Drill {
     title: "A rolling update replaces the pods",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive.",
+    about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive. \
+            A [failover](whole.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
@@ -140,12 +141,8 @@ const ROLLING_UPDATE: Drill = Drill {
             command(fit, &rollout("restart")),
             fault::follow_up(&rollout("status --timeout 10s")).starting(fit.after(lasts)),
         ];
-        Ok(fit.plan(
-            "A rolling update replaces each pod of the data nodes.",
-            faults,
-            lasts,
-            &[Recovery, fit.lost(Loss::None)],
-        ))
+        let description = "A rolling update replaces each pod of the data nodes.";
+        Ok(fit.with_final_failover(fit.plan(description, faults, lasts, &[Recovery, fit.lost(Loss::None)])))
     }),
 };
 

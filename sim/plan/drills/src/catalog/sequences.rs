@@ -48,7 +48,8 @@ const ROLLING_RESTART: Drill = Drill {
     title: "Each member is restarted",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves.",
+    about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves. \
+            A [failover](whole.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
@@ -67,7 +68,7 @@ const ROLLING_RESTART: Drill = Drill {
             "An operator restarts each member in turn, and waits each time until the deployment is whole."
         };
         let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
-        Ok(fit.sequence(description, steps, &[Recovery, fit.lost(Loss::None)]))
+        Ok(fit.with_final_failover(fit.sequence(description, steps, &[Recovery, fit.lost(Loss::None)])))
     }),
 };
 
@@ -76,7 +77,8 @@ const ROLLING_KILL: Drill = Drill {
     title: "Each member crashes",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
+    about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy. \
+            A [failover](whole.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
@@ -96,7 +98,7 @@ const ROLLING_KILL: Drill = Drill {
             "The process of each member is killed in turn. Only {} starts it again.",
             fit.platform.restarter()
         );
-        Ok(fit.sequence(&description, steps, &[Recovery, fit.lost(Loss::None)]))
+        Ok(fit.with_final_failover(fit.sequence(&description, steps, &[Recovery, fit.lost(Loss::None)])))
     }),
 };
 

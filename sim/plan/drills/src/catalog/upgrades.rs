@@ -58,12 +58,12 @@ const UPGRADE: Drill = Drill {
     topic: Topic::Operations,
     failure_rank: None,
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
-            one. A StatefulSet chooses its own order.",
+            one. A StatefulSet chooses its own order. A [failover](whole.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     pitfalls: &[Pitfall::LateFailure],
-    plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, Loss::None)),
+    plan: One(|fit| Ok(fit.with_final_failover(plan(fit, "", steps(fit, Rollout::All)?, Loss::None)?))),
 };
 
 const UPGRADE_FAILOVER: Drill = Drill {
@@ -89,7 +89,8 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     title: "An upgrade is rolled back",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "All members are upgraded, and then return to the old release in the same order.",
+    about: "All members are upgraded, and then return to the old release in the same order. \
+            A [failover](whole.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
@@ -100,6 +101,6 @@ const UPGRADE_ROLLBACK: Drill = Drill {
             all.push(operator(fit, Runbook::new(vec![format!("{} {words}", Target::Data)])));
         }
         all.extend(steps(fit, Rollout::Back)?);
-        plan(fit, ", and then rolls them back", all, Loss::None)
+        Ok(fit.with_final_failover(plan(fit, ", and then rolls them back", all, Loss::None)?))
     }),
 };

@@ -14,7 +14,16 @@ pub(crate) fn between(from: u64, until: u64) -> At {
 
 /// The deployment has fully recovered from the fault before.
 pub(crate) fn recovery() -> At {
-    after_event(WHOLE, 1_000)
+    after_recovery(1_000)
+}
+
+/// This long after the deployment has fully recovered from the fault before.
+pub(crate) fn after_recovery(delay: u64) -> At {
+    after_event(WHOLE, delay)
+}
+
+pub(crate) fn awaits_recovery(start: &At) -> bool {
+    matches!(start, At::Event { on, .. } if on == WHOLE)
 }
 
 /// This long after the start of the fault before.

@@ -29,6 +29,8 @@ pub(crate) struct Plan {
     pub evidence: Vec<firedrill_scenario::Evidence>,
     /// Whether a restart loop or a further outage can follow the recovery. The catalogue sets this from the plan's entry.
     pub can_fail_late: bool,
+    /// Whether the watch for such a failure comes before the last fault, and not after it.
+    pub has_early_watch: bool,
     /// Whether its cut takes the victim from all writers. Another variant must then test a writer.
     pub lacks_writer: bool,
     pub load: Load,
@@ -64,7 +66,7 @@ pub(crate) struct SequenceStep {
 impl Plan {
     /// Returns the number of its faults that wait until the deployment has recovered.
     pub fn waits(&self) -> u64 {
-        self.faults.iter().filter(|fault| *fault.at() == at::recovery()).count() as u64
+        self.faults.iter().filter(|fault| at::awaits_recovery(fault.at())).count() as u64
     }
 
     pub fn named(self, variant: Option<&str>) -> Plan {

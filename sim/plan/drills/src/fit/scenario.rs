@@ -17,7 +17,7 @@ const START_WITHIN_MS: u64 = 30_000;
 /// A drill ends when the deployment has been healthy for this long, which takes two recovery checks.
 const SHORT_WATCH_MS: u64 = 3_000;
 /// This time replaces it where a restart loop or a further outage can follow the recovery.
-const LONG_WATCH_MS: u64 = 20_000;
+pub(super) const LONG_WATCH_MS: u64 = 20_000;
 /// A drill waits at most this long from the beginning of a short fault for a reaction to it. This is Patroni's usual `ttl`.
 const REACTION_MAX_MS: u64 = 30_000;
 /// If the members may need longer for their data, a run costs ten times as much as usual, and a drill gets only one seed.
@@ -119,7 +119,7 @@ impl Fit<'_> {
         let mut within = self.healthy_within();
         let mut terms = json!({ "within": ms(within) });
         // An application finds a dead connection of its pool only when it next uses that one.
-        if plan.can_fail_late || self.topology.application.is_some() {
+        if (plan.can_fail_late && !plan.has_early_watch) || self.topology.application.is_some() {
             terms["stays"] = json!(ms(LONG_WATCH_MS));
         } else {
             terms["stays"] = json!(ms(SHORT_WATCH_MS));

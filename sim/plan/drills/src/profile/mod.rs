@@ -61,6 +61,8 @@ pub struct Profile {
     pub(crate) manager: Option<String>,
     /// The time for which a drill waits until the deployment has recovered. The default follows from the other times.
     pub whole_within: Option<Span>,
+    /// Whether the rolling drills and the upgrades end with the fault of `machine-lost`.
+    pub(crate) final_failover: bool,
     /// The time by which a copy is meant to be behind the primary.
     pub lag: Option<Span>,
     /// The command that an operator must run on each data node that returns, because it does not rejoin by itself.
@@ -158,6 +160,7 @@ impl Default for Profile {
             usual_switchover: None,
             manager: None,
             whole_within: None,
+            final_failover: true,
             lag: None,
             rejoin: None,
             renew: None,

@@ -145,6 +145,15 @@ fn each_drill_of_the_manual_has_a_stored_case_and_is_never_left_out_in_silence()
 }
 
 #[test]
+fn a_rolling_drill_ends_with_a_failover_that_alone_may_lose_writes() {
+    let text = written(&Path::new(FOLDER).join("compose-sentinel.json")).unwrap();
+    let drill = text.split("  \"name\": ").find(|part| part.starts_with("\"rolling-restart\"")).unwrap();
+    assert!(drill.rfind("\"host_crash\"") > drill.rfind("\"terminate\""), "{drill}");
+    assert!(drill.contains("rpo.longest.max <="), "{drill}");
+    assert!(drill.contains("rpo.before_host_crash == 0"), "{drill}");
+}
+
+#[test]
 fn a_fault_can_name_the_primary_of_pods_only_if_their_survey_found_one() {
     for (name, is_valid) in [("kubernetes-sentinel", true), ("kubernetes-no-primary", false)] {
         let case: Value = read(&Path::new(FOLDER).join(name).with_extension("json"));

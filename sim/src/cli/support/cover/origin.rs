@@ -17,7 +17,8 @@ use std::path::{Path, PathBuf};
 /// The beginnings of the expectations that `--rto` and `--rpo` set, in the drills of this release and of earlier ones.
 const OF_RTO: [&str; 6] =
     ["rto.longest", "rto.max", "write_gap.max", "application.outage", "application.rto", "application.delay"];
-const OF_RPO: [&str; 4] = ["rpo.longest", "rpo.writes_max", "rpo.span_max", "restore.loss"];
+const OF_RPO: [&str; 5] =
+    ["rpo.longest", "rpo.before_host_crash", "rpo.writes_max", "rpo.span_max", "restore.loss"];
 
 const EDITED: &str =
     "The scenarios were edited after the import, so some of the import's assumptions may no longer apply.";

@@ -33,17 +33,19 @@ fn settings_of_cluster(formation: &Formation) -> Vec<Setting> {
     settings
 }
 
-/// Whether the data nodes only replicate, and no known program runs beside them that could decide on a failover.
-fn lacks_manager(formation: &Formation) -> bool {
-    let only_stores = |server: &Server| {
-        matches!(server.product.purpose, Purpose::Store(_))
-            && server.role != NodeRole::Arbiter
-            && !server.product.needs_majority
-    };
-    formation.timing.folders.len() == 1
-        && formation.timing.fields["asynchronous"] == true
-        && formation.silent.is_empty()
-        && formation.servers.iter().all(only_stores)
+impl Formation {
+    /// Whether the data nodes only replicate, and no known program runs beside them that could decide on a failover.
+    pub(crate) fn lacks_manager(&self) -> bool {
+        let only_stores = |server: &Server| {
+            matches!(server.product.purpose, Purpose::Store(_))
+                && server.role != NodeRole::Arbiter
+                && !server.product.needs_majority
+        };
+        self.timing.folders.len() == 1
+            && self.timing.fields["asynchronous"] == true
+            && self.silent.is_empty()
+            && self.servers.iter().all(only_stores)
+    }
 }
 
 impl Watch<'_> {
@@ -69,7 +71,7 @@ impl Watch<'_> {
             let without_restart = self.subject.instances.iter().filter(|it| it.may_end);
             setup.without_restart = without_restart.map(|it| it.name.clone()).collect();
             // In Kubernetes, an operator may run outside the watched pods.
-            setup.lacks_manager = lacks_manager(formation);
+            setup.lacks_manager = formation.lacks_manager();
         }
         setup
     }
