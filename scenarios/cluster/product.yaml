@@ -27,6 +27,12 @@ whole:
     counts: '(?m)^\w{40} \S+ (?:myself,)?(?:master|slave)(?:,nofailover)? .* connected'
     at_least: members
     flaw: sees too few working nodes
+  # A handshake ends by itself within the node timeout.
+  - redis: CLUSTER NODES
+    lists: '(?m)^\w{40} \S+ (?:myself,)?(?:master|slave)'
+    entries: known cluster nodes
+    usually: members
+    means: A node that returns without its `nodes.conf` gets a new id, and the old id stays until `CLUSTER FORGET` removes it
 audit:
   risks:
     - {option: cluster-replica-validity-factor, is: '[1-9]\d*', means: "a replica that has not reached its primary since its own start never takes over, so its shard then waits for that primary or an operator. The value 0 would lose writes instead"}

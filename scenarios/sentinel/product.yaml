@@ -37,6 +37,20 @@ whole:
   # Sentinels that were replaced still count towards the majority.
   - {redis: 'SENTINEL CKQUORUM {group}', lacks: 'NOQUORUM.*', flaw: could not start a failover}
   - {redis: INFO sentinel, lacks: 'sentinel_tilt:1', flaw: is in the mode TILT}
+  - redis: SENTINEL SENTINELS {group}
+    lists: '\$5\s+flags\s'
+    entries: other known sentinels
+    usually: others
+    means: >-
+      Sentinel never forgets a replaced sentinel, and a failover needs the votes of a majority of all known ones. Keep each
+      sentinel's id (its file, or `sentinel myid`) or its address, or run `SENTINEL RESET` after a replacement
+  # A working replica can be known by its name and by its address, so only those that are down count.
+  - redis: SENTINEL SLAVES {group}
+    lists: 'flags\s+\$\d+\s+\S*(?:s_down|disconnected)'
+    entries: known replicas that are gone
+    means: >-
+      Sentinel never forgets a replica, and would reconfigure any Redis that gets such an address later. Let each data node announce
+      an address that outlives it (`replica-announce-ip`)
 audit:
   scripts:
     - {has: '\bsentinel reset\b', means: "resets sentinels, which then know no replica until the primary answers. A failure at that moment gets no failover"}

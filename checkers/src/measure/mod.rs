@@ -9,7 +9,7 @@ mod rule;
 pub use rule::{LeftOut, Loss, Outage};
 
 use crate::linear::levels::Levels;
-use crate::record::roll_calls::Flaw;
+use crate::record::roll_calls::{Flaw, Growth};
 use serde::{Deserialize, Serialize};
 
 /// Everything measured in one run.
@@ -198,6 +198,10 @@ pub struct Whole {
     /// The ways in which it was not whole before any fault.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub flaws_at_start: Vec<Flaw>,
+    /// The lists of the servers that have grown since the start.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub grown: Vec<Growth>,
 }
 
 /// The recovery of the user's application beside that of its database, after the fault from which it recovered last.

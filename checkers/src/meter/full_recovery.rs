@@ -28,7 +28,9 @@ pub(super) fn measure(run: &Run, disagreement: Option<&String>) -> Option<Whole>
     let censored = lengths().any(|(is_open, _)| is_open);
     let after = lengths().map(|(_, micros)| micros).max().map(|micros| Span { ms: ms(micros), censored });
     let watched = if holds == Some(true) { time_watched(run.records, checks) } else { None };
-    Some(Whole { holds, after, watched, flaws: problems, flaws_at_start: checks.at_start.clone() })
+    let witnessed = run.records.programs.as_ref().and_then(|programs| programs.witnessed.as_ref());
+    let grown = witnessed.map(|seen| seen.grown.clone()).unwrap_or_default();
+    Some(Whole { holds, after, watched, flaws: problems, flaws_at_start: checks.at_start.clone(), grown })
 }
 
 /// Returns the time from the last recovery to the last probe.

@@ -40,6 +40,42 @@ impl Flaw {
     }
 }
 
+/// A list of the servers, such as their known peers, that is longer after the last recovery than before the first fault.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub struct Growth {
+    /// The entries of the list in words, such as "other sentinels".
+    pub entries: String,
+    /// What the growth will cost, as a sentence without its full stop. It may be empty.
+    pub means: String,
+    /// The member with the longest list at the end.
+    pub member: String,
+    /// The lengths of the longest list that any member had.
+    pub at_start: u64,
+    pub at_end: u64,
+}
+
+impl Growth {
+    /// Adds it to the growths of other runs, which keep the largest of each list. Returns its place if it is kept.
+    pub fn add_to(&self, largest: &mut Vec<Growth>) -> Option<usize> {
+        let Some(at) = largest.iter().position(|other| other.entries == self.entries) else {
+            largest.push(self.clone());
+            return Some(largest.len() - 1);
+        };
+        if self.added() <= largest[at].added() {
+            return None;
+        }
+        largest[at] = self.clone();
+        Some(at)
+    }
+
+    fn added(&self) -> u64 {
+        self.at_end.saturating_sub(self.at_start)
+    }
+}
+
 /// A summary names this many flaws. The first are usually the cause of the others.
 const NAMED: usize = 3;
 

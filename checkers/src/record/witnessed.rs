@@ -1,6 +1,7 @@
 //! Defines what the simulation has seen inside real programs, and what can prove the story of a drill.
 
 use super::NodeIndex;
+use super::roll_calls::Growth;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -23,4 +24,8 @@ pub struct Witnessed {
     pub upgraded: Option<BTreeSet<(NodeIndex, bool)>>,
     /// The reason why the user's own data was not counted.
     pub lack_of_inventory: Option<String>,
+    /// The lists of the servers that have grown since the start.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub grown: Vec<Growth>,
 }

@@ -254,6 +254,10 @@ pub struct WholeSummary {
     /// The time in each run for which the load went on after that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watched_ms: Option<Figure>,
+    /// The lists of the servers that have grown, each from the run in which it grew most.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub grown: Vec<firedrill_checkers::record::roll_calls::Growth>,
 }
 
 /// All runs of one scenario on one backend.

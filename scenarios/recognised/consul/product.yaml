@@ -19,6 +19,11 @@ linearizable: true
 whole:
   - {http: /v1/status/leader, lacks: '\r\n\r\n""', flaw: knows no leader}
   - {http: /v1/status/peers, counts: '"[^"]+:\d+"', flaw: knows too few servers}
+  - http: /v1/status/peers
+    lists: '"[^"]+:\d+"'
+    entries: Raft peers
+    usually: members
+    means: A server that is gone counts towards the quorum until it is removed, for example with `consul operator raft remove-peer`
 files:
   words: consul
   images: consul

@@ -4,6 +4,7 @@
 mod causes;
 mod caveats;
 pub(crate) mod confidence;
+mod growth;
 mod recovery;
 mod safety;
 
@@ -97,7 +98,7 @@ impl<'a> Account<'a> {
             self.limits_of_models(),
             self.caveat(),
         ];
-        self.results_in_words().into_iter().chain(limits.into_iter().flatten()).collect()
+        self.results_in_words().into_iter().chain(self.growth()).chain(limits.into_iter().flatten()).collect()
     }
 
     /// Whether the scenarios are few enough, and close enough to the user, that each gets its own line.

@@ -116,6 +116,9 @@ impl Gatherer {
             let all = s.whole.get_or_insert_default();
             all.runs_not_whole += u64::from(!whole.flaws.is_empty());
             all.lacks_own_data |= whole.flaws.iter().any(|it| it.lacks_own_data());
+            for growth in &whole.grown {
+                growth.add_to(&mut all.grown);
+            }
             if all.first_flaws.is_none() && !whole.flaws.is_empty() {
                 all.first_flaws = Some((line.seed, whole.flaws.clone()));
             }

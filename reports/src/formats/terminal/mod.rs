@@ -226,6 +226,9 @@ impl<'a> Terminal<'a> {
                 self.paragraph("note", &format!("{}: {}", trouble.summary.name, trouble.text()), out)?;
             }
         }
+        for warning in account.growth() {
+            self.paragraph("warning", &warning, out)?;
+        }
         let inconsistent = account.summaries().filter(|s| s.is_inconsistent()).count() as u64;
         let mut sentences = if has_table {
             account.results_in_words()

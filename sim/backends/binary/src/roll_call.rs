@@ -20,6 +20,20 @@ pub struct Question {
     /// The exchange may follow others to the same port on one connection. A server that hangs in one of them would hang in all.
     #[doc(hidden)]
     pub shares_connection: bool,
+    /// With this, the question only counts the entries of a list, and no answer to it is a problem.
+    #[doc(hidden)]
+    pub list: Option<List>,
+}
+
+/// A list that each member keeps, and that should not grow from one recovery to the next.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct List {
+    /// Its entries in words, such as "known sentinels".
+    pub entries: String,
+    /// What its growth will cost, as a sentence without its full stop.
+    pub means: String,
 }
 
 /// The released name of [`QuestionRoute`].
@@ -94,6 +108,7 @@ impl Question {
             flaw: flaw.to_owned(),
             needs_answer: false,
             shares_connection: false,
+            list: None,
             read: Rc::new(read),
         }
     }

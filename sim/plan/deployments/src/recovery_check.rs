@@ -1,16 +1,20 @@
 //! Turns the field `whole` of the servers' folders into the questions of a recovery check.
 
 use crate::redis_text::{exchange, quoted};
-use firedrill_binary::roll_call::{Answer, Console, Question, QuestionRoute};
+use firedrill_binary::roll_call::{Answer, Console, List, Question, QuestionRoute};
 use firedrill_binary::{Command, Deployment, Program, Query, Start};
-use firedrill_clients::Login;
 use firedrill_clients::http::wire::{self, HTTP_1_0};
+use firedrill_clients::{Address, Login, Request, Settings};
 use firedrill_contract::Ipv4Addr;
 use firedrill_servers::{Catalog, HELP, Product, Purpose};
 use firedrill_simulator::world::Data;
 use regex_lite::Regex;
 use serde::Deserialize;
 use std::collections::BTreeMap;
+
+const ONE_WAY: &str = "each question needs exactly one of `redis`, `http`, `send`, `command` and `statement`";
+const ONE_PATTERN: &str = "each question needs either `lacks`, or `counts` and perhaps `at_least`, with a `flaw`; \
+    or `lists` with `entries`, and perhaps `usually` and `means`";
 
 /// One entry of `whole`. The manual's page `folders` explains the fields.
 #[derive(Deserialize)]
@@ -20,16 +24,21 @@ struct Entry {
     http: Option<String>,
     send: Option<String>,
     command: Option<String>,
+    statement: Option<String>,
     port: Option<u16>,
     lacks: Option<String>,
     counts: Option<String>,
-    at_least: Option<Minimum>,
-    flaw: String,
+    at_least: Option<Number>,
+    flaw: Option<String>,
+    lists: Option<String>,
+    entries: Option<String>,
+    usually: Option<Number>,
+    means: Option<String>,
 }
 
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Minimum {
+enum Number {
     Members,
     Others,
     Replicas,
@@ -46,6 +55,8 @@ pub(crate) struct Member {
     pub(crate) environment: BTreeMap<String, String>,
     /// The numbers of servers of its kind and of data nodes, if they are known.
     pub(crate) numbers: Option<(usize, usize)>,
+    /// The settings and the address with which a built-in client logs in there.
+    pub(crate) client: Option<(Settings, Address)>,
 }
 
 impl Entry {
@@ -64,44 +75,80 @@ impl Entry {
                 let environment = member.environment.clone();
                 Ok(Query::Command(Command { environment, ..Command::new(["/bin/sh", "-c", words]) }))
             }
-            _ => Err("each question needs exactly one of `redis`, `http`, `send` and `command`".to_owned()),
+            _ => Err(ONE_WAY.to_owned()),
         }
     }
 
-    fn question(self, member: &Member) -> Result<Question, String> {
-        let query = self.query(member)?;
-        let is_counted = self.counts.is_some();
-        let pattern = match (&self.lacks, &self.counts, self.at_least) {
-            (Some(pattern), None, None) | (None, Some(pattern), _) => pattern,
-            _ => {
-                return Err(
-                    "each question needs either `lacks`, or `counts` and perhaps `at_least`".to_owned()
-                );
-            }
+    /// Returns `None` for a statement if the member has no built-in client.
+    fn route(&self, member: &Member) -> Result<Option<QuestionRoute>, String> {
+        let Some(statement) = &self.statement else {
+            return Ok(Some(QuestionRoute::Ask(self.query(member)?)));
+        };
+        if [&self.redis, &self.http, &self.send, &self.command].iter().any(|other| other.is_some()) {
+            return Err(ONE_WAY.to_owned());
+        }
+        let connect = |(settings, address)| {
+            QuestionRoute::Connect(settings, Request::Query(address, statement.clone()))
+        };
+        Ok(member.client.clone().map(connect))
+    }
+
+    /// Returns the regular expression, and the list that its matches are the entries of, if the question has one.
+    fn pattern(&self) -> Result<(Regex, Option<List>), String> {
+        let has_words_of_list = self.entries.is_some() || self.usually.is_some() || self.means.is_some();
+        let is_about_problem = self.flaw.is_some() && !has_words_of_list;
+        let is_about_list = self.entries.is_some() && self.flaw.is_none();
+        let pattern = match (&self.lacks, &self.counts, &self.lists, self.at_least) {
+            (Some(pattern), None, None, None) | (None, Some(pattern), None, _) if is_about_problem => pattern,
+            (None, None, Some(pattern), None) if is_about_list => pattern,
+            _ => return Err(ONE_PATTERN.to_owned()),
         };
         let regex =
             Regex::new(pattern).map_err(|why| format!("`{pattern}` is not a regular expression: {why}"))?;
-        let minimum =
-            self.at_least.zip(member.numbers).map_or(0, |(minimum, (members, data))| match minimum {
-                Minimum::Members => members,
-                Minimum::Others => members.saturating_sub(1),
-                Minimum::Replicas => data.saturating_sub(1),
-            });
+        let list = self.entries.clone().map(|entries| {
+            let mut list = List::default();
+            list.entries = entries;
+            list.means = self.means.clone().unwrap_or_default();
+            list
+        });
+        Ok((regex, list))
+    }
+
+    fn question(self, member: &Member) -> Result<Option<Question>, String> {
+        let (regex, list) = self.pattern()?;
+        let Some(route) = self.route(member)? else { return Ok(None) };
+        let is_counted = self.lacks.is_none();
+        let minimum = member.number_of(self.at_least);
+        // A list that is still filling at the start would otherwise seem to grow later.
+        let usual = member.number_of(self.usually);
         let is_redis = self.redis.is_some();
         let is_http = self.http.is_some();
-        let mut question = Question::new(member.node, QuestionRoute::Ask(query), &self.flaw, move |reply| {
+        let problem = self.flaw.unwrap_or_default();
+        let mut question = Question::new(member.node, route, &problem, move |reply| {
             if let Some(refusal) = refusal_in(reply, is_redis, is_http) {
                 return Answer::Useless(refusal.to_owned());
             }
             match (is_counted, regex.find_iter(reply).count(), regex.find(reply)) {
                 (true, count, _) if count < minimum => Answer::Bad(format!("{count} of {minimum}")),
-                (true, count, _) => Answer::Counted(count as u64),
+                (true, count, _) => Answer::Counted(count.max(usual) as u64),
                 (false, _, Some(found)) => Answer::Bad(words_of(found.as_str())),
                 (false, _, None) => Answer::Counted(0),
             }
         });
         question.shares_connection = is_redis;
-        Ok(question)
+        question.list = list;
+        Ok(Some(question))
+    }
+}
+
+impl Member {
+    /// Returns 0 if no number is named, or if the numbers of the deployment are unknown.
+    fn number_of(&self, named: Option<Number>) -> usize {
+        named.zip(self.numbers).map_or(0, |(named, (members, data))| match named {
+            Number::Members => members,
+            Number::Others => members.saturating_sub(1),
+            Number::Replicas => data.saturating_sub(1),
+        })
     }
 }
 
@@ -154,7 +201,9 @@ pub(crate) fn questions(product: &Product, member: &Member) -> Result<Vec<Questi
     let Some(part) = &product.whole else { return Ok(Vec::new()) };
     let entries = Vec::<Entry>::deserialize(&part.value).map_err(|why| why.to_string());
     entries
-        .and_then(|entries| entries.into_iter().map(|entry| entry.question(member)).collect())
+        .and_then(|entries| {
+            entries.into_iter().filter_map(|entry| entry.question(member).transpose()).collect()
+        })
         .map_err(|why| format!("{}: whole: {why}\n  help: {HELP}", part.place))
 }
 
@@ -253,7 +302,8 @@ mod tests {
     fn answers(folder: &str, reply: &str) -> Vec<Answer> {
         let member = Member { numbers: Some((3, 3)), ..Member::default() };
         let all = questions(Catalog::built_in().by_id(folder).unwrap(), &member).unwrap();
-        all.iter().map(|question| (question.read)(reply)).collect()
+        let about_problems = all.iter().filter(|question| question.list.is_none());
+        about_problems.map(|question| (question.read)(reply)).collect()
     }
 
     #[test]
@@ -290,6 +340,28 @@ mod tests {
         };
         assert_eq!(peers("sentinel,master_down"), Answer::Counted(2));
         assert_eq!(peers("sentinel,disconnected,master_down"), Answer::Bad("1 of 2".to_owned()));
+    }
+
+    #[test]
+    fn the_list_of_sentinels_counts_the_dead_ones_and_is_never_shorter_than_usual() {
+        let member = Member { numbers: Some((3, 3)), ..Member::default() };
+        let all = questions(Catalog::built_in().by_id("sentinel").unwrap(), &member).unwrap();
+        let list = all.iter().find(|question| question.list.is_some()).unwrap();
+        let known = |flags: &[&str]| {
+            let peer = |flags: &&str| format!("$5\r\nflags\r\n${}\r\n{flags}\r\n", flags.len());
+            (list.read)(&String::from_iter(flags.iter().map(peer)))
+        };
+        assert_eq!(known(&["sentinel"]), Answer::Counted(2));
+        assert_eq!(known(&["sentinel", "s_down,sentinel,disconnected", "sentinel"]), Answer::Counted(3));
+    }
+
+    #[test]
+    fn the_fields_of_a_list_and_of_a_problem_do_not_mix() {
+        let is_valid = |fields: serde_json::Value| Entry::deserialize(fields).unwrap().pattern().is_ok();
+        assert!(is_valid(serde_json::json!({"lists": "a", "entries": "peers", "usually": "others"})));
+        assert!(!is_valid(serde_json::json!({"lists": "a", "flaw": "is alone"})));
+        assert!(!is_valid(serde_json::json!({"counts": "a", "flaw": "is alone", "usually": "others"})));
+        assert!(!is_valid(serde_json::json!({"counts": "a"})));
     }
 
     #[test]

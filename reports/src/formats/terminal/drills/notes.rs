@@ -23,7 +23,9 @@ pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
         notes.splice(..0, advice.limits_of_patch());
     }
     let risks = String::from_iter(risks.iter().map(|risk| layout.marked("risk", Mood::Unsure, risk)));
-    risks + &layout.paragraphs("note", &notes)
+    let growth = terminal.account.growth();
+    let warnings = String::from_iter(growth.iter().map(|text| layout.marked("warning", Mood::Unsure, text)));
+    warnings + &risks + &layout.paragraphs("note", &notes)
 }
 
 fn limits(terminal: &Terminal<'_>, layout: Layout) -> Vec<String> {

@@ -262,10 +262,9 @@ impl BinaryWorld {
                 if let Ok(Reply::Inventory(counts, checksums)) = &answer {
                     self.see_inventory(ticket, counts, checksums);
                 }
-                self.take_recovery_answer(
-                    ticket,
-                    answer.map(|_| String::new()).map_err(|failure| failure.reason),
-                );
+                let rows =
+                    |reply| if let Reply::List(rows) = reply { rows.join("\n") } else { String::new() };
+                self.take_recovery_answer(ticket, answer.map(rows).map_err(|failure| failure.reason));
             }
             (User::Questions(first), Some(answer)) => {
                 if !self.take_reply_on_connection(first, answer) {

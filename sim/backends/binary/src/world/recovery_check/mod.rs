@@ -2,6 +2,7 @@
 //! deployment's questions. The state before the first fault is the measure for both.
 
 mod exchanges;
+mod growth;
 mod inventory;
 mod members;
 
@@ -10,6 +11,7 @@ use super::{BinaryWorld, Task};
 use crate::roll_call::{Answer, Question, QuestionRoute};
 use exchanges::{share_connection, share_reply};
 use firedrill_checkers::record::NodeIndex;
+use firedrill_checkers::record::roll_calls::Growth;
 use firedrill_simulator::world::{Data, Happening};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -27,6 +29,7 @@ pub(super) struct RecoveryCheck {
     first_counts: BTreeMap<usize, u64>,
     members: members::Members,
     inventories: inventory::Inventories,
+    lists: growth::Lists,
     open: Option<Open>,
     /// The number of questions so far. Each has its own ticket, so that a late answer is not taken for that of a later recovery check.
     tickets: u64,
@@ -52,6 +55,7 @@ impl RecoveryCheck {
             questions: questions.into(),
             first_counts: BTreeMap::new(),
             members: members::Members::default(),
+            lists: growth::Lists::default(),
             open: None,
             tickets: 0,
             has_old_client: false,
@@ -62,6 +66,11 @@ impl RecoveryCheck {
     pub(super) fn see_fault(&mut self, now: u64) {
         self.has_old_client = true;
         self.members.forget_restarts(now);
+        self.lists.await_recovery();
+    }
+
+    pub(super) fn grown(&self) -> Vec<Growth> {
+        self.lists.grown()
     }
 
     pub(super) fn see_start(&mut self, node: usize, now: u64) {
@@ -97,6 +106,13 @@ impl RecoveryCheck {
     }
 }
 
+/// Whether a question counts a list, and needs a connection or a command for that alone.
+fn is_costly_list(question: &Question, all: &[Question]) -> bool {
+    question.list.is_some()
+        && !question.shares_connection
+        && all.iter().all(|other| other.list.is_some() || !share_reply(question, other))
+}
+
 impl BinaryWorld {
     pub(super) fn begin_recovery_check(&mut self, number: u64, client: usize) {
         self.shared.trace("roll call", client, &number);
@@ -112,12 +128,15 @@ impl BinaryWorld {
             if questions.is_empty() { Duration::ZERO } else { ANSWER_WITHIN },
             Task::EndRecoveryCheck(number),
         );
+        let reads_all_lists =
+            !questions.is_empty() && self.recovery.lists.take_turn(self.shared.linux.now(), !self.has_had_fault);
         for (at, question) in questions.iter().enumerate() {
+            let is_skipped = !reads_all_lists && is_costly_list(question, &questions);
             let ticket = first_ticket + at as u64;
             let is_covered = |earlier| share_reply(earlier, question) || share_connection(earlier, question);
             let node = self.shared.counterpart(question.node);
             match question.way.clone() {
-                _ if self.programs[&node].job.is_none() => {
+                _ if is_skipped || self.programs[&node].job.is_none() => {
                     self.take_recovery_answer(ticket, Err(String::new()))
                 }
                 _ if questions[..at].iter().any(is_covered) => {}
@@ -163,8 +182,9 @@ impl BinaryWorld {
         else {
             return;
         };
+        let mut lengths = Vec::new();
         for (at, reply) in replies.into_iter().enumerate() {
-            let Question { node, read, .. } = self.recovery.questions[at].clone();
+            let Question { node, read, list, .. } = self.recovery.questions[at].clone();
             let node = self.shared.counterpart(node);
             if self.may_change_slots(node) && !self.shared.members[node].is_up {
                 continue;
@@ -173,10 +193,17 @@ impl BinaryWorld {
                 Ok(reply) => read(&reply),
                 Err(why) => Answer::Useless(why.trim().chars().take(200).collect()),
             };
+            if let Some(list) = list {
+                if let Answer::Counted(count) = answer {
+                    lengths.push((list, (count, self.shared.members[node].name.clone())));
+                }
+                continue;
+            }
             let what = self.recovery.judge(at, answer, !self.has_had_fault);
             let problem = what.map(|what| (Some(node), format!("{} {what}", self.shared.members[node].name)));
             problems.extend(problem.filter(|problem| !problems.contains(problem)));
         }
+        self.recovery.lists.add(lengths, problems.is_empty(), !self.has_had_fault);
         let known = |node: &usize| self.shared.is_in_layout(*node);
         let for_harness =
             |(node, what): Problem| (node.filter(known).map(|node| NodeIndex(node as u16)), what);

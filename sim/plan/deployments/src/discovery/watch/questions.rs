@@ -41,6 +41,9 @@ impl Watch<'_> {
                 group: formation.group.clone().unwrap_or_default(),
                 environment: self.subject.instances[server.node].command_environment.clone(),
                 numbers: Some((asked.iter().filter(is_peer).count(), data.len())),
+                client: server
+                    .protocol()
+                    .map(|it| (self.known_account(server).settings(it), self.address(server))),
             };
             let mut console = recovery_check::console(&member);
             if server.protocol().is_some() {
