@@ -8,7 +8,7 @@ use firedrill_checkers::record::{NodeIndex, SimTime};
 use firedrill_contract::{Inspection, Op, RequestId, Unfinished};
 use firedrill_simulator::simulation::Simulation;
 use firedrill_simulator::trace::TraceHash;
-use firedrill_simulator::world::{Action, FaultId, Happening, Point, Traffic, World};
+use firedrill_simulator::world::{Action, FaultId, Happening, Point, RepeatedFailure, Traffic, World};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -87,6 +87,10 @@ impl World for Run<'_> {
 
     fn last_lines(&self, node: NodeIndex) -> Vec<String> {
         self.player.borrow_mut().ask(|world| world.last_lines(node))
+    }
+
+    fn repeated_failure(&mut self, node: NodeIndex) -> Option<RepeatedFailure> {
+        self.player.get_mut().ask(|world| world.repeated_failure(node))
     }
 
     fn reseed(&mut self, seed: u64) {

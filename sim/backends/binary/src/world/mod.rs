@@ -543,6 +543,10 @@ impl World for BinaryWorld {
         self.add_inventories_to_recovery_checks();
     }
 
+    fn repeated_failure(&mut self, node: NodeIndex) -> Option<firedrill_simulator::world::RepeatedFailure> {
+        self.repeated_failure_of(self.shared.counterpart(node.0.into()))
+    }
+
     fn renew_client(&mut self, client: NodeIndex) {
         self.restart_client(client.0.into());
     }

@@ -70,6 +70,15 @@ impl BinaryWorld {
         }
     }
 
+    /// Returns the running containers that listened when a fault began, and do not listen now.
+    pub(super) fn starting_servers(&mut self) -> Vec<usize> {
+        let shared = &mut self.shared;
+        let mut nodes = Vec::from_iter(self.witness.servers.keys().map(|member| shared.counterpart(*member)));
+        nodes
+            .retain(|node| shared.members[*node].is_up && shared.linux.programs_of_servers(*node).is_empty());
+        nodes
+    }
+
     pub(super) fn witness_heal(&mut self, fault: FaultId) {
         let reached = self.reached_during(fault);
         self.witness.reached.extend(reached);

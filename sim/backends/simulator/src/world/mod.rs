@@ -399,6 +399,20 @@ pub enum Happening {
     Checked { passed_at: Option<SimTime> },
 }
 
+/// A series of starts of one member that have all failed in the same way.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RepeatedFailure {
+    /// The end of the first of these starts, which tells one series from the next.
+    pub since: SimTime,
+    pub times: u32,
+    /// The failure as a clause, such as "it ends with exit code 1".
+    pub how: String,
+    /// Whether another member runs without having opened its ports yet, and may be what this one waits for.
+    pub has_starting_peer: bool,
+}
+
 /// Begins the words of a command that a real server gets in the Redis protocol.
 #[doc(hidden)]
 pub const REDIS_WORDS: &str = "redis:";
@@ -504,6 +518,13 @@ pub trait World {
     /// Lets the later roll calls also compare the user's own data with its state before the first fault.
     #[doc(hidden)]
     fn take_inventories(&mut self) {}
+
+    /// Returns the failure that a member has repeated without progress since the last fault began or ended.
+    #[doc(hidden)]
+    fn repeated_failure(&mut self, node: NodeIndex) -> Option<RepeatedFailure> {
+        let _ = node;
+        None
+    }
 
     /// Makes a client forget its connections and its knowledge of the servers. Only worlds with a roll call are asked for this.
     fn renew_client(&mut self, client: NodeIndex) {

@@ -70,6 +70,7 @@ impl Runtime for BinaryWorld {
             self.shared.members[node].name,
             firedrill_secrets::run::mask(&text)
         );
+        self.recovery.see_note_of_kubelet(node, &text);
         self.announce(node, Shard(0), Observation::Note(text));
     }
 

@@ -1,12 +1,13 @@
 //! Checks that the members run, have stopped restarting, and are as healthy and as ready as they were.
 
 use super::Problem;
+use super::repetition::{Failure, Series};
 use crate::Exit;
 use crate::linux::SECOND;
 use crate::orchestration::Attendance;
 use crate::world::BinaryWorld;
-use firedrill_checkers::record::NodeClass;
-use firedrill_checkers::record::Sentence;
+use firedrill_checkers::record::{NodeClass, Note, Sentence};
+use firedrill_simulator::world::RepeatedFailure;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A member that has ended this often after the last fault must outlive its longest start twice, within these limits.
@@ -34,6 +35,9 @@ struct Restarts {
     /// The end of the last start that has ended, and its last lines.
     exit: Option<Exit>,
     lines: Vec<String>,
+    /// The kubelet's reason for stopping the present start.
+    stopped_for: Option<String>,
+    series: Series,
 }
 
 impl Restarts {
@@ -56,6 +60,17 @@ impl Members {
         let restarts = self.restarts.entry(node).or_default();
         restarts.started_at = now;
         restarts.is_cut_short = false;
+        restarts.stopped_for = None;
+    }
+
+    pub(super) fn see_note_of_kubelet(&mut self, node: usize, text: &str) {
+        if matches!(Note::parse(text), Note::ProbeFailed | Note::PostStartFailed) {
+            self.restarts.entry(node).or_default().stopped_for = Some(text.to_owned());
+        }
+    }
+
+    fn repeated_failure(&self, node: usize) -> Option<RepeatedFailure> {
+        self.restarts.get(&node)?.series.repeated()
     }
 
     /// Returns the troubles of each group that has fewer fit members than before the first fault. A fit member has no trouble.
@@ -98,7 +113,20 @@ impl BinaryWorld {
             restarts.longest = restarts.longest.max(now - restarts.started_at);
             restarts.exit = real.exit;
             restarts.lines = real.last_lines.lines();
+            let failure = match restarts.stopped_for.take() {
+                Some(note) => Failure::by_kubelet(note),
+                None => Failure::of_exit(real.exit, &restarts.lines),
+            };
+            restarts.series.add(failure, self.shared.linux.written_bytes(node), self.shared.now());
         }
+    }
+
+    pub(in crate::world) fn repeated_failure_of(&mut self, node: usize) -> Option<RepeatedFailure> {
+        let mut failure = self.recovery.members.repeated_failure(node)?;
+        let starting = self.starting_servers();
+        failure.has_starting_peer =
+            starting.into_iter().any(|peer| self.recovery.members.repeated_failure(peer).is_none());
+        Some(failure)
     }
 
     pub(in crate::world) fn lines_that_explain(&self, node: usize) -> Vec<String> {

@@ -5,6 +5,7 @@ mod exchanges;
 mod growth;
 mod inventory;
 mod members;
+mod repetition;
 
 use super::built_in::User;
 use super::{BinaryWorld, Task};
@@ -77,6 +78,10 @@ impl RecoveryCheck {
         self.members.see_start(node, now);
     }
 
+    pub(super) fn see_note_of_kubelet(&mut self, node: usize, text: &str) {
+        self.members.see_note_of_kubelet(node, text);
+    }
+
     /// Returns the words that follow a member's name if this answer shows a problem.
     fn judge(&mut self, at: usize, answer: Answer, is_before_faults: bool) -> Option<String> {
         let answer = if inventory::is_inventory(&self.questions[at]) {
@@ -128,8 +133,8 @@ impl BinaryWorld {
             if questions.is_empty() { Duration::ZERO } else { ANSWER_WITHIN },
             Task::EndRecoveryCheck(number),
         );
-        let reads_all_lists =
-            !questions.is_empty() && self.recovery.lists.take_turn(self.shared.linux.now(), !self.has_had_fault);
+        let reads_all_lists = !questions.is_empty()
+            && self.recovery.lists.take_turn(self.shared.linux.now(), !self.has_had_fault);
         for (at, question) in questions.iter().enumerate() {
             let is_skipped = !reads_all_lists && is_costly_list(question, &questions);
             let ticket = first_ticket + at as u64;

@@ -9,6 +9,7 @@
 //! Its requests are no part of the history.
 
 use super::Harness;
+use super::restart_loops::Looping;
 use crate::run::harness::request_ids;
 use crate::run::time::Moment;
 use crate::scenario::{UntilWhole, Workload};
@@ -39,6 +40,9 @@ pub(super) struct Check {
     /// When the check last asked the world or a server.
     asked_at: SimTime,
     problems: Vec<Problem>,
+    pub(super) looping: Looping,
+    /// Whether the members that are not looping have shown no problem so far. It matters only beside a looping one.
+    pub(super) are_peers_ready: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -102,8 +106,15 @@ impl Harness<'_> {
         debug_assert!(recovery.check.is_none(), "only one recovery check is open at a time");
         recovery.checks_begun += 1;
         let number = recovery.checks_begun;
-        recovery.check =
-            Some(Check { began: now, number, requests: Vec::new(), asked_at: now, problems: Vec::new() });
+        recovery.check = Some(Check {
+            began: now,
+            number,
+            requests: Vec::new(),
+            asked_at: now,
+            problems: Vec::new(),
+            looping: Looping::new(),
+            are_peers_ready: false,
+        });
 
         let will_world_answer = world.call_roll(number, self.operator);
         if !will_world_answer {
@@ -141,6 +152,10 @@ impl Harness<'_> {
         let compares_copies = abilities.reads_copies && !is_queue;
         self.recovery_mut().health.record.compares_copies = compares_copies;
 
+        let looping = self.looping_members(&problems, world);
+        if !looping.is_empty() {
+            return self.check_peers(problems, looping, compares_copies, world);
+        }
         problems.extend(self.check_roles());
         if problems.is_empty() {
             problems.extend(self.problem_of_recent_writes(now));
@@ -153,6 +168,33 @@ impl Harness<'_> {
             return;
         }
         self.open_check().requests = self.plan_requests(abilities, now);
+        self.send_next_request(world);
+    }
+
+    /// Continues a check that has found looping members, to learn whether the others are ready. If the copies cannot be
+    /// read, only the clients' writes show that.
+    fn check_peers(
+        &mut self,
+        mut problems: Vec<Problem>,
+        looping: Looping,
+        reads_copies: bool,
+        world: &mut dyn World,
+    ) {
+        let now = world.now();
+        let are_peers_ready = self.are_only_looping(&problems, &looping)
+            && (reads_copies || self.problem_of_recent_writes(now).is_none());
+        let abilities = Abilities { reads_copies: reads_copies && are_peers_ready, has_new_clients: false };
+        let mut requests = self.plan_requests(abilities, now);
+        requests.retain(
+            |request| !matches!(request, Request::ReadCopy { node, .. } if looping.contains_key(node)),
+        );
+        problems.extend(self.check_roles());
+
+        let check = self.open_check();
+        check.problems = problems;
+        check.requests = requests;
+        check.looping = looping;
+        check.are_peers_ready = are_peers_ready;
         self.send_next_request(world);
     }
 
@@ -264,7 +306,9 @@ impl Harness<'_> {
         }
         let Some(request) = check.requests.pop() else { return };
         let problem = self.problem_in_answer(request, outcome);
-        self.open_check().problems.extend(problem);
+        let check = self.open_check();
+        check.are_peers_ready &= problem.is_none();
+        check.problems.extend(problem);
         self.send_next_request(world);
     }
 

@@ -2,13 +2,15 @@
 //! A deployment is healthy if it has the redundancy with which it began.
 //!
 //! While no fault is active, a recovery `check` is repeated. It asks the world about the members, looks at their `roles`, and
-//! reads a recent write from every copy. `health` keeps the results. With `until_whole`, they decide the `pace` of the run.
+//! reads a recent write from every copy. `health` keeps the results. With `until_whole`, they decide the `pace` of the run,
+//! and `restart_loops` ends a useless wait.
 //!
 //! Scenarios and stored records have other words: healthy is `whole` there, a recovery check is a roll call, and a problem is a flaw.
 
 mod check;
 mod health;
 mod pace;
+mod restart_loops;
 mod roles;
 
 use self::health::Health;
@@ -33,6 +35,7 @@ pub(super) struct Recovery {
     limits: UntilWhole,
     health: Health,
     roles: roles::Roles,
+    restart_loops: restart_loops::RestartLoops,
     /// The check that is in progress.
     check: Option<check::Check>,
     checks_begun: u64,
@@ -160,15 +163,20 @@ impl Harness<'_> {
     fn complete_check(&mut self, problems: Vec<Problem>, world: &mut dyn World) {
         let is_restore_ahead = self.is_restore_ahead();
         let is_before_faults = self.injections.is_empty();
-        let recovery = self.recovery_mut();
-        let check = recovery.check.take().expect("a recovery check is open");
-        let health = &mut recovery.health;
-        health.on_check_completed(check.began, problems, is_before_faults);
+        let check = self.recovery_mut().check.take().expect("a recovery check is open");
+        let hopeless = self.hopeless_members(&check.looping, check.are_peers_ready, world.now());
+        let gives_up = !hopeless.is_empty();
+        let health = &mut self.recovery_mut().health;
+        health.on_check_completed(check.began, [hopeless, problems].concat(), is_before_faults);
         if is_restore_ahead && health.has_passed_check() {
             // The backups before a restore may take hours, and nothing depends on the checks of that time.
             health.next_check = health.next_check.later_by(check.began.time_since(START) / 10);
         }
-        self.advance_drill(world);
+        if gives_up {
+            self.end_load_if_overdue(Duration::ZERO, world);
+        } else {
+            self.advance_drill(world);
+        }
     }
 
     fn is_restore_ahead(&self) -> bool {

@@ -196,7 +196,7 @@ impl Harness<'_> {
     }
 
     /// Gives up on a recovery that has taken longer than `limit`, unless a further fault begins without that recovery.
-    fn end_load_if_overdue(&mut self, limit: Duration, world: &mut dyn World) {
+    pub(super) fn end_load_if_overdue(&mut self, limit: Duration, world: &mut dyn World) {
         let now = world.now();
         let only_recovery_is_awaited =
             self.next_pending_fault().is_none() || self.next_fault_waits_for_health();
