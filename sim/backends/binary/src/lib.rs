@@ -52,6 +52,8 @@ pub use program::{
 pub use sandbox::{Mount, Running, Sandbox, Source};
 pub use snapshots::{Branching, Reuse, Snapshots};
 pub use startup::{ContainerState, Seen, Startup, TwoWatchers, Watcher};
+#[doc(hidden)]
+pub use startup::{Conversation, Refusal};
 
 use firedrill_contract::{SocketAddrV4, System};
 use firedrill_driver::driver::Wire;

@@ -39,6 +39,33 @@ impl TwoWatchers {
     }
 }
 
+/// The traffic of all connections from one client to one port of a node.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Conversation {
+    /// The node that has opened the connections. It is `None` for the requests of the watcher.
+    pub client: Option<usize>,
+    pub server: usize,
+    pub port: u16,
+    /// Whether both ends share their network, as the containers of a pod do.
+    pub is_local: bool,
+    /// The time at which bytes last arrived at either end.
+    pub last_at: Duration,
+    /// The last refusal. Encrypted connections show none.
+    pub refusal: Option<Refusal>,
+}
+
+/// The reply of a server that takes no write because it is read-only.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    pub at: Duration,
+    /// The name of the error.
+    pub error: &'static str,
+    /// The address that the client has dialled, which may be that of a Service.
+    pub dialled: Option<std::net::IpAddr>,
+}
+
 /// A world before its run begins. The world goes on while a method waits for an answer.
 pub trait Startup {
     fn now(&self) -> Duration;
@@ -139,6 +166,12 @@ pub trait Startup {
     /// Returns the bytes that these nodes have sent to those so far, or `None` if a real engine carries them.
     fn bytes_sent(&self, _senders: &[usize], _receivers: &[usize]) -> Option<u64> {
         None
+    }
+
+    /// Returns the use that the containers and our own clients have made of each container so far. A real engine shows none.
+    #[doc(hidden)]
+    fn conversations(&self) -> Vec<Conversation> {
+        Vec::new()
     }
 
     /// Returns the paths of the files that a container has opened.

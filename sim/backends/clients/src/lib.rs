@@ -24,6 +24,7 @@ mod nats;
 mod operation;
 mod postgresql;
 mod query;
+mod read_only;
 mod redis;
 mod router;
 mod scram;
@@ -44,6 +45,8 @@ pub use io::{ConnectionId, Effect, Event};
 #[doc(hidden)]
 pub use mongodb::options::MONGODB_OPTIONS;
 pub use operation::{Action, Operation, Reply, Request, Role};
+#[doc(hidden)]
+pub use read_only::read_only_error;
 pub use redis::cluster::slot_of;
 pub use redis::graph::GRAPH;
 #[doc(hidden)]

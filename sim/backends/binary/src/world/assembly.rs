@@ -145,11 +145,10 @@ impl Servers {
         if let Some(mtu) = deployment.mtu {
             linux.net.set_mtu(mtu);
         }
-        // The discovery watches each start of containers, and needs an unbroken series of logins that succeed.
-        if deployment.splits_segments
-            && deployment.containers.is_empty()
-            && deployment.orchestration.is_none()
-        {
+        // The discovery watches each start of containers. It follows their connections, and needs an unbroken series of good logins.
+        if !deployment.containers.is_empty() || deployment.orchestration.is_some() {
+            linux.net.record_conversations(firedrill_clients::read_only_error);
+        } else if deployment.splits_segments {
             linux.allow_split_segments();
         }
         linux.accepted_refusals.clone_from(&deployment.accepted_refusals);
@@ -265,6 +264,7 @@ impl BinaryWorld {
     pub(crate) fn join(&mut self, clients: &Clients) {
         let shared = &mut self.shared;
         let seed = clients.settings.seed;
+        shared.linux.net.forget_conversations();
         shared.linux.add_machines(
             &clients.settings,
             &clients.hosts,

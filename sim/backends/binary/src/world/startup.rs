@@ -1,12 +1,32 @@
 //! Answers the questions of a system that watches its containers start.
 
-use super::{BinaryWorld, Task};
-use crate::{Command, ContainerState, Monitor, Query, Running, Startup};
+use super::{BinaryWorld, Task, owner};
+use crate::{Command, ContainerState, Conversation, Monitor, Query, Refusal, Running, Startup};
 use firedrill_clients::{Failure, Reply, Request, Settings};
 use firedrill_contract::{Observation, Shard};
+use firedrill_simulator::shared::net;
 use firedrill_simulator::world::Log;
 use std::collections::BTreeMap;
 use std::time::Duration;
+
+/// Translates the owners of sockets into nodes. The traffic of the DNS and of the orchestrator has none.
+fn between_nodes(seen: &net::Conversation) -> Option<Conversation> {
+    let node = |owner: u16| (owner <= owner::INDEX).then_some(usize::from(owner));
+    let client = if seen.client == owner::MONITOR { None } else { Some(node(seen.client)?) };
+    let refusal = |it: net::ErrorReply| Refusal {
+        at: Duration::from_micros(it.at),
+        error: it.name,
+        dialled: it.dialled,
+    };
+    Some(Conversation {
+        client,
+        server: node(seen.server)?,
+        port: seen.port,
+        is_local: seen.is_local,
+        last_at: Duration::from_micros(seen.last_at),
+        refusal: seen.last_error.map(refusal),
+    })
+}
 
 impl BinaryWorld {
     /// Gives all clients the settings that a watcher has chosen.
@@ -159,6 +179,13 @@ impl Startup for BinaryWorld {
 
     fn bytes_sent(&self, senders: &[usize], receivers: &[usize]) -> Option<u64> {
         self.shared.real_time.is_none().then(|| self.bytes_between(senders, receivers))
+    }
+
+    fn conversations(&self) -> Vec<Conversation> {
+        if self.shared.real_time.is_some() {
+            return Vec::new();
+        }
+        self.shared.linux.net.conversations().filter_map(between_nodes).collect()
     }
 
     fn opened_files(&self, node: usize) -> Vec<String> {

@@ -15,6 +15,7 @@ mod addresses;
 mod closing;
 mod congestion;
 mod connect;
+mod conversations;
 mod datagram;
 mod entrances;
 mod filter;
@@ -33,6 +34,8 @@ mod timers;
 mod translation;
 
 pub use addresses::{PREFIX, host_bits};
+#[doc(hidden)]
+pub use conversations::{Conversation, ErrorReply, FindError};
 pub use datagram::Datagram;
 pub use filter::{Dropped, Filter, Permit};
 pub use idle::{Connection, Health};
@@ -191,6 +194,7 @@ pub struct Net {
     is_marked: fn(&[u8]) -> bool,
     deliveries: Option<Vec<Delivery>>,
     split_ppm: u32,
+    recorder: Option<conversations::Recorder>,
     mtu: u16,
 }
 
@@ -241,6 +245,7 @@ impl Net {
             is_marked: |_| false,
             deliveries: settings.record_messages.then(Vec::new),
             split_ppm: 0,
+            recorder: None,
             mtu: ETHERNET_MTU,
         };
         net.add_machines(settings, addresses);

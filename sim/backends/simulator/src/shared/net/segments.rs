@@ -232,6 +232,7 @@ impl Net {
         {
             deliveries.push(Delivery { sent, from, to: *to, bytes: Bytes::copy_from_slice(new) });
         }
+        self.note_conversation(from, id, unread);
         self.changed(id);
         self.admit(id);
     }
