@@ -2,6 +2,7 @@
 
 use super::Config;
 use super::plan::Plan;
+use crate::discovery::path::Dependency;
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
 use firedrill_compose::{NetworkMode, Restart, Service};
@@ -47,6 +48,10 @@ pub struct DiscoveredProject {
     pub compares_copies: bool,
     /// Whether runs measure `sentinels.primaries`.
     pub asks_sentinels: bool,
+    /// The containers on the path of the clients and the application.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dependencies: Vec<Dependency>,
 }
 
 impl DiscoveredProject {
@@ -111,6 +116,7 @@ impl DiscoveredProject {
             measures_loss: before.managed.is_none() || formation.route == Route::Application,
             compares_copies: formation.route != Route::Application && before.managed.is_none(),
             asks_sentinels: summary::asks_sentinels(subject, formation),
+            dependencies: formation.dependencies.clone(),
             config,
         };
         discovered.add_omissions(plan);

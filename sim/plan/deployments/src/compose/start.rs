@@ -125,7 +125,7 @@ impl Start {
             && plan.has_own_network(formation.first_target());
         let single = if may_get_standby { watch.single_database(&formation) } else { None };
         if single.is_none() && !plan.has_only_databases {
-            watch.try_application(&mut formation)?;
+            watch.follow_application(&mut formation)?;
         }
         if let Some(check) = formation.application.as_mut().and_then(|it| it.own_check.as_mut()) {
             check.only_reads = plan.only_reads(check, watch.world, self.clients.start).unwrap_or(false);
@@ -165,7 +165,7 @@ impl Start {
             Some(formation) if agrees => formation,
             _ => {
                 let mut formation = watch.await_cluster()?;
-                watch.try_application(&mut formation)?;
+                watch.follow_application(&mut formation)?;
                 findings.software = watch.software(&formation);
                 formation
             }

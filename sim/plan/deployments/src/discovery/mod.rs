@@ -11,6 +11,7 @@ mod audit;
 pub(crate) mod certificates;
 pub(crate) mod hints;
 pub(crate) mod nodes;
+pub(crate) mod path;
 pub(super) mod products;
 pub(crate) mod summary;
 pub(crate) mod watch;
@@ -61,6 +62,8 @@ pub(crate) struct Subject {
     pub(crate) services_of_pair: Vec<(String, String)>,
     /// The address of each container's pod.
     pub(crate) pod_addresses: BTreeMap<usize, Ipv4Addr>,
+    /// The name of each Service, by its cluster address.
+    pub(crate) service_names: BTreeMap<std::net::IpAddr, String>,
 }
 
 #[derive(Clone)]

@@ -2,6 +2,7 @@
 
 use super::{Config, Container, node_labels, services};
 use crate::discovery::nodes::{Node, NodeRole};
+use crate::discovery::path::Dependency;
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
 use firedrill_checkers::text::plural;
@@ -45,6 +46,10 @@ pub struct DiscoveredCluster {
     pub compares_copies: bool,
     /// Whether runs measure `sentinels.primaries`.
     pub asks_sentinels: bool,
+    /// The containers on the path of the clients and the application.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dependencies: Vec<Dependency>,
     /// The system in which its single database has a standby.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with_standby: Option<Config>,
@@ -159,6 +164,7 @@ impl DiscoveredCluster {
             measures_loss: true,
             compares_copies: formation.route != Route::Application,
             asks_sentinels: summary::asks_sentinels(subject, formation),
+            dependencies: formation.dependencies.clone(),
             config,
         }
     }

@@ -11,8 +11,8 @@ use firedrill_kubelet::control_plane::KUBECTL;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::{Cluster, ServicePort};
 use serde_json::Value;
-use std::collections::BTreeSet;
-use std::net::SocketAddrV4;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, SocketAddrV4};
 use std::time::Duration;
 
 /// An operator or a sidecar may take this long to give the primary the label that a Service selects.
@@ -90,12 +90,17 @@ fn usual_port(cluster: &Cluster, formation: &Formation) -> Option<ServicePort> {
     candidates.iter().find_map(|servers| leading_to(cluster, servers))
 }
 
+fn short_host(route: &ServicePort) -> &str {
+    route.host.trim_end_matches(".svc.cluster.local").trim_end_matches(".default")
+}
+
 fn name_of(route: &ServicePort) -> String {
-    format!(
-        "{}:{}",
-        route.host.trim_end_matches(".svc.cluster.local").trim_end_matches(".default"),
-        route.port
-    )
+    format!("{}:{}", short_host(route), route.port)
+}
+
+/// Returns the name of each Service that has a cluster address.
+pub(super) fn by_address(cluster: &Cluster) -> BTreeMap<IpAddr, String> {
+    cluster.routes().iter().filter_map(|it| Some((it.address?.into(), short_host(it).to_owned()))).collect()
 }
 
 /// Each attempt may reach another pod, so a client makes as many as it would with the addresses of the pods.

@@ -175,7 +175,7 @@ fn discover(
     let release = get(watch.world, "/version")["gitVersion"].text().trim_start_matches('v').to_owned();
     let mut formation = watch.await_cluster().map_err(|why| not_ready.unwrap_or(why))?;
     services::choose(watch, &mut formation, config)?;
-    watch.try_application(&mut formation)?;
+    watch.follow_application(&mut formation)?;
     *software = format!("{} on Kubernetes {release}", watch.software(&formation));
     Ok(formation)
 }
@@ -220,6 +220,7 @@ fn complete(
 /// Describes the containers of all slots. Those that were not foreseen follow the other nodes of the layout, which are not looked at.
 fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String> {
     let has_stored_roles = subject.has_stored_roles();
+    subject.service_names = services::by_address(cluster);
     for slot in cluster.slots() {
         let end = slot.first_node + slot.names.len();
         subject.instances.resize(end, Instance::absent());

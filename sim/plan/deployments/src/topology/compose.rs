@@ -38,6 +38,7 @@ impl From<DiscoveredProject> for FirstStart {
             alike: discovered.alike,
             first_primary: discovered.primary,
             asks_sentinels: discovered.asks_sentinels,
+            dependencies: discovered.dependencies,
             ..Topology::from(&discovered.config)
         };
         for member in &mut topology.members {

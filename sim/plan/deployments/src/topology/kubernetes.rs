@@ -42,6 +42,7 @@ impl From<DiscoveredCluster> for FirstStart {
                 alike: discovered.alike,
                 first_primary: discovered.primary,
                 asks_sentinels: discovered.asks_sentinels,
+                dependencies: discovered.dependencies,
                 ..Topology::from(&discovered.config)
             },
             system: serde_json::json!({ "kubernetes": discovered.config }),

@@ -6,6 +6,9 @@ mod compose;
 mod kubernetes;
 mod programs;
 
+#[doc(hidden)]
+pub use crate::discovery::path::Dependency;
+
 use crate::compose::{ManagedDatabase, NodeRole, TestedApplication};
 use crate::kubernetes::PodFacts;
 use firedrill_contract::units::Span;
@@ -35,6 +38,9 @@ pub struct Topology {
     pub first_primary: Option<String>,
     /// Whether runs measure `sentinels.primaries`. Only a first start shows that.
     pub asks_sentinels: bool,
+    /// The containers on the path of the clients and the application.
+    #[doc(hidden)]
+    pub dependencies: Vec<Dependency>,
 }
 
 /// The software that starts and stops the members.

@@ -160,6 +160,7 @@ impl Watch<'_> {
         activity::enter(Phase::Starting(vec![format!("the check of {name}")]));
         while !trial.is_complete() {
             let others = self.other_containers(formation);
+            let began = self.world.now();
             let Err(why) = trial.attempt(self.world, check, &others) else { continue };
             self.give_second_start(if trial.age > RESTARTS_AFTER && !trial.is_limited() {
                 others
@@ -171,7 +172,9 @@ impl Watch<'_> {
                 let is_request = !matches!(check.way, CheckMethod::Command(..));
                 let unreachable =
                     if is_request { target.and_then(|node| self.help_for_loopback(node)) } else { None };
-                let help = unreachable.unwrap_or_else(|| trial.help(&self.subject.wording().set_up_hint()));
+                let help = unreachable
+                    .or_else(|| self.help_for_refused_write(formation, began))
+                    .unwrap_or_else(|| trial.help(&self.subject.wording().set_up_hint()));
                 let what =
                     format!("the check of the application does not pass without any fault ({why}). {help}");
                 return Err(self.explain_failed_start(
@@ -197,7 +200,7 @@ impl Watch<'_> {
 
     /// Waits until the application's checks pass, and hands them to the world. Containers of the application that have
     /// failed get a second start first. Without checks, the discovery only warns of an application that is not tested.
-    pub(crate) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
+    pub(super) fn try_application(&mut self, formation: &mut Formation) -> Result<(), String> {
         if !self.subject.hints.tests_application() {
             if !self.subject.has_stored_roles() {
                 let warning = self.untested_application(formation);

@@ -58,6 +58,8 @@ pub(crate) struct Formation {
     /// The time since 1970 at which a certificate of the clients' connections expires. It is sought only for the hint `renew`.
     pub(crate) expiry: Option<std::time::Duration>,
     pub(crate) application: Option<crate::programs::application::TestedApplication>,
+    /// The containers on the path of the clients and the application. Only the discovery finds them.
+    pub(crate) dependencies: Vec<crate::discovery::path::Dependency>,
 }
 
 impl Formation {

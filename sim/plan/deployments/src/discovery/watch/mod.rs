@@ -8,6 +8,7 @@
 //! 5. `route` finds how an application would reach the data, for example through `proxies`.
 //!
 //! When the cluster has settled, `application` tries the checks of the user's application, whose single database gets a `standby`.
+//! `path` then follows the connections to further containers, and `refusals` finds the writes that reach read-only servers.
 //! Before a run, `sample` writes data that stands for that of production, `observe` installs the monitors of the roles, `questions`
 //! prepares the recovery checks, `libraries` informs the client programs, and `setup` collects the facts that causes state.
 
@@ -19,11 +20,13 @@ mod formation;
 mod libraries;
 mod logins;
 mod observe;
+mod path;
 mod progress;
 mod proxies;
 mod questions;
 mod queue;
 mod redis;
+mod refusals;
 mod route;
 mod sample;
 mod servers;

@@ -108,6 +108,10 @@ impl Trial {
                 "The invariant had held before, so the application breaks it by itself".to_owned()
             }
             Outcome::Limited(_) => "Raise the application's rate limit for the test".to_owned(),
+            Outcome::Failed(why) if firedrill_clients::read_only_error(why.as_bytes()).is_some() => {
+                "Its writes reach a read-only server, so give it a route that leads only to the primary"
+                    .to_owned()
+            }
             Outcome::Failed(why) if is_refusal(why) => format!(
                 "`firedrill manual checks` shows how a check logs in. If a command must create the account first, add {set_up}"
             ),
