@@ -90,6 +90,7 @@ stored_kinds! {
         NeedsReplica = "needs-replica",
         SharedMachine = "shared-machine",
         ProxyDown = "proxy-down",
+        DependencyDown = "dependency-down",
         SlowDetection = "slow-detection",
         NoAgreement = "no-agreement",
         NoFailover = "no-failover",

@@ -3,9 +3,11 @@
 //! Every clue states only what the records show. `loss`, `outage` and `roles` read the roles and the history, `members` reads the exits and the
 //! state at the end, `logs` reads the lines of real programs, and `application` and `restore` the results of those drills.
 //! `setup` adds the settings that belong to a clue, and `healthy` keeps ordinary log lines out of the quotes.
+//! `dependency` names a killed container that is no part of the database.
 
 mod application;
 mod data_size;
+mod dependency;
 mod healthy;
 mod logs;
 mod loss;
@@ -64,7 +66,9 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         of_outage(outage::Outage::client_errors),
         roles::clues(&scene),
     ];
-    keep_first_clues(&scene, all.into_iter().flatten())
+    let mut all = Vec::from_iter(all.into_iter().flatten());
+    dependency::name_killed_containers(&scene, outage.map(|it| it.from), &mut all);
+    keep_first_clues(&scene, all.into_iter())
 }
 
 /// Returns the clue for lost writes, and the longest outage unless that loss explains most of the recovery time.

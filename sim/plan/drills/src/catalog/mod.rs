@@ -6,6 +6,7 @@
 mod application;
 mod clocks;
 mod control;
+mod dependencies;
 mod disks;
 mod kubernetes;
 mod links;
@@ -32,9 +33,10 @@ use needs::Need;
 use serde::{Deserialize, Serialize};
 
 /// The drills of real programs, in the order of the manual.
-const GROUPS: [Group; 12] = [
+const GROUPS: [Group; 13] = [
     primary::GROUP,
     members::GROUP,
+    dependencies::GROUP,
     links::GROUP,
     clocks::GROUP,
     sequences::GROUP,

@@ -6,7 +6,7 @@ use crate::platform::kubernetes::Kubernetes;
 use crate::profile::disasters::{Restore, Sites};
 use crate::profile::{UnsafeSettings, Upgrade, millis};
 use firedrill_deployments::compose::{ManagedDatabase, NodeRole, TestedApplication};
-use firedrill_deployments::topology::PlatformKind;
+use firedrill_deployments::topology::{Dependency, PlatformKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Need {
@@ -19,6 +19,7 @@ pub(super) enum Need {
     Arbiter,
     Coordinator,
     Proxy,
+    Dependency,
     Switchover,
     GrowingFiles,
     LongOutage,
@@ -65,6 +66,7 @@ impl Need {
             Need::Arbiter => "an arbiter",
             Need::Coordinator => "an arbiter, or `coordinator`",
             Need::Proxy => "a proxy",
+            Need::Dependency => "such a container",
             Need::Switchover => "Sentinel, Patroni or `switchover`",
             Need::GrowingFiles => "`fills_disk`",
             Need::LongOutage => "`long_outage`",
@@ -110,7 +112,7 @@ impl Need {
             Need::Kubernetes => form == Form::Manifests,
             Need::NoKubernetes => form != Form::Manifests,
             Need::NoContainers => form == Form::Description,
-            Need::Renewal | Need::Standby => form != Form::Description,
+            Need::Renewal | Need::Standby | Need::Dependency => form != Form::Description,
             Need::ManagedDatabase | Need::DockerNames => form == Form::Compose,
             _ => true,
         }
@@ -146,6 +148,7 @@ impl Need {
             Need::Coordinator if profile.coordinator.is_some() => Ok(()),
             Need::Arbiter | Need::Coordinator => fit.last_arbiter().map(drop),
             Need::Proxy => fit.first_proxy().map(drop),
+            Need::Dependency => fit.dependencies().map(drop),
             Need::Switchover => fit.switchover().map(drop),
             Need::GrowingFiles => require(
                 profile.fills_disk,
@@ -201,6 +204,17 @@ impl Fit<'_> {
 
     pub(super) fn first_proxy(&self) -> Result<&str, Reason> {
         self.profile.proxy.as_deref().ok_or("no proxy is known")
+    }
+
+    pub(super) fn dependencies(&self) -> Result<&[Dependency], Reason> {
+        let topology = self.topology;
+        require(topology.runs_containers(), "only the connections of containers are followed")?;
+        let otherwise = match topology.application {
+            Some(_) => "neither the clients nor the application were seen to use a further container",
+            None => "the clients pass no further container, and no application is tested",
+        };
+        require(!topology.dependencies.is_empty(), otherwise)?;
+        Ok(&topology.dependencies)
     }
 
     pub(super) fn switchover(&self) -> Result<&str, Reason> {
