@@ -30,6 +30,8 @@ pub enum Symptom {
     Inconsistency,
     /// The primary was replaced although that was not allowed.
     Failover,
+    /// A container beside the database did not return to its steady state.
+    SideService,
 }
 
 impl Symptom {
@@ -44,6 +46,7 @@ impl Symptom {
             Symptom::SplitBrain => "split-brain",
             Symptom::Inconsistency => "inconsistency",
             Symptom::Failover => "failover",
+            Symptom::SideService => "change of another container",
         }
     }
 }

@@ -76,7 +76,7 @@ pub enum DefaultAggregation {
 use DefaultAggregation::{EachRun, Sum};
 use Need::{Queue, RecoveryChecks, RepeatedReads};
 use Severity::{NoProgress, Safety, SafetyIfForbidden, Target};
-use Symptom::{Application, Failover, Inconsistency, Loss, Outage, Redundancy, SplitBrain};
+use Symptom::{Application, Failover, Inconsistency, Loss, Outage, Redundancy, SideService, SplitBrain};
 use Unit::{Bytes, Count, Flag, Time};
 use WhenMissing::{Inconclusive, LeftOut};
 
@@ -287,6 +287,8 @@ const ENTRIES: &[Entry] = &[
         "longest time from a fault until the deployment was whole again").shows(Redundancy).needs(RecoveryChecks),
     metric("whole.watched", &["whole.watched_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.watched),
         "time for which the load went on after the full recovery").shows(Redundancy).needs(RecoveryChecks),
+    metric("steady_state.changed", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(Some(m.steady_state.as_ref()?.changed()? as f64)),
+        "containers of `probe.steady_state` that have changed for good, without the accepted changes").shows(SideService),
     metric("size.fits", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(m.data.as_ref()?.exceeded.is_empty()),
         "by calculation, the declared data and writes fit the limits of memory and buffers").shows(Redundancy),
     metric("application.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.recovery),

@@ -5,10 +5,12 @@ mod aftermath;
 mod data_size;
 mod evidence;
 mod linearizability;
+mod steady_state;
 
 pub use aftermath::digests_among;
 pub use evidence::Evidence;
 pub use linearizability::{columns_of_run, linearizability};
+pub use steady_state::{Watch, needs_run_without_faults};
 
 use crate::expect::parse;
 use crate::measure::{Linearizability, Measurement};
@@ -30,6 +32,8 @@ pub struct Terms {
     pub load_ends: Option<SimTime>,
     /// Whether the workload appends to lists, which show every lost write.
     pub appends: bool,
+    /// The settings for the comparison of the other containers, if the scenario asks for it.
+    pub watch: Option<Watch>,
 }
 
 impl Terms {
@@ -70,6 +74,7 @@ pub fn measure(
     choose_shown_figures(terms, &mut measured);
     aftermath::add_named_figures(terms, records, &mut measured.extra);
     data_size::add_figures_and_limits(records, &mut measured);
+    measured.steady_state = terms.watch.as_ref().map(|watch| steady_state::measure(records, watch));
     evidence::note_missing(&terms.evidence, records, &mut measured);
     if terms.uses_verdict_rule() && terms.mentions("rpo.") {
         evidence::note_overwritten_losses(records, &mut measured);
@@ -85,6 +90,7 @@ fn without_figures(mut programs: Programs) -> Measurement {
     programs.application = None;
     programs.witnessed = None;
     programs.data = None;
+    programs.behaviour = None;
     let measured =
         Measurement { programs: Some(programs), faults: 1, probes_apart: true, ..Measurement::default() };
     assert!(measured.inert(), "such a run must never count towards a pass");

@@ -5,6 +5,7 @@
 //! for 0.
 
 mod rule;
+pub mod steady_state;
 
 pub use rule::{LeftOut, Loss, Outage};
 
@@ -57,6 +58,9 @@ pub struct Measurement {
     /// The recovery of the user's application, if the run had checks for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub application: Option<Application>,
+    /// The comparison of the other containers with their steady state, if the scenario asks for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steady_state: Option<steady_state::SteadyState>,
     /// The first restore of real programs from their backup, if the run had one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<Restore>,

@@ -130,6 +130,7 @@ stored_kinds! {
         CheckFailed = "check-failed",
         NoBursts = "no-bursts",
         RateLimit = "rate-limit",
+        ChangedContainer = "changed-container",
 
         // Runbooks and restores.
         RunbookFailed = "runbook-failed",

@@ -12,6 +12,8 @@
 pub mod application;
 pub mod backups;
 #[doc(hidden)]
+pub mod behaviour;
+#[doc(hidden)]
 pub mod data;
 pub mod impacts;
 mod kinds;

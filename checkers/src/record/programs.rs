@@ -86,6 +86,10 @@ pub struct Programs {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<super::setup::Setup>,
+    /// Only the records of a scenario with `probe.steady_state` have this field.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub behaviour: Option<super::behaviour::Behaviour>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -108,6 +112,7 @@ impl Programs {
         copy.witnessed = None;
         copy.data = None;
         copy.setup = None;
+        copy.behaviour = None;
         copy
     }
 }

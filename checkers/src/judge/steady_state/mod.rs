@@ -1,0 +1,226 @@
+//! Compares the containers beside a database with their steady state. It knows no weakness and no protocol.
+//!
+//! The period after the recovery is first compared with the one before the fault. If that shows a change, the run is repeated without
+//! its faults, and only a change against that whole run counts. `flows` sums the events, and `trend` judges each sum.
+
+mod flows;
+#[cfg(test)]
+mod tests;
+mod trend;
+
+use crate::CompactSort;
+use crate::measure::steady_state::{Change, ComparedContainer, NotCompared, SteadyState};
+use crate::record::behaviour::{Behaviour, Peer, Series, Signal, tick_length};
+use crate::record::{Purpose, Records, SimTime};
+use flows::{Flows, Scope, Shift, only_searches_replicas};
+use std::collections::BTreeMap;
+use trend::{Periods, Trend};
+
+/// A container keeps this many rises and this many falls, and as many accepted ones. Further ones are usually their consequences.
+const CHANGES_MAX: usize = 4;
+
+/// The settings of the comparison.
+#[derive(Clone, Debug, Default)]
+pub struct Watch {
+    /// The length of each period.
+    pub length: SimTime,
+    /// Whether clients have a reason to choose between the primary and the replicas. Among equal peers, any node serves any request.
+    pub roles_matter: bool,
+    /// The reasons for the accepted changes. A key is a container, or a container and a part of an event, as in `cache: GET price`.
+    pub accepted: BTreeMap<String, String>,
+}
+
+pub(super) fn measure(records: &Records, watch: &Watch) -> SteadyState {
+    let mut result = SteadyState { watched_ms: watch.length.as_ms(), ..SteadyState::default() };
+    let compared = Watched::of(records, watch).and_then(|watched| {
+        let containers = watched.compare();
+        let is_confirmed =
+            watched.behaviour.without_faults.is_some() || containers.iter().all(|it| it.changes.is_empty());
+        if is_confirmed { Ok(containers) } else { Err(NotCompared::NotConfirmed) }
+    });
+    match compared {
+        Ok(containers) => result.containers = containers,
+        Err(why) => result.not_compared = Some(why),
+    }
+    result
+}
+
+/// Returns the time until which the run must be repeated without its faults, if a container seems to have changed.
+pub fn needs_run_without_faults(records: &Records, watch: &Watch) -> Option<SimTime> {
+    let is_open = measure(records, watch).not_compared == Some(NotCompared::NotConfirmed);
+    if is_open { load_end(records) } else { None }
+}
+
+fn load_end(records: &Records) -> Option<SimTime> {
+    let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe)?;
+    Some(last_probe.invoked.at)
+}
+
+/// Returns the last period before the first fault, and the last one of the load.
+fn periods(records: &Records, length: SimTime, has_twin: bool) -> Result<Periods, NotCompared> {
+    let tick = tick_length(length.0);
+    let ticks = (length.0 / tick) as u32;
+    let period_until = |end: SimTime| {
+        let end = (end.0 / tick) as u32;
+        Some(end.checked_sub(ticks)?..end)
+    };
+    let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min();
+    let before = first_fault.and_then(period_until).ok_or(NotCompared::EarlyFault)?;
+    let after = load_end(records).and_then(period_until).ok_or(NotCompared::NotHealthy)?;
+    let healthy_since = records.roll_calls.as_ref().and_then(|checks| checks.spells.last()?.1);
+    // The last probe and the end of its tick may both lie a little before the end of the load.
+    let slack = 2 * tick + 1_000_000;
+    if healthy_since.is_none_or(|since| since.0 > u64::from(after.start) * tick + slack) {
+        return Err(NotCompared::NotHealthy);
+    }
+    let usual = before.start..if has_twin { after.end } else { before.end };
+    Ok(Periods { before, after, usual })
+}
+
+/// Returns the part of a name that the replicas of one service share.
+fn service_of(container: &str) -> String {
+    let is_number = |part: &str| part.len() == 1 || part.chars().all(|it| it.is_ascii_digit());
+    let parts = container.split(['-', '_']).enumerate().filter(|(at, part)| *at == 0 || !is_number(part));
+    let parts = parts.map(|(_, part)| part.trim_end_matches(|it: char| it.is_ascii_digit()));
+    Vec::from_iter(parts).join("-")
+}
+
+struct Watched<'a> {
+    behaviour: &'a Behaviour,
+    watch: &'a Watch,
+    periods: Periods,
+    proxies: Vec<&'a str>,
+}
+
+/// The first result for one container, which the other replicas of its service can still excuse.
+struct Observed<'a> {
+    name: &'a str,
+    signals: Vec<Signal>,
+    shifts: Vec<Shift>,
+    is_silent: bool,
+}
+
+impl<'a> Watched<'a> {
+    fn of(records: &'a Records, watch: &'a Watch) -> Result<Watched<'a>, NotCompared> {
+        let programs = records.programs.as_ref().ok_or(NotCompared::NotRecorded)?;
+        let behaviour = programs.behaviour.as_ref().ok_or(NotCompared::NotRecorded)?;
+        let proxies = programs.setup.iter().flat_map(|it| &it.proxies).map(|(name, _)| name.as_str());
+        let periods = periods(records, watch.length, behaviour.without_faults.is_some())?;
+        Ok(Watched { behaviour, watch, periods, proxies: proxies.collect() })
+    }
+
+    fn compare(&self) -> Vec<ComparedContainer> {
+        let all = Vec::from_iter(self.behaviour.containers.iter().map(|name| self.observe(name)));
+        all.iter().map(|own| self.conclude(own, &all)).collect()
+    }
+
+    fn observe(&self, name: &'a str) -> Observed<'a> {
+        let own = |all: &'a [Series]| Vec::from_iter(all.iter().filter(|it| it.container == name));
+        let run = own(&self.behaviour.series);
+        let usual = self.behaviour.without_faults.as_deref().map_or_else(|| run.clone(), own);
+        let Periods { before, after, .. } = &self.periods;
+        let searches = only_searches_replicas(&run, before) && only_searches_replicas(&run, after);
+        let flows = Flows::of(&usual, &run, &self.periods, |signal| match signal {
+            Signal::Sent(Peer::Replica) | Signal::Received(Peer::Replica) if searches => None,
+            Signal::Sent(peer) => Some(Signal::Sent(self.without_role(peer))),
+            Signal::Received(peer) => Some(Signal::Received(self.without_role(peer))),
+            other => Some(other.clone()),
+        });
+        let mut shifts = flows.shifts();
+        shifts.retain(|shift| !shift.trend.is_of_rate() || !self.depends_on_load(name, &shift.signal));
+        if self.watch.roles_matter {
+            shifts.extend(self.moves_between_roles(&usual, &run));
+        }
+        Observed { name, signals: flows.recurring_signals(), shifts, is_silent: flows.is_silent_at_end() }
+    }
+
+    /// Joins the peers between which traffic moves in every failover.
+    fn without_role(&self, peer: &Peer) -> Peer {
+        match peer {
+            Peer::Container(name) if self.proxies.contains(&name.as_str()) => Peer::Database,
+            Peer::Container(name) => {
+                let service = service_of(name);
+                let replicas = self.behaviour.containers.iter().filter(|it| service_of(it) == service);
+                Peer::Container(if replicas.count() > 1 { service } else { name.clone() })
+            }
+            Peer::Arbiter => Peer::Arbiter,
+            _ => Peer::Database,
+        }
+    }
+
+    /// Our clients and checks react to a fault, so they may cause other rates after it.
+    fn depends_on_load(&self, name: &str, signal: &Signal) -> bool {
+        let is_loaded =
+            |name: &str| self.behaviour.under_load.iter().any(|it| service_of(it) == service_of(name));
+        match signal {
+            Signal::Sent(Peer::Container(peer)) | Signal::Received(Peer::Container(peer)) => {
+                is_loaded(name) || is_loaded(peer)
+            }
+            _ => is_loaded(name),
+        }
+    }
+
+    /// Returns the requests that have moved from the replicas to the primary, or all that have left the primary for a replica.
+    fn moves_between_roles(&self, usual: &[&Series], run: &[&Series]) -> Vec<Shift> {
+        let by_role = |signal: &Signal| {
+            matches!(signal, Signal::Sent(Peer::Primary | Peer::Replica)).then(|| signal.clone())
+        };
+        let all = Flows::of(usual, run, &self.periods, by_role).shifts();
+        let (of_primary, of_replicas): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|shift| shift.signal == Signal::Sent(Peer::Primary));
+        let is_move = |shift: &Shift| {
+            let has_left = shift.trend == Trend::Stopped && shift.scope == Scope::All;
+            (shift.trend.is_rise() || has_left) && of_replicas.iter().any(|other| shift.is_offset_by(other))
+        };
+        let moves = Vec::from_iter(of_primary.into_iter().filter(is_move));
+        let counterparts =
+            of_replicas.iter().filter(|shift| moves.iter().any(|other| shift.is_offset_by(other)));
+        counterparts.chain(&moves).cloned().collect()
+    }
+
+    fn conclude(&self, own: &Observed<'_>, all: &[Observed<'_>]) -> ComparedContainer {
+        // The replicas of a service may share its work in another way than before, unless one of them no longer does anything.
+        let may_idle = !own.is_silent || self.behaviour.under_load.iter().any(|it| it == own.name);
+        let siblings =
+            all.iter().filter(|it| it.name != own.name && service_of(it.name) == service_of(own.name));
+        let of_siblings = Vec::from_iter(siblings.flat_map(|it| &it.shifts));
+        let has_moved = |shift: &Shift| {
+            let is_counterpart = |other: &&Shift| other.signal == shift.signal && shift.is_offset_by(other);
+            may_idle && of_siblings.iter().any(is_counterpart)
+        };
+        let is_repetition = |shift: &Shift| own.shifts.iter().any(|other| shift.is_explained_by(other));
+        let mut shifts = Vec::from_iter(own.shifts.iter().filter(|it| !has_moved(it) && !is_repetition(it)));
+        shifts.compact_sort_by_key(|shift| {
+            (shift.trend, shift.signal.clone(), u64::MAX - shift.before.max(shift.after))
+        });
+
+        let mut changes: Vec<Change> = Vec::new();
+        for change in shifts.into_iter().map(|shift| self.change(own.name, shift)) {
+            let kind = |it: &Change| (it.accepted.is_some(), it.after < it.before);
+            if changes.iter().filter(|other| kind(other) == kind(&change)).count() < CHANGES_MAX {
+                changes.push(change);
+            }
+        }
+        ComparedContainer { name: own.name.to_owned(), signals: own.signals.clone(), changes }
+    }
+
+    fn change(&self, container: &str, shift: &Shift) -> Change {
+        let covers = |key: &str| {
+            let (name, part) = key.split_once(':').unwrap_or((key, ""));
+            name.trim() == container && shift.example.contains(part.trim())
+        };
+        Change {
+            signal: shift.signal.clone(),
+            example: shift.example.clone(),
+            counts_bytes: shift.trend.is_of_size(),
+            before: shift.before,
+            after: shift.after,
+            accepted: self
+                .watch
+                .accepted
+                .iter()
+                .find(|(key, _)| covers(key))
+                .map(|(_, reason)| reason.clone()),
+        }
+    }
+}
