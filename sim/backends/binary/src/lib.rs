@@ -228,6 +228,8 @@ pub struct Report {
     pub witnessed: firedrill_checkers::record::witnessed::Witnessed,
     #[doc(hidden)]
     pub data: firedrill_checkers::record::data::DataUse,
+    #[doc(hidden)]
+    pub behaviour: Option<firedrill_checkers::record::behaviour::Behaviour>,
     /// The attempts of the application's checks.
     pub application: Option<firedrill_checkers::record::application::Application>,
 }

@@ -81,6 +81,10 @@ impl World for Run<'_> {
         self.submit(Input::TakeInventories);
     }
 
+    fn watch_containers(&mut self, containers: &[NodeIndex], tick: Duration) {
+        self.submit(Input::WatchContainers(containers.to_vec(), tick));
+    }
+
     fn renew_client(&mut self, client: NodeIndex) {
         self.submit(Input::RenewClient(client));
     }

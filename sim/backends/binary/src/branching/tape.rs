@@ -26,6 +26,7 @@ pub(super) enum Input {
     CheckRecovery(u64, NodeIndex),
     RenewClient(NodeIndex),
     TakeInventories,
+    WatchContainers(Vec<NodeIndex>, Duration),
     /// The world runs until something happens, or until this alarm. It never learns of later alarms, so runs whose faults
     /// come at different times are the same until the earlier one.
     Advance(Option<SimTime>),
@@ -56,6 +57,7 @@ impl TapeStep {
             Input::CheckRecovery(number, client) => _ = world.call_roll(*number, *client),
             Input::RenewClient(client) => world.renew_client(*client),
             Input::TakeInventories => world.take_inventories(),
+            Input::WatchContainers(containers, tick) => world.watch_containers(containers, *tick),
             Input::Undo(fault) => world.undo(*fault),
             Input::Advance(alarm) => progress = world.advance_until(*alarm, &mut happenings),
         }

@@ -180,6 +180,7 @@ impl Linux {
             // The fast path leaves out the arguments that the log of calls shows.
             fast_path: FastPath::new(uses_fast_path && !super::strace::is_enabled()),
             watched: Vec::new(),
+            observation: Default::default(),
             disk_history: None,
             events: Vec::new(),
             effects: BTreeMap::new(),

@@ -34,6 +34,7 @@ mod job_control;
 mod linking;
 mod memory;
 mod naps;
+mod observation;
 mod passwords;
 mod permissions;
 mod pipes;
@@ -52,6 +53,7 @@ pub use clocks::TimerKey;
 pub use container::{ProgramFile, Volume};
 pub use control::{Event, JobId, NodeSpec};
 pub use disk_history::DiskHistory;
+pub use observation::Deed;
 pub use snapshot::{Frozen, Mappings};
 pub use strace::shown_bytes;
 pub use table::refusal_names;
@@ -151,6 +153,7 @@ pub struct Linux {
     pub watched: Vec<firedrill_simulator::world::Point>,
     /// The changes of files in this run, if it records them.
     pub disk_history: Option<DiskHistory>,
+    pub observation: observation::Observation,
     events: Vec<Event>,
     effects: BTreeMap<FaultId, u64>,
     /// Why this run is no evidence, without repetitions.

@@ -376,6 +376,7 @@ impl Linux {
         if self.first_process(node) == Some(id) {
             self.end_container(node);
         }
+        self.observe_exit(id, exit_of(status));
         self.orphan_children(id);
         if self.jobs.get(&job).is_some_and(|job| job.leader == id) {
             self.end_job(job);

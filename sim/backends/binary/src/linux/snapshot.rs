@@ -179,6 +179,7 @@ impl Linux {
             sync_latency: self.sync_latency.clone(),
             fast_path: self.fast_path.clone(),
             watched: self.watched.clone(),
+            observation: self.observation.clone(),
             disk_history: self.disk_history.clone(),
             events: self.events.clone(),
             effects: self.effects.clone(),

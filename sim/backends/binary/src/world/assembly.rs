@@ -223,6 +223,7 @@ impl Servers {
             single_query: Default::default(),
             recovery: super::recovery_check::RecoveryCheck::new(deployment.questions),
             witness: Default::default(),
+            behaviour: Default::default(),
             consoles: super::consoles::Consoles::new(deployment.consoles),
             application: Default::default(),
             jobs: BTreeMap::new(),

@@ -5,6 +5,7 @@
 
 mod application;
 mod assembly;
+mod behaviour;
 mod built_in;
 mod clients;
 mod consoles;
@@ -154,6 +155,7 @@ pub(crate) struct BinaryWorld {
     recovery: recovery_check::RecoveryCheck,
     consoles: consoles::Consoles,
     witness: witness::Witness,
+    behaviour: behaviour::Recorder,
     application: application::Tested,
     jobs: BTreeMap<JobId, Purpose>,
     /// By time in nanoseconds, and then in the order of planning.
@@ -338,6 +340,8 @@ impl BinaryWorld {
     }
 
     fn handle_events(&mut self) {
+        // The end of a job forgets its purpose, which the recording needs.
+        self.record_behaviour();
         let mut events = Vec::new();
         // Handling an event can cause further ones.
         loop {
@@ -547,6 +551,10 @@ impl World for BinaryWorld {
         self.repeated_failure_of(self.shared.counterpart(node.0.into()))
     }
 
+    fn watch_containers(&mut self, containers: &[NodeIndex], tick: Duration) {
+        self.begin_recording_behaviour(containers, tick);
+    }
+
     fn renew_client(&mut self, client: NodeIndex) {
         self.restart_client(client.0.into());
     }
@@ -627,6 +635,7 @@ impl ProgramWorld for BinaryWorld {
             known_loop: linux.new_busy_loop.clone(),
             slept_in: linux.busy_loops.iter().filter(|it| it.is_certain).cloned().collect(),
             witnessed: self.witnessed(),
+            behaviour: self.recorded_behaviour(),
             data: self.data_use(),
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),

@@ -391,6 +391,7 @@ impl BinaryWorld {
         let now = self.shared.linux.now();
         self.real(node).last_lines.push(&line, now);
         self.shared.keep_pod_output(node, &line);
+        self.record_line(node, &line);
         self.keep_start_line(node, &line);
     }
 

@@ -53,6 +53,7 @@ impl Snapshot {
             queries: world.queries.clone(),
             single_query: world.single_query.clone(),
             recovery: world.recovery.clone(),
+            behaviour: world.behaviour.clone(),
             witness: world.witness.clone(),
             consoles: world.consoles.clone(),
             application: world.application.clone(),

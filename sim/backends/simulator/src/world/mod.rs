@@ -526,6 +526,12 @@ pub trait World {
         None
     }
 
+    /// Records from now on what these containers do, in ticks of this length.
+    #[doc(hidden)]
+    fn watch_containers(&mut self, containers: &[NodeIndex], tick: Duration) {
+        let _ = (containers, tick);
+    }
+
     /// Makes a client forget its connections and its knowledge of the servers. Only worlds with a roll call are asked for this.
     fn renew_client(&mut self, client: NodeIndex) {
         let _ = client;

@@ -2,8 +2,8 @@
 //! test nothing.
 
 use super::{Checked, Invalid, refuse_if};
-use crate::Scenario;
 use crate::faults::Fault;
+use crate::{Scenario, SteadyState};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_input::nearest::nearest;
 use firedrill_simulator::view::View;
@@ -39,6 +39,7 @@ pub(super) fn check(scenario: &Scenario, view: &View) -> Checked {
         check_mention(&format!("{settings}{}", mention.place), &mention)?;
     }
     check_primary(scenario)?;
+    check_steady_state(scenario, view)?;
     check_commands(scenario, view)
 }
 
@@ -56,6 +57,27 @@ fn check_primary(scenario: &Scenario) -> Checked {
             .help("add the events `primary` and `replica` to its `log` or its `status`, or name a node"));
     }
     Ok(())
+}
+
+fn check_steady_state(scenario: &Scenario, view: &View) -> Checked {
+    let Some(settings) = &scenario.probe.steady_state else { return Ok(()) };
+    refuse_if(!SteadyState::WATCHES.contains(&settings.watch), || {
+        Invalid::new("probe.steady_state.watch", "a watch lasts between 30s and 6h")
+    })?;
+    let place = "probe.steady_state.containers";
+    refuse_if(settings.containers.is_empty(), || Invalid::new(place, "name at least one container"))?;
+    if let Some(name) = settings.containers.iter().find(|name| view.named(name).is_none()) {
+        return Err(Invalid::new(place, format!("there is no container `{name}`"))
+            .help("`firedrill list --words FILE` has the names"));
+    }
+    let mut accepted = settings.accept.keys().map(|key| SteadyState::container_of(key));
+    match accepted.find(|name| settings.containers.iter().all(|watched| watched != name)) {
+        Some(name) => {
+            let what = format!("`{name}` is not watched");
+            Err(unknown("probe.steady_state.accept", what, name, &settings.containers))
+        }
+        None => Ok(()),
+    }
 }
 
 /// A complaint about a name, with the nearest right one or all of them.

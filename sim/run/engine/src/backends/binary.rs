@@ -11,6 +11,7 @@ use super::masking;
 use super::snapshot_threads::{self, StartCache};
 use super::starts::{self, Start};
 use crate::faults::Fault;
+use crate::run::steady_state::confirmation_of;
 use crate::run::time::{Moment, START, moment};
 use crate::run::{Detail, Injected, Outcome, Setup, drive_to_first_fault, drive_with_plans, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
@@ -25,6 +26,7 @@ use firedrill_deployments::recovery_check;
 use firedrill_protocols::contract::System;
 use firedrill_secrets::run::mask;
 use std::time::Duration;
+use tracing::subscriber::NoSubscriber;
 
 /// What a command that ran inside a world has printed.
 #[derive(Clone, Debug)]
@@ -280,9 +282,30 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     Inspected { output, failure }
 }
 
+/// Makes one run. If a watched container seems to have changed, it adds the behaviour of the same seed without the faults.
+fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, options: RunOptions) -> FinishedRun {
+    let from_beginning = options.from_beginning || tracing::enabled!(tracing::Level::TRACE);
+    let mut finished = run_once(scenario, seed, detail, options);
+    let records = &mut finished.outcome.records;
+    let Some(without_faults) = confirmation_of(scenario, records) else { return finished };
+    let detail = Detail { notes: detail.notes, messages: detail.messages, ..Detail::default() };
+    let options = RunOptions { from_beginning, ..RunOptions::default() };
+    // The log of a replay must show only the run that the user has asked for.
+    let twin = tracing::subscriber::with_default(NoSubscriber::new(), || {
+        run_once(&without_faults, seed, &detail, options)
+    });
+    finished.cost.programs_cpu += twin.cost.programs_cpu;
+    finished.cost.supervisor_cpu += twin.cost.supervisor_cpu;
+    let usual = twin.outcome.records.programs.filter(|programs| programs.problems.is_empty());
+    if let Some(behaviour) = records.programs.as_mut().and_then(|programs| programs.behaviour.as_mut()) {
+        behaviour.without_faults = usual.and_then(|programs| programs.behaviour).map(|it| it.series);
+    }
+    finished
+}
+
 /// Makes one run, from a snapshot of its start if that is possible and useful, and otherwise from its beginning. If the
 /// host fails to copy the snapshot, the run is repeated from its beginning, and its records give the reason.
-fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut options: RunOptions) -> FinishedRun {
+fn run_once(scenario: &Scenario, seed: u64, detail: &Detail, mut options: RunOptions) -> FinishedRun {
     let request = RunRequest { scenario, seed, detail };
     let start = starts::of(scenario, seed, detail);
     let mut why_not_copied = None;
@@ -577,6 +600,7 @@ fn programs_in(report: &Report) -> Programs {
     programs.hanging_clients = report.hanging.clone();
     programs.application.clone_from(&report.application);
     programs.data = Some(report.data.clone());
+    programs.behaviour.clone_from(&report.behaviour);
     programs.fingerprints = super::fingerprints::of(report);
     for found in &report.deviations {
         let names = if found.is_refusal { &mut programs.refused } else { &mut programs.approximated };

@@ -65,6 +65,8 @@ fn texts_of(
         texts.extend(programs.problems.iter_mut().chain(&mut programs.hanging_clients));
         texts.extend(programs.witnessed.iter_mut().flat_map(|it| &mut it.lack_of_inventory));
         texts.extend(programs.setup.iter_mut().flat_map(|it| &mut it.settings).map(|it| &mut it.value));
+        let series = programs.behaviour.iter_mut().flat_map(|it| &mut it.series);
+        texts.extend(series.map(|series| &mut series.pattern.example));
         texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));
         let attempts =
             programs.application.iter_mut().flat_map(|it| &mut it.checks).flat_map(|it| &mut it.attempts);

@@ -129,6 +129,8 @@ fn why_real_programs_are_needed(scenario: &Scenario) -> Option<&'static str> {
         || has_fault(|fault| matches!(fault, Fault::Command(command) if command.is_for_real_redis()))
     {
         Some("`probe.digest` and commands that begin with `redis:` need real programs: add --real")
+    } else if scenario.probe.steady_state.is_some() {
+        Some("`probe.steady_state` needs real programs: add --real")
     } else if logs::awaited_points(scenario).any(|point| point != Point::Logged) {
         Some("a fault at a system call needs real programs in virtual time: add --real")
     } else {

@@ -16,7 +16,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
         Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
         other => other,
     };
-    let mut measured = judge::measure(records, &terms(scenario), check_linearizability);
+    let mut measured = judge::measure(records, &terms(scenario, records), check_linearizability);
     // If the real programs did not work, their logs and crashes say nothing about the deployment.
     if !measured.problems().is_empty() {
         return measured;
@@ -33,7 +33,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
 }
 
 /// Returns what the judges need to know about a scenario.
-fn terms(scenario: &Scenario) -> Terms {
+fn terms(scenario: &Scenario, records: &Records) -> Terms {
     // A run that is compared with its own faultless copy has nothing to prove in that copy.
     let evidence = if scenario.faults.is_empty() { &[][..] } else { &scenario.probe.evidence };
     let has_fixed_length = scenario.workload.load().until_whole.is_none();
@@ -43,6 +43,7 @@ fn terms(scenario: &Scenario) -> Terms {
         evidence: evidence.iter().map(|fact| of_judge(*fact)).collect(),
         load_ends: has_fixed_length.then_some(moment(scenario.duration)),
         appends: matches!(scenario.workload, Workload::Append(_)),
+        watch: super::steady_state::watch_of(scenario, records),
     }
 }
 

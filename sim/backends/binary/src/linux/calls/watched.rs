@@ -31,7 +31,7 @@ impl Linux {
 
     /// Records and reports a call that has ended, and returns whether the slice of its thread must end.
     pub(in crate::linux) fn stops_after(&mut self, call: &Call, result: i64) -> bool {
-        if self.watched.is_empty() && self.disk_history.is_none()
+        if self.watched.is_empty() && self.disk_history.is_none() && self.observation.nodes.is_empty()
             || !self.processes.contains_key(call.process)
         {
             return false;
@@ -39,6 +39,7 @@ impl Linux {
         let done = self.disk_call(call, Some(result));
         if let Some(done) = &done {
             self.record_step(call, done, result >= 0 && !call.syncs_nothing);
+            self.observe_disk_call(call, done, result);
         }
         let has_logged = matches!(self.events.last(), Some(Event::Output { .. }));
         has_logged && self.watched.contains(&Point::Logged)

@@ -286,6 +286,7 @@ impl BinaryWorld {
                 {
                     Some(Ok((node, job))) => {
                         self.jobs.insert(job, Purpose::Check(number));
+                        self.record_load(node);
                         self.application
                             .open
                             .entry(number)

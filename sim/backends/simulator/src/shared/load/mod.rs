@@ -8,7 +8,7 @@ mod recorder;
 mod settings;
 
 pub use recorder::{Acknowledged, Recorder, event_name};
-pub use settings::{Evidence, Load, Phase, Probe, UntilWhole, Workload};
+pub use settings::{Evidence, Load, Phase, Probe, SteadyState, UntilWhole, Workload};
 
 use crate::view::View;
 use crate::world::{Happening, World};

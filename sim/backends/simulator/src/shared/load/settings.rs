@@ -3,6 +3,7 @@
 use firedrill_contract::units::{Bytes, Chance, Rate, Span};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The load, named by its kind.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -221,6 +222,41 @@ pub struct Probe {
     /// The facts that a run must show beyond an effect of each fault. A run that lacks one cannot pass.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Evidence>,
+    /// Compares some containers after the recovery with their behaviour before the first fault. It needs real programs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub steady_state: Option<SteadyState>,
+}
+
+/// The containers that must behave after the recovery as they did before the first fault.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct SteadyState {
+    /// The names of the containers.
+    pub containers: Vec<String>,
+    /// The length of both periods. The first fault must begin later, and the deployment must stay healthy for this long at the end.
+    pub watch: Span,
+    /// The reasons for intended changes. A key is a container, or a container and a part of an event, as in `cache: GET price`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub accept: BTreeMap<String, String>,
+}
+
+impl SteadyState {
+    /// A shorter watch has too few events, and a longer one too many operations.
+    #[doc(hidden)]
+    pub const WATCHES: std::ops::RangeInclusive<Span> = Span::secs(30)..=Span::secs(6 * 3_600);
+
+    /// Returns the container that a key of `accept` names.
+    #[doc(hidden)]
+    pub fn container_of(key: &str) -> &str {
+        key.split_once(':').map_or(key, |(container, _)| container).trim()
+    }
+}
+
+impl Default for SteadyState {
+    fn default() -> Self {
+        SteadyState { containers: Vec::new(), watch: Span::secs(60), accept: BTreeMap::new() }
+    }
 }
 
 /// A fact which shows that the story of a scenario has really happened.
@@ -251,6 +287,7 @@ impl Default for Probe {
             shard: None,
             digest: None,
             evidence: Vec::new(),
+            steady_state: None,
         }
     }
 }

@@ -28,6 +28,7 @@ mod segments;
 mod sender;
 mod sockets;
 mod stream;
+mod tap;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -44,6 +45,8 @@ pub use neighbours::NeighbourState;
 pub use sockets::{IpOptions, Keepalive, Options, Protocol, Readiness};
 #[doc(hidden)]
 pub use stream::Outlook;
+#[doc(hidden)]
+pub use tap::Tapped;
 pub use translation::Translations;
 
 use super::network::Network;
@@ -193,6 +196,7 @@ pub struct Net {
     marked: BTreeMap<(u16, u16), u64>,
     is_marked: fn(&[u8]) -> bool,
     deliveries: Option<Vec<Delivery>>,
+    tap: tap::Tap,
     split_ppm: u32,
     recorder: Option<conversations::Recorder>,
     mtu: u16,
@@ -244,6 +248,7 @@ impl Net {
             marked: BTreeMap::new(),
             is_marked: |_| false,
             deliveries: settings.record_messages.then(Vec::new),
+            tap: tap::Tap::default(),
             split_ppm: 0,
             recorder: None,
             mtu: ETHERNET_MTU,

@@ -224,6 +224,7 @@ impl Net {
             return;
         }
         *self.carried.entry((from, *to)).or_default() += new.len() as u64;
+        self.tap.see(from, *to, new);
         if (self.is_marked)(new) {
             *self.marked.entry((from, *to)).or_default() += 1;
         }

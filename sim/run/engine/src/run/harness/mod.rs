@@ -38,6 +38,7 @@ use crate::trace::TraceHash;
 use crate::view::View;
 use crate::world::{Action, Happening, Point, World};
 use firedrill_checkers::backup::Evidence;
+use firedrill_checkers::record::behaviour::tick_length;
 use firedrill_checkers::record::{Choice, Life, NodeIndex, Records, Shard, SimTime};
 use firedrill_protocols::contract::{self as node, Random, RequestId, stream};
 use firedrill_worlds::load::{Clients, FINAL_READS, event_name};
@@ -243,6 +244,13 @@ impl<'a> Harness<'a> {
         Alarm::LoadEnds.set(load_ends, world);
         self.schedule_end(load_ends, world);
         self.schedule_recovery_checks(world);
+        self.watch_containers(world);
+    }
+
+    fn watch_containers(&self, world: &mut dyn World) {
+        let Some(settings) = &self.scenario.probe.steady_state else { return };
+        let containers = Vec::from_iter(settings.containers.iter().filter_map(|name| self.view.named(name)));
+        world.watch_containers(&containers, Duration::from_micros(tick_length(settings.watch.micros())));
     }
 
     /// Sets an alarm for each fault that has a time, and lets the others wait for their events and triggers.

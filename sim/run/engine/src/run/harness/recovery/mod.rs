@@ -52,6 +52,7 @@ pub(super) struct Recovery {
 pub(super) fn has_recovery_checks(scenario: &Scenario) -> bool {
     scenario.workload.load().until_whole.is_some()
         || !scenario.probe.evidence.is_empty()
+        || scenario.probe.steady_state.is_some()
         || has_expectation_of_health(scenario)
         || scenario.faults.iter().any(waits_for_health)
 }

@@ -1,0 +1,46 @@
+//! Copies the beginning of each segment that some owners of sockets send or receive.
+
+use super::Net;
+use std::collections::BTreeSet;
+
+const HEAD_MAX: usize = 192;
+
+/// The beginning of the bytes that one segment has delivered.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct Tapped {
+    pub from: u16,
+    pub to: u16,
+    pub length: usize,
+    pub head: Vec<u8>,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Tap {
+    owners: BTreeSet<u16>,
+    segments: Vec<Tapped>,
+}
+
+impl Tap {
+    pub(super) fn see(&mut self, from: u16, to: u16, bytes: &[u8]) {
+        if !bytes.is_empty() && (self.owners.contains(&from) || self.owners.contains(&to)) {
+            let head = bytes[..bytes.len().min(HEAD_MAX)].to_vec();
+            self.segments.push(Tapped { from, to, length: bytes.len(), head });
+        }
+    }
+}
+
+impl Net {
+    /// Taps the connections of these owners from now on.
+    #[doc(hidden)]
+    pub fn tap(&mut self, owners: BTreeSet<u16>) {
+        self.tap.owners = owners;
+    }
+
+    /// Returns the tapped segments since the last call.
+    #[doc(hidden)]
+    pub fn take_tapped(&mut self) -> Vec<Tapped> {
+        std::mem::take(&mut self.tap.segments)
+    }
+}
