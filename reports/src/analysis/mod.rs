@@ -16,6 +16,7 @@ mod risks;
 pub(crate) mod scenario;
 pub(crate) mod seed_choice;
 pub mod side_by_side;
+pub(crate) mod steady_state;
 pub mod summarise;
 pub mod targets;
 pub(crate) mod verdict;

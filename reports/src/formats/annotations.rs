@@ -2,6 +2,7 @@
 //! annotations or as a GitLab code quality report.
 
 use crate::Report;
+use crate::analysis::steady_state::Comparisons;
 use crate::result::comparison::Change;
 use crate::result::{Campaign, FailureLine, ScenarioSummary, Verdict};
 use crate::text::printable;
@@ -103,6 +104,11 @@ impl Report for GitHub {
             let file = property(file);
             let text = value(&text.join("\n"));
             writeln!(out, "::{level} file={file},line={line},title={title}::{text}")?;
+        }
+        for warning in
+            Comparisons::of(crate::analysis::verdict::those_that_ran(campaign).into_iter()).warnings()
+        {
+            writeln!(out, "::warning title=A container has changed::{}", value(&printable(&warning)))?;
         }
         if found.len() > SHOWN {
             writeln!(out, "::notice::{} more are in the report", found.len() - SHOWN)?;

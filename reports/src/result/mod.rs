@@ -329,6 +329,9 @@ pub struct ScenarioSummary {
     /// The run in which the user's application needed longest to recover. Its `delay` is the longest of all runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub application: Option<firedrill_checkers::measure::Application>,
+    /// The comparison of the other containers. Each has the changes of the first run in which it has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steady_state: Option<firedrill_checkers::measure::steady_state::SteadyState>,
     /// The restore that has failed or has lost most. Its `took` is the longest of all runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<firedrill_checkers::measure::Restore>,

@@ -5,6 +5,7 @@ use super::listed;
 use super::objectives::shortened;
 use crate::analysis::account::confidence::confidence;
 use crate::analysis::account::{Account, Explanation};
+use crate::analysis::steady_state::Comparisons;
 use crate::result::comparison::{Change, Comparison, MetricComparison, ScenarioComparison};
 use crate::result::{Campaign, ScenarioSummary};
 use crate::text::{count, plural};
@@ -159,8 +160,9 @@ pub(crate) fn changed_files(campaign: &Campaign) -> Vec<String> {
 }
 
 /// The lists of exceptions, which stand directly below the findings.
-pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 2] {
+pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
     [
+        ("Containers that have changed for good", Comparisons::of(summaries(campaign)).warnings()),
         ("Accepted risks", Account::of(campaign).risks()),
         ("Drills that were left out or changed", campaign.cover.waived.clone()),
     ]
@@ -168,12 +170,14 @@ pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 2
 }
 
 /// The lists with which the summary ends, each under its heading.
-pub(crate) fn caveats(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
+pub(crate) fn caveats(campaign: &Campaign) -> [(&'static str, Vec<String>); 4] {
     let warnings = campaign.cover.warnings.clone();
+    let comparisons = Comparisons::of(summaries(campaign));
     [
         ("Warnings about the configuration", warnings),
         ("Assumptions", assumptions(campaign)),
-        ("Not tested", untested(campaign)),
+        ("Not tested", [comparisons.limits(), untested(campaign)].concat()),
+        ("Other containers, before and after the fault", comparisons.listing()),
     ]
     .map(|(heading, items)| (heading, limited(items, CAVEATS_MAX, CAVEAT_LENGTH_MAX)))
 }

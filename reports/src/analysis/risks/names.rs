@@ -74,6 +74,11 @@ fn name_of(clue: &Clue, all: &[Clue]) -> (String, bool) {
             let problem = clue.text.split(". ").next().unwrap_or_default().trim_start_matches("At the end,");
             (with(&clue.kind, constant_words(problem, &clue.member)), true)
         }
+        // A further container that changes must not be covered by the risk of the first.
+        Kind::ChangedContainer => {
+            let changed = all.iter().filter(|it| it.kind == clue.kind).map(|it| it.member.as_str());
+            (with(&clue.kind, Some(Vec::from_iter(changed).join(", "))), false)
+        }
         Kind::CheckFailed => (with(&clue.kind, logged), true),
         Kind::Failover | Kind::TwoPrimaries | Kind::NotLinearizable | Kind::LostInRestart => {
             (clue.kind.clone(), true)

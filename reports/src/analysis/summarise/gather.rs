@@ -90,6 +90,9 @@ impl Gatherer {
         if let Some(data) = &m.data {
             s.data.get_or_insert_with(|| data.clone()).add(data);
         }
+        if let Some(state) = &m.steady_state {
+            s.steady_state.get_or_insert_with(|| state.clone()).add(state);
+        }
         s.runs += 1;
         s.inert += u64::from(line.inert);
         s.rpo = add_loss(take(&mut s.rpo), m);

@@ -10,6 +10,7 @@ use crate::analysis::cover::objectives::Row;
 use crate::analysis::cover::sentences::no_advice;
 use crate::analysis::scenario::figures::{Detail, figures};
 use crate::analysis::scenario::outcome::{complaints, notes, outcome_of_runs};
+use crate::analysis::steady_state::Comparisons;
 use crate::analysis::verdict::Conclusion;
 use crate::analysis::{data_size, seed_choice, side_by_side, targets};
 use crate::result::cover::AdvisedChange;
@@ -226,7 +227,8 @@ impl<'a> Terminal<'a> {
                 self.paragraph("note", &format!("{}: {}", trouble.summary.name, trouble.text()), out)?;
             }
         }
-        for warning in account.growth() {
+        let comparisons = Comparisons::of(account.summaries());
+        for warning in [comparisons.warnings(), account.growth()].concat() {
             self.paragraph("warning", &warning, out)?;
         }
         let inconsistent = account.summaries().filter(|s| s.is_inconsistent()).count() as u64;
@@ -244,6 +246,7 @@ impl<'a> Terminal<'a> {
         sentences.extend(account.other_databases());
         sentences.extend(data_size::sentences(account.summaries()));
         sentences.extend(account.limits_of_evidence());
+        sentences.extend(comparisons.limits());
         if self.campaign.cover.are_drills {
             sentences.extend(account.limits_of_models());
         }

@@ -16,6 +16,7 @@ mod outage;
 mod restore;
 mod roles;
 mod setup;
+mod steady_state;
 
 use super::lanes::{Lane, Lanes, lanes};
 use crate::result::cause::{Clue, ClueKind, Symptom};
@@ -46,6 +47,11 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let signs = log.signs(&scene, outage.as_ref());
     let exits = members::exits(&scene, &log, outage.as_ref(), &signs);
     let explained: Vec<String> = signs.iter().chain(&exits).map(|clue| clue.member.clone()).collect();
+    let changed = steady_state::clues(&scene);
+    // The comparison with the steady state has judged the errors of its containers already.
+    let compared =
+        measured.steady_state.iter().flat_map(|it| &it.containers).filter(|it| !it.changes.is_empty());
+    let with_known_errors = Vec::from_iter(explained.iter().chain(compared.map(|it| &it.name)).cloned());
     // A cause states the first clue for each symptom, so the more specific sources come first.
     let all = [
         data_size::clues(&scene, outage.as_ref()),
@@ -62,13 +68,14 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         members::hooks(&scene, &log, outage.as_ref()),
         of_outage(outage::Outage::failover_progress),
         members::problems_at_end(&scene, &log, &explained),
-        log.lasting_errors(&scene, &explained),
+        log.lasting_errors(&scene, &with_known_errors),
         of_outage(outage::Outage::client_errors),
         roles::clues(&scene),
     ];
     let mut all = Vec::from_iter(all.into_iter().flatten());
     dependency::name_killed_containers(&scene, outage.map(|it| it.from), &mut all);
-    keep_first_clues(&scene, all.into_iter())
+    // The name of a cause lists all changed containers, so none of them may be cut off.
+    [keep_first_clues(&scene, all.into_iter()), changed].concat()
 }
 
 /// Returns the clue for lost writes, and the longest outage unless that loss explains most of the recovery time.

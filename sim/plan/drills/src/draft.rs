@@ -166,6 +166,7 @@ impl Draft {
                 "`only` has `{start}`, and the name of no drill begins with that"
             )));
         }
+        self.fit(objectives).check_steady_state()?;
         if let Some(sites) = &self.profile.sites {
             if let Some(node) = sites.data_node_without_site(&self.topology) {
                 return Err(Error::BadInput(format!(

@@ -96,6 +96,9 @@ pub enum Expect {
     /// Only the last loss of a machine may lose writes.
     #[doc(hidden)]
     NoLossBeforeHostCrash,
+    /// No other container has changed for good.
+    #[doc(hidden)]
+    SteadyState,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
@@ -177,6 +180,7 @@ impl Objectives {
             (Expect::RestoreTime, _) => within(RESTORE_TIME, self.assumed_recovery_ms),
             (Expect::LeastRestoreTime, _) => within(LEAST_RESTORE_TIME, self.assumed_recovery_ms),
             (Expect::InvariantsHold, _) => "application.violations == 0".to_owned(),
+            (Expect::SteadyState, _) => "steady_state.changed == 0".to_owned(),
             (Expect::SizeFits, _) => "size.fits".to_owned(),
             (Expect::Whole, _) => "whole".to_owned(),
             (Expect::SentinelsAgree, _) => "sentinels.primaries <= 1".to_owned(),

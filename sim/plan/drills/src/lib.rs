@@ -36,6 +36,7 @@ pub mod settings;
 mod size;
 mod sources;
 pub mod standard;
+mod steady_state;
 mod steps;
 mod upgrade;
 

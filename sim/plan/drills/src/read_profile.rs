@@ -4,6 +4,7 @@ use crate::catalog::{is_reserved, is_standard};
 
 use crate::profile::{HELP, Profile};
 use firedrill_input::{Error, Ledger, Place, yaml};
+use firedrill_scenario::SteadyState;
 use firedrill_scenario::risks::{InvalidRisk, Risk};
 use firedrill_servers::{Catalog, Product};
 use serde_json::{Map, Value};
@@ -21,6 +22,12 @@ pub enum InvalidProfile {
     Field(String),
     #[error("this time must be between 1ms and 1h")]
     Time,
+    #[error("`watch` must be between 30s and 6h, or 0s for no comparison")]
+    Watch,
+    #[error("`expect` needs a `watch` above 0s")]
+    ExpectedWithoutWatch,
+    #[error("the accepted change of `{0}` needs a reason")]
+    ChangeWithoutReason(String),
     #[error(transparent)]
     Risk(#[from] InvalidRisk),
     /// The fields of `restore` or of `sites` do not fit together.
@@ -81,6 +88,7 @@ impl Profile {
         let profile: Profile = firedrill_deployments::read_unquoted(fields)
             .map_err(|error| InvalidProfile::Field(error.inner().to_string()))?;
         profile.check_times()?;
+        profile.check_steady_state()?;
         profile.accept.values().try_for_each(Risk::validate)?;
         if let Some(restore) = &profile.restore {
             restore.check().map_err(InvalidProfile::Disaster)?;
@@ -111,6 +119,20 @@ impl Profile {
         let mut times = required.into_iter().chain(self.whole_within).chain(self.lag);
         let allowed = Duration::from_millis(1)..=TIME_MAX;
         if times.all(|time| allowed.contains(&time.0)) { Ok(()) } else { Err(InvalidProfile::Time) }
+    }
+
+    fn check_steady_state(&self) -> Result<(), InvalidProfile> {
+        let settings = &self.steady_state;
+        let is_off = settings.watch.0.is_zero();
+        if is_off && settings.expect {
+            return Err(InvalidProfile::ExpectedWithoutWatch);
+        } else if !is_off && !SteadyState::WATCHES.contains(&settings.watch) {
+            return Err(InvalidProfile::Watch);
+        }
+        match settings.accept.iter().find(|(_, reason)| reason.trim().is_empty()) {
+            Some((key, _)) => Err(InvalidProfile::ChangeWithoutReason(key.clone())),
+            None => Ok(()),
+        }
     }
 
     /// Checks the changes of drills, and the names by which the profile refers to drills or renames them.

@@ -1,9 +1,10 @@
-//! States what limits the meaning of the results: the accepted risks, the drills that did not run, and the figures that
-//! were not judged.
+//! States what limits the meaning of the results: the containers that have changed, the accepted risks, the drills that
+//! did not run, and the figures that were not judged.
 
 use super::super::{TROUBLE_NOTES_MAX, Terminal};
 use super::Layout;
 use super::list::LEFT_OUT_MARK;
+use crate::analysis::steady_state::Comparisons;
 use crate::analysis::{data_size, outage};
 use crate::formats::screen::NOT_RUN;
 use crate::result::{ScenarioSummary, Verdict};
@@ -23,8 +24,14 @@ pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
         notes.splice(..0, advice.limits_of_patch());
     }
     let risks = String::from_iter(risks.iter().map(|risk| layout.marked("risk", Mood::Unsure, risk)));
-    let growth = terminal.account.growth();
-    let warnings = String::from_iter(growth.iter().map(|text| layout.marked("warning", Mood::Unsure, text)));
+    let comparisons = Comparisons::of(terminal.account.summaries());
+    notes.extend(comparisons.limits());
+    if layout.is_verbose {
+        notes.extend(comparisons.listing());
+    }
+    let warnings = [comparisons.warnings(), terminal.account.growth()].concat();
+    let warnings =
+        String::from_iter(warnings.iter().map(|text| layout.marked("warning", Mood::Unsure, text)));
     warnings + &risks + &layout.paragraphs("note", &notes)
 }
 

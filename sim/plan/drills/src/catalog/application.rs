@@ -258,7 +258,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
     needs: &[Need::Standby],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
         let description = format!(

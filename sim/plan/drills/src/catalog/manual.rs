@@ -66,6 +66,7 @@ fn remark(pitfall: &Pitfall) -> &'static str {
     match pitfall {
         Pitfall::ShortRace => " *It is a race.*",
         Pitfall::LateFailure => " *It watches long.*",
+        Pitfall::SideService => " *It compares [the other containers](steady-state.md).*",
     }
 }
 

@@ -91,6 +91,8 @@ enum Pitfall {
     ShortRace,
     /// A restart loop or a further outage can follow the recovery. The drill watches the recovered deployment for longer.
     LateFailure,
+    /// Another container can stay broken although the database recovers. The drill compares it with its steady state.
+    SideService,
 }
 
 /// The models that get a drill. They are frozen, so a new drill is for none.
@@ -208,6 +210,9 @@ impl Entry {
             plan.evidence = self.drill.evidence.iter().copied().filter(is_possible).collect();
             plan.can_fail_late = self.drill.pitfalls.contains(&Pitfall::LateFailure);
             plan.patches.extend(fit.profile.drills.get(&name).cloned());
+            if self.drill.pitfalls.contains(&Pitfall::SideService) {
+                fit.watch_other_containers(&mut plan);
+            }
             (name, plan)
         };
         Ok(plans.into_iter().map(named).collect())

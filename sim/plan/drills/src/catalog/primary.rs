@@ -69,7 +69,7 @@ const MACHINE_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: One(|fit| {
         Ok(take_out(
             fit,
@@ -189,7 +189,7 @@ const SWITCHOVER: Drill = Drill {
     needs: &[Need::Switchover],
     on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels()),
     evidence: &[],
-    pitfalls: &[Pitfall::ShortRace],
+    pitfalls: &[Pitfall::ShortRace, Pitfall::SideService],
     plan: One(|fit| {
         let (target, words, loss) = match (&fit.profile.switchover, &fit.profile.usual_switchover) {
             _ if fit.model.is_some() => (Target::named("sentinel-1"), SENTINEL_FAILOVER, Loss::Isolation),

@@ -10,6 +10,7 @@ mod scenario;
 
 pub(crate) use model_scenario::LOAD_OF_MODELS;
 pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, SequenceStep};
+pub(crate) use scenario::sets_times;
 
 use crate::expect::{Expect, Loss, Objectives};
 use crate::fault::{Target, at};

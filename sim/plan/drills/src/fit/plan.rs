@@ -31,6 +31,8 @@ pub(crate) struct Plan {
     pub can_fail_late: bool,
     /// Whether the watch for such a failure comes before the last fault, and not after it.
     pub has_early_watch: bool,
+    /// The comparison of the other containers. The catalogue sets this from the plan's entry.
+    pub steady_state: Option<firedrill_scenario::SteadyState>,
     /// Whether its cut takes the victim from all writers. Another variant must then test a writer.
     pub lacks_writer: bool,
     pub load: Load,

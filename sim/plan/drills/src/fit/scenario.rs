@@ -26,7 +26,7 @@ const LONG_REBUILD_MS: u64 = 600_000;
 const EXPERIMENT_MS: u64 = 30_000;
 
 /// Whether the changes of a drill give it times of its own, which then hold whatever the deployment does.
-fn sets_times(changes: &Value) -> bool {
+pub(crate) fn sets_times(changes: &Value) -> bool {
     ["faults", "heal_at", "duration"].iter().any(|field| changes.get(field).is_some())
 }
 
@@ -98,6 +98,9 @@ impl Fit<'_> {
         if !plan.evidence.is_empty() && plan.patches.iter().all(|patch| patch.get("faults").is_none()) {
             scenario["probe"]["evidence"] = json!(plan.evidence);
         }
+        if let Some(steady_state) = &plan.steady_state {
+            scenario["probe"]["steady_state"] = json!(steady_state);
+        }
         if !plan.tags.is_empty() {
             scenario["tags"] = json!(plan.tags);
         }
@@ -118,8 +121,11 @@ impl Fit<'_> {
     fn until_healthy(&self, plan: &Plan) -> (Value, u64) {
         let mut within = self.healthy_within();
         let mut terms = json!({ "within": ms(within) });
-        // An application finds a dead connection of its pool only when it next uses that one.
-        if (plan.can_fail_late && !plan.has_early_watch) || self.topology.application.is_some() {
+        let watch = plan.steady_state.as_ref().map(|it| millis(it.watch));
+        if let Some(watch) = watch {
+            terms["stays"] = json!(ms(watch));
+        } else if (plan.can_fail_late && !plan.has_early_watch) || self.topology.application.is_some() {
+            // An application finds a dead connection of its pool only when it next uses that one.
             terms["stays"] = json!(ms(LONG_WATCH_MS));
         } else {
             terms["stays"] = json!(ms(SHORT_WATCH_MS));
@@ -134,7 +140,7 @@ impl Fit<'_> {
         if let Some(lag) = self.profile.lag {
             terms["lag"] = json!(ms(millis(lag) + 1_000));
         }
-        (terms, within + LONG_WATCH_MS)
+        (terms, within + LONG_WATCH_MS + watch.unwrap_or(0))
     }
 
     /// Returns the pause of a load that only writes now and then.

@@ -82,6 +82,7 @@ pub struct Profile {
     pub application_within: Span,
     /// The command that lets a data node write its files anew. It runs before a rollback.
     pub(crate) checkpoint: Option<String>,
+    pub(crate) steady_state: SteadyState,
     pub(crate) restore: Option<Restore>,
     pub(crate) sites: Option<Sites>,
     #[serde(skip)]
@@ -118,6 +119,24 @@ pub(crate) enum Switchover {
     Primary(String),
     /// The primary does not learn of such a command, so only its fencing limits the loss.
     Arbiter(String),
+}
+
+/// The comparison of the containers beside the database with their behaviour before the fault.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct SteadyState {
+    /// The time for which they are watched before the fault and after the recovery. With 0, they are not compared.
+    pub watch: Span,
+    /// Whether a container that has changed for good fails the drill. Otherwise it gets a warning.
+    pub expect: bool,
+    /// The reasons for intended changes. A key is a container, or a container and a part of an event, as in `cache: GET price`.
+    pub accept: BTreeMap<String, String>,
+}
+
+impl Default for SteadyState {
+    fn default() -> SteadyState {
+        SteadyState { watch: Span::secs(60), expect: false, accept: BTreeMap::new() }
+    }
 }
 
 /// A standard drill that must lose writes after a change of the settings.
@@ -172,6 +191,7 @@ impl Default for Profile {
             // Linux gives a dead connection up after about 16 minutes.
             application_within: Span::secs(1_200),
             checkpoint: None,
+            steady_state: SteadyState::default(),
             restore: None,
             sites: None,
             upgrade: None,

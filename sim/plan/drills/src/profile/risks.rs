@@ -7,7 +7,16 @@ use serde_json::json;
 /// Returns the schema of the accepted risks, by their names.
 pub(crate) fn schema(generator: &mut SchemaGenerator) -> Schema {
     let time = generator.subschema_for::<Span>();
-    let kinds = ["loss", "outage", "redundancy", "application", "split_brain", "inconsistency", "failover"];
+    let kinds = [
+        "loss",
+        "outage",
+        "redundancy",
+        "application",
+        "split_brain",
+        "inconsistency",
+        "failover",
+        "side_service",
+    ];
     let fields = json!({
         "reason": { "description": "Why the risk is acceptable.", "type": "string" },
         "cause": { "description": "The name of the accepted cause.", "type": "string" },
