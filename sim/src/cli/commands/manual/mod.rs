@@ -45,6 +45,7 @@ const PAGES: &[(&str, Text)] = &[
     ("data-size", text_of!("manual/data-size.md")),
     ("risks", text_of!("manual/risks.md")),
     ("whole", text_of!("manual/whole.md")),
+    ("steady-state", text_of!("manual/steady-state.md")),
     ("importing", text_of!("manual/importing.md")),
     ("scenarios", text_of!("manual/scenarios.md")),
     ("settings", text_of!("manual/settings.md")),

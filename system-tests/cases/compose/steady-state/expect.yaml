@@ -1,0 +1,4 @@
+drills:
+  steady_state:
+    expect: true
+    accept: {archive: The archive may pause}
