@@ -25,9 +25,37 @@ pub(crate) struct Response {
     /// The names are in lower case.
     headers: Vec<(String, String)>,
     pub(crate) body: String,
+    /// The bytes of a body that is not all ASCII, and so depends on its character set.
+    undecoded: Option<Vec<u8>>,
+    pub(super) is_http_1_0: bool,
+}
+
+/// The web reads Latin-1 and ASCII as this character set too.
+pub(super) fn letter_of_windows_1252(byte: u8) -> char {
+    const FROM_128: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+    byte.checked_sub(128).and_then(|at| FROM_128.chars().nth(at.into())).unwrap_or(byte.into())
 }
 
 impl Response {
+    /// Returns the body in the character set that its type names, or the reason why it cannot be read.
+    pub(super) fn decoded(&self) -> std::result::Result<String, String> {
+        if let Some(coding) = self.all("content-encoding").find(|it| *it != "identity") {
+            return Err(format!("the answer is compressed with {coding}, which is not supported"));
+        }
+        let Some(bytes) = &self.undecoded else { return Ok(self.body.clone()) };
+        let kind = self.header("content-type").unwrap_or_default().to_ascii_lowercase();
+        let named = kind.split(';').find_map(|it| it.trim().strip_prefix("charset="));
+        match named.unwrap_or("utf-8").trim_matches('"') {
+            "utf-8" | "utf8" => {
+                String::from_utf8(bytes.clone()).map_err(|_| "the answer is no valid UTF-8".to_owned())
+            }
+            "iso-8859-1" | "latin1" | "us-ascii" | "windows-1252" => {
+                Ok(bytes.iter().copied().map(letter_of_windows_1252).collect())
+            }
+            other => Err(format!("the character set {other} is not supported")),
+        }
+    }
+
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
@@ -77,7 +105,9 @@ impl Link {
             response = self.head().await?;
         }
         if method != "HEAD" && ![204, 304].contains(&response.status) {
-            response.body = text(&self.body(&response).await?);
+            let bytes = self.body(&response).await?;
+            response.body = text(&bytes);
+            response.undecoded = (!bytes.is_ascii()).then_some(bytes);
         }
         Ok(response)
     }
@@ -100,10 +130,11 @@ impl Link {
         let status = line.strip_prefix("HTTP/1.").and_then(|rest| rest.split(' ').nth(1)?.parse().ok());
         let status = status.ok_or_else(garbled)?;
         let headers = self.fields().await?;
-        let response = Response { status, headers, body: String::new() };
+        let is_http_1_0 = line.starts_with("HTTP/1.0");
+        let response = Response { status, headers, body: String::new(), undecoded: None, is_http_1_0 };
         self.is_closing = match response.header("connection") {
             Some(options) => options.to_ascii_lowercase().contains("close"),
-            None => line.starts_with("HTTP/1.0"),
+            None => is_http_1_0,
         };
         Ok(response)
     }

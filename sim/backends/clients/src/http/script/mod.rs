@@ -1,17 +1,25 @@
 //! Sends the requests that check a web application, as a visitor who logs in once and keeps the cookies.
 //!
-//! `text` fills variables in, `url` follows addresses, `answers` reads values from a response, and `visit` does the work.
+//! `text` fills variables in, `url` follows addresses, `redirects` and `cookies` change the following requests, `answers` and `html`
+//! read values from a response, `predicates` tests them, and `visit` does the work.
 
 mod answers;
+mod cookies;
+mod html;
+mod predicates;
+mod redirects;
 mod text;
 mod url;
 mod visit;
 
-pub use answers::{Assert, Filter, Predicate, Query, Source};
+pub use answers::{CookiePart, Filter, JsonStep, Query, Source};
+pub use html::Selector;
+pub use predicates::{Assert, Operand, Predicate};
+pub use redirects::Redirection;
 pub use text::{Encoding, Part, TemplateError, Text, Variables};
 pub use url::Url;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +31,8 @@ pub struct Script {
     pub login: Vec<ScriptedRequest>,
     pub repeated: Vec<ScriptedRequest>,
     pub variables: Variables,
+    /// The names of the variables that are texts even if they look like numbers.
+    pub secrets: BTreeSet<String>,
 }
 
 /// One request, with the demands on its answer.
@@ -33,9 +43,12 @@ pub struct ScriptedRequest {
     pub url: Text,
     pub headers: Vec<(String, Text)>,
     pub body: Text,
+    /// The type of the body, unless a header names one. Unlike that header, it is dropped with the body after a redirect.
+    pub body_type: Option<String>,
     /// The user and the password for basic authentication, joined by a colon.
     pub user: Option<Text>,
     pub follows_redirects: bool,
+    pub redirection: Redirection,
     pub accepts_any_certificate: bool,
     /// Without it, every status below 400 is right.
     pub status: Option<RangeInclusive<u16>>,
@@ -47,9 +60,8 @@ pub struct ScriptedRequest {
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Session {
     is_logged_in: bool,
-    /// The key is the host and the cookie's name.
-    cookies: BTreeMap<(String, String), String>,
-    captured: Variables,
+    cookies: cookies::Jar,
+    captured: predicates::Values,
 }
 
 #[derive(Clone)]
@@ -79,7 +91,7 @@ impl Visitor {
 impl ScriptedRequest {
     /// Returns all texts in which variables can stand.
     pub fn texts(&self) -> impl Iterator<Item = &Text> {
-        let expected = self.asserts.iter().filter_map(|it| it.predicate.operand());
+        let expected = self.asserts.iter().filter_map(|it| it.predicate.operand()?.text());
         let headers = self.headers.iter().map(|(_, value)| value);
         [&self.url, &self.body].into_iter().chain(&self.user).chain(headers).chain(expected)
     }

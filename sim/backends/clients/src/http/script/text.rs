@@ -1,6 +1,6 @@
 //! Fills variables into the parts of a request.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::collections::BTreeMap;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
@@ -28,6 +28,8 @@ pub enum Encoding {
     Url,
     /// The text stands inside a string of JSON.
     Json,
+    /// The text is taken out of a URL, as a login is.
+    FromUrl,
 }
 
 impl Encoding {
@@ -35,6 +37,7 @@ impl Encoding {
         match self {
             Encoding::None => text.to_owned(),
             Encoding::Url => utf8_percent_encode(text, RESERVED).to_string(),
+            Encoding::FromUrl => percent_decode_str(text).decode_utf8_lossy().into_owned(),
             Encoding::Json => {
                 let quoted = serde_json::Value::from(text).to_string();
                 quoted[1..quoted.len() - 1].to_owned()
@@ -83,11 +86,19 @@ impl Text {
     /// # Errors
     /// See [`Text::from_template`].
     pub fn from_url_template(text: &str) -> Result<Text, TemplateError> {
+        Text::wholly_encoded(text, Encoding::Url)
+    }
+
+    /// Reads a text to which `encoding` applies as a whole, and not only in its variables.
+    ///
+    /// # Errors
+    /// See [`Text::from_template`].
+    pub fn wholly_encoded(text: &str, encoding: Encoding) -> Result<Text, TemplateError> {
         let encoded = |part| match part {
-            Part::Literal(text) => Part::Literal(Encoding::Url.apply(&text)),
+            Part::Literal(text) => Part::Literal(encoding.apply(&text)),
             other => other,
         };
-        Ok(Text(Text::from_template(text, Encoding::Url)?.0.into_iter().map(encoded).collect()))
+        Ok(Text(Text::from_template(text, encoding)?.0.into_iter().map(encoded).collect()))
     }
 
     /// Appends a text, with the separator before it unless this one is empty.

@@ -14,22 +14,40 @@ pub struct Url {
     pub(super) authority: String,
     /// The path with its query.
     pub(super) target: String,
+    /// The fragment with its `#`, which no request carries.
+    fragment: String,
+}
+
+/// Resolves the segments `.` and `..` in a path, and returns it with a slash at its beginning.
+fn without_dots(path: &str) -> String {
+    let mut segments = Vec::new();
+    for segment in path.strip_prefix('/').unwrap_or(path).split('/') {
+        match segment {
+            "." => {}
+            ".." => _ = segments.pop(),
+            name => segments.push(name),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        segments.push("");
+    }
+    format!("/{}", segments.join("/"))
 }
 
 impl Url {
     pub fn parse(text: &str) -> Option<Url> {
-        let (scheme, rest) = text.split('#').next()?.split_once("://")?;
+        let (text, fragment) = text.split_at(text.find('#').unwrap_or(text.len()));
+        let (scheme, rest) = text.split_once("://")?;
         let is_secure = ["http", "https"].iter().position(|it| scheme.eq_ignore_ascii_case(it))? == 1;
         let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
         let with_port = || format!("{authority}:{}", if is_secure { 443 } else { 80 }).parse().ok();
         Some(Url {
             is_secure,
             server: authority.parse().ok().or_else(with_port)?,
             authority: authority.to_owned(),
-            target: format!(
-                "/{}",
-                utf8_percent_encode(target.strip_prefix('/').unwrap_or(target), UNPRINTABLE)
-            ),
+            target: utf8_percent_encode(&(without_dots(path) + query), UNPRINTABLE).to_string(),
+            fragment: fragment.to_owned(),
         })
     }
 
@@ -37,8 +55,15 @@ impl Url {
         if self.is_secure { "https" } else { "http" }
     }
 
-    pub(super) fn origin(&self) -> String {
+    fn origin(&self) -> String {
         format!("{}://{}", self.scheme(), self.authority)
+    }
+
+    /// Returns the whole URL, with its host in lower case and without the default port.
+    pub(super) fn normalized(&self) -> String {
+        let origin = self.origin().to_ascii_lowercase();
+        let origin = origin.strip_suffix(if self.is_secure { ":443" } else { ":80" }).unwrap_or(&origin);
+        format!("{origin}{}{}", self.target, self.fragment)
     }
 
     pub(super) fn path(&self) -> &str {
@@ -46,20 +71,16 @@ impl Url {
     }
 
     pub(super) fn join(&self, location: &str) -> Option<Url> {
-        if location.split(['/', '?']).next()?.contains(':') {
+        if location.split(['/', '?', '#']).next()?.contains(':') {
             return Url::parse(location);
         }
-        let mut folder = self.path().rsplit_once('/')?.0;
-        let mut rest = location.trim_start_matches("./");
-        while let Some(after) = rest.strip_prefix("../") {
-            folder = folder.rsplit_once('/').map_or("", |it| it.0);
-            rest = after;
-        }
+        let folder = self.path().rsplit_once('/')?.0;
         Url::parse(&match location.as_bytes() {
             [b'/', b'/', ..] => format!("{}:{location}", self.scheme()),
             [b'/', ..] => format!("{}{location}", self.origin()),
-            [] | [b'?' | b'#', ..] => format!("{}{}{location}", self.origin(), self.path()),
-            _ => format!("{}{folder}/{rest}", self.origin()),
+            [] | [b'#', ..] => format!("{}{}{location}", self.origin(), self.target),
+            [b'?', ..] => format!("{}{}{location}", self.origin(), self.path()),
+            _ => format!("{}{folder}/{location}", self.origin()),
         })
     }
 
@@ -90,6 +111,11 @@ mod tests {
                 "other:443/"
             ]
         );
+        assert_eq!(
+            ["#e", "x/../../y/.", "/../x?/.."].map(joined),
+            ["web:8000/a/b/c?d", "web:8000/a/y/", "web:8000/x?/.."]
+        );
+        assert_eq!(base.join("HTTP://Web:80/A#b").unwrap().normalized(), "http://web/A#b");
         let is_login = |path| base.join(path).unwrap().mentions(&["login", "signin"]);
         assert_eq!(["/wp-login.php", "/users/sign_in", "/bloginfo"].map(is_login), [true, true, false]);
     }

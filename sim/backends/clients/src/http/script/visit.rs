@@ -1,29 +1,39 @@
 //! Makes one attempt of a check: logs in if necessary, sends the requests, and judges their answers.
 
-use super::answers::{cookie_in, plain};
-use super::{Assert, Outcome, ScriptedRequest, Session, Source, Url, Variables, Visitor};
+use super::cookies::Place;
+use super::predicates::{Values, rendered, typed};
+use super::{Assert, Outcome, Script, ScriptedRequest, Session, Source, Text, Url, Variables, Visitor};
 use crate::http::link::{Link, Message, Response};
 use crate::io::Io;
 use crate::tls::Tls;
 use crate::{Login, Reply};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
+use serde_json::Value;
+use std::cell::Cell;
 use std::time::Duration;
 
 const EXCERPT_MAX: usize = 120;
 /// A shorter value of a variable may be an ordinary word or number.
 const SECRET_MIN: usize = 12;
 const REDIRECTS_MAX: usize = 10;
-const REDIRECTS: [u16; 5] = [301, 302, 303, 307, 308];
 /// These statuses say that the application does not know the visitor. Laravel uses 419 for a session that has expired.
 const REFUSALS: [u16; 3] = [401, 403, 419];
 const LOGIN_PAGES: [&str; 2] = ["login", "signin"];
 const LOGOUT_PAGES: [&str; 2] = ["logout", "signout"];
 
+/// The parts of an attempt that a new login does not change.
+struct Given<'a> {
+    script: &'a Script,
+    /// The variables of the script and of this attempt.
+    variables: Variables,
+    /// The number of UUIDs that the requests have got so far.
+    uuids: Cell<u32>,
+}
+
 struct Attempt<'a> {
     io: &'a Io,
     session: Session,
-    /// The variables of the script and of this attempt.
-    given: &'a Variables,
+    given: &'a Given<'a>,
     /// Whether the application has asked for a login.
     is_refused: bool,
     is_logging_in: bool,
@@ -32,8 +42,7 @@ struct Attempt<'a> {
 impl Visitor {
     pub(crate) async fn visit(&self, io: &Io, value: &str) -> Reply {
         let script = &self.script;
-        let mut given = self.script.variables.clone();
-        given.insert("value".to_owned(), value.to_owned());
+        let given = Given::new(script, value);
         let mut attempt = Attempt {
             io,
             session: self.session.clone(),
@@ -76,34 +85,65 @@ impl Visitor {
     }
 }
 
-fn message_of(step: &ScriptedRequest, variables: &Variables) -> Result<Message, Outcome> {
-    let mut headers =
-        Vec::from_iter(step.headers.iter().map(|(name, it)| (name.clone(), it.fill(variables))));
-    if let Some((name, _)) = headers.iter().find(|(_, value)| value.contains(['\r', '\n'])) {
-        return Err(Outcome::Failed(format!("a variable gives the header {name} several lines")));
-    }
-    let basic = step.user.as_ref().map(|it| format!("Basic {}", BASE64.encode(it.fill(variables))));
-    headers.extend(basic.map(|value| ("Authorization".to_owned(), value)));
-    Ok(Message { method: step.method.clone(), path: String::new(), headers, body: step.body.fill(variables) })
+/// Returns the UUID with this number in the attempt with this value.
+fn uuid(number: u32, value: &str) -> String {
+    format!("{number:08}-0000-4000-8000-{value:0>12}")
 }
 
-/// Changes a request for the target of a redirect. As in curl, credentials go only to their own server.
-fn redirect(message: &mut Message, status: u16, is_same_server: bool) {
-    let mut dropped = if is_same_server { Vec::new() } else { vec!["authorization", "cookie", "host"] };
-    if status == 303 && message.method != "HEAD" || status < 303 && message.method == "POST" {
-        message.method = "GET".to_owned();
-        message.body = String::new();
-        dropped.push("content-type");
+impl<'a> Given<'a> {
+    fn new(script: &'a Script, value: &str) -> Given<'a> {
+        let mut variables = script.variables.clone();
+        variables.insert("value".to_owned(), value.to_owned());
+        variables.insert("newUuid".to_owned(), uuid(0, value));
+        Given { script, variables, uuids: Cell::new(0) }
     }
-    message.headers.retain(|(name, _)| !dropped.contains(&&*name.to_ascii_lowercase()));
+
+    /// Fills the variables in. As in Hurl, each `newUuid` is a different one.
+    fn fill(&self, text: &Text, variables: &Variables) -> String {
+        let filled = text.fill(variables);
+        let mut pieces = filled.split(&self.variables["newUuid"]);
+        let first = pieces.next().unwrap_or_default().to_owned();
+        pieces.fold(first, |all, piece| {
+            self.uuids.set(self.uuids.get() + 1);
+            all + &uuid(self.uuids.get(), &self.variables["value"]) + piece
+        })
+    }
+
+    fn values(&self) -> Values {
+        let value = |name: &String, text: &str| {
+            if self.script.secrets.contains(name) { Value::from(text) } else { typed(text) }
+        };
+        self.variables.iter().map(|(name, text)| (name.clone(), value(name, text))).collect()
+    }
+
+    fn message_of(&self, step: &ScriptedRequest, variables: &Variables) -> Result<Message, Outcome> {
+        let mut headers =
+            Vec::from_iter(step.headers.iter().map(|(name, it)| (name.clone(), self.fill(it, variables))));
+        if let Some((name, _)) = headers.iter().find(|(_, value)| value.contains(['\r', '\n'])) {
+            return Err(Outcome::Failed(format!("a variable gives the header {name} several lines")));
+        }
+        if let Some(user) = &step.user
+            && !step.has_header("authorization")
+        {
+            headers.push((
+                "Authorization".to_owned(),
+                format!("Basic {}", BASE64.encode(self.fill(user, variables))),
+            ));
+        }
+        Ok(Message {
+            method: step.method.clone(),
+            path: String::new(),
+            headers,
+            body: self.fill(&step.body, variables),
+        })
+    }
 }
 
 impl Attempt<'_> {
     async fn take_all(&mut self, steps: &[ScriptedRequest]) -> Result<(), Outcome> {
-        for (at, step) in steps.iter().enumerate() {
-            let mut variables = self.given.clone();
-            let uuid = format!("{at:08}-0000-4000-8000-{:0>12}", variables["value"]);
-            variables.extend(self.session.captured.clone().into_iter().chain([("newUuid".to_owned(), uuid)]));
+        for step in steps {
+            let mut variables = self.given.variables.clone();
+            variables.extend(rendered(&self.session.captured));
             let (url, response) = self.fetch(step, &variables).await?;
             // The server is all that tells a single request from those of other checks.
             let place = if steps.len() > 1 {
@@ -112,8 +152,7 @@ impl Attempt<'_> {
                 url.server.to_string()
             };
             self.judge_status(step, &response, &place)?;
-            self.read(step, (&url, &response), variables)
-                .map_err(|why| Outcome::Wrong(format!("{place}: {why}")))?;
+            self.read(step, &url, &response).map_err(|why| Outcome::Wrong(format!("{place}: {why}")))?;
         }
         Ok(())
     }
@@ -125,30 +164,34 @@ impl Attempt<'_> {
         variables: &Variables,
     ) -> Result<(Url, Response), Outcome> {
         let invalid = || Outcome::Failed("a variable or a redirect gives no valid URL".to_owned());
-        let mut url = Url::parse(&step.url.fill(variables)).ok_or_else(invalid)?;
-        let mut message = message_of(step, variables)?;
-        let names_target = |it: &Assert| matches!(&it.query.source, Source::Header(name) if name.eq_ignore_ascii_case("location"));
+        let mut url = Url::parse(&self.given.fill(&step.url, variables)).ok_or_else(invalid)?;
+        let mut message = self.given.message_of(step, variables)?;
+        let names_target = |it: &Assert| matches!(&it.query.source, Source::Header(name) | Source::Headers(name) if name.eq_ignore_ascii_case("location"));
         let is_open_to_all = self.is_logging_in
             || !self.session.is_logged_in && !step.captures.is_empty()
             || step.asserts.iter().any(names_target);
         let may_see_login = is_open_to_all || url.mentions(&LOGIN_PAGES) || url.mentions(&LOGOUT_PAGES);
+        let mut body_type = if step.has_header("content-type") { None } else { step.body_type.clone() };
         for _ in 0..=REDIRECTS_MAX {
-            let response = self.exchange(&url, message.clone(), step).await?;
+            let mut sent = message.clone();
+            sent.headers.extend(body_type.clone().map(|it| ("Content-Type".to_owned(), it)));
+            let response = self.exchange(&url, sent, step).await?;
             let location =
-                if REDIRECTS.contains(&response.status) { response.header("location") } else { None };
-            let Some(next) = location.and_then(|it| url.join(it)) else { return Ok((url, response)) };
+                if (300..400).contains(&response.status) { response.header("location") } else { None };
+            let next = match location.map(|it| url.join(it)) {
+                Some(Some(next)) => next,
+                Some(None) if step.follows_redirects => return Err(invalid()),
+                _ => return Ok((url, response)),
+            };
             // A form that has stored nothing answers with the same status as one that has.
             if next.mentions(&LOGIN_PAGES) && !may_see_login {
-                self.is_refused = true;
-                return Err(Outcome::Failed(format!(
-                    "{} leads to the login page {}",
-                    url.path(),
-                    next.path()
-                )));
+                return Err(self.refusal(format!("{} leads to the login page {}", url.path(), next.path())));
             } else if !step.follows_redirects {
                 return Ok((url, response));
             }
-            redirect(&mut message, response.status, next.server == url.server);
+            let had_body = !message.body.is_empty();
+            step.redirection.apply(&mut message, response.status, &url, &next);
+            body_type = if had_body && message.body.is_empty() { None } else { body_type };
             url = next;
         }
         Err(Outcome::Failed(format!("{}: more than {REDIRECTS_MAX} redirects", url.server)))
@@ -160,15 +203,15 @@ impl Attempt<'_> {
         mut message: Message,
         step: &ScriptedRequest,
     ) -> Result<Response, Outcome> {
-        let host = &url.server.host;
-        let given = message.headers.extract_if(.., |(name, _)| name.eq_ignore_ascii_case("cookie"));
-        let kept = self.session.cookies.iter().filter(|((own, _), _)| own == host);
-        let cookies = kept.map(|((_, name), value)| format!("{name}={value}")).chain(given.map(|it| it.1));
-        let cookies = Vec::from_iter(cookies).join("; ");
-        message.headers.extend((!cookies.is_empty()).then(|| ("Cookie".to_owned(), cookies)));
         if !message.has_header("host") {
             message.headers.insert(0, ("Host".to_owned(), url.authority.clone()));
         }
+        let host = message.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("host"));
+        let place = Place::new(url, host.map_or(&url.authority, |(_, value)| value));
+        let mut cookies = self.session.cookies.for_request(&place, self.date());
+        let given = message.headers.extract_if(.., |(name, _)| name.eq_ignore_ascii_case("cookie"));
+        cookies.extend(given.map(|(_, value)| value));
+        message.headers.extend((!cookies.is_empty()).then(|| ("Cookie".to_owned(), cookies.join("; "))));
         message.path.clone_from(&url.target);
         let tls = url.is_secure.then(|| Tls { is_unchecked: step.accepts_any_certificate, ..Tls::default() });
         let exchange = async {
@@ -178,23 +221,31 @@ impl Attempt<'_> {
             link.exchange(&message).await
         };
         let response = exchange.await.map_err(|failure| Outcome::Failed(failure.at(&url.server).reason))?;
-        for (name, value, attributes) in response.all("set-cookie").filter_map(cookie_in) {
-            let key = (host.clone(), name.to_owned());
-            let attributes = attributes.to_ascii_lowercase();
-            match value.is_empty()
-                || ["max-age=0", "max-age=-", "1970 "].iter().any(|it| attributes.contains(it))
-            {
-                true => self.session.cookies.remove(&key),
-                false => self.session.cookies.insert(key, value.to_owned()),
-            };
-        }
+        let now = self.date();
+        response.all("set-cookie").for_each(|header| self.session.cookies.store(header, &place, now));
         Ok(response)
+    }
+
+    /// Returns the time since 1970.
+    fn date(&self) -> Duration {
+        let state = self.io.0.borrow();
+        state.date + state.now
+    }
+
+    /// Notes that the application does not know the visitor, and adds the likely reason to the description.
+    fn refusal(&mut self, why: String) -> Outcome {
+        self.is_refused = true;
+        Outcome::Failed(match &self.session.cookies.insecure {
+            Some(name) => format!("{why}; the cookie {name} is `Secure`, so it needs https or localhost"),
+            None => why,
+        })
     }
 
     /// Returns the beginning of a text on one line. A secret that is cut in two could not be masked later.
     fn excerpt(&self, text: &str) -> String {
+        let captured = rendered(&self.session.captured);
         let secrets =
-            self.given.values().chain(self.session.captured.values()).filter(|it| it.len() >= SECRET_MIN);
+            self.given.variables.values().chain(captured.values()).filter(|it| it.len() >= SECRET_MIN);
         let text = secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
         Vec::from_iter(String::from_iter(text.chars().take(EXCERPT_MAX)).split_whitespace()).join(" ")
     }
@@ -221,36 +272,35 @@ impl Attempt<'_> {
             ),
             408 | 500.. if !is_named => Outcome::Failed(why),
             _ if expected.contains(&status) => return Ok(()),
-            _ if REFUSALS.contains(&status) => {
-                self.is_refused = true;
-                Outcome::Failed(why)
-            }
+            _ if REFUSALS.contains(&status) => self.refusal(why),
             _ => Outcome::Wrong(why),
         })
     }
 
     /// Takes the captures, and tests the asserts.
-    fn read(
-        &mut self,
-        step: &ScriptedRequest,
-        (url, response): (&Url, &Response),
-        mut variables: Variables,
-    ) -> Result<(), String> {
+    fn read(&mut self, step: &ScriptedRequest, url: &Url, response: &Response) -> Result<(), String> {
         for (name, query) in &step.captures {
-            let missing = || format!("the capture `{name}` finds nothing in {}", self.summary(response));
-            let value = query.find(url, response).ok_or_else(missing)?;
-            self.session.captured.insert(name.clone(), plain(&value));
+            let missing =
+                |why: &str| format!("the capture `{name}` finds nothing in {}{why}", self.summary(response));
+            let found = query.find(url, response).map_err(|why| missing(&format!(": {why}")))?;
+            let value = found.ok_or_else(|| missing(""))?;
+            self.session.captured.insert(name.clone(), value);
         }
-        variables.extend(self.session.captured.clone());
+        let mut values = self.given.values();
+        values.extend(self.session.captured.clone());
         for assert in &step.asserts {
-            let value = assert.query.find(url, response);
-            // A value that is missing is not unequal to another, because the query may just be wrong.
-            let is_about_existence = matches!(assert.predicate, super::Predicate::Exists);
-            let holds = value.as_ref().and_then(|it| assert.predicate.holds(it, &variables));
-            if holds.or(is_about_existence.then_some(false)) != Some(!assert.is_negated) {
-                let found = value.map_or_else(|| self.summary(response), |it| self.excerpt(&it.to_string()));
-                return Err(format!("`{}` does not hold for {found}", assert.written));
-            }
+            let describe = |value: Option<Value>| {
+                value.map_or_else(|| self.summary(response), |it| self.excerpt(&it.to_string()))
+            };
+            let why = match assert.query.find(url, response) {
+                Ok(value) => match assert.holds(value.as_ref(), &values) {
+                    Some(true) => continue,
+                    Some(false) => describe(value),
+                    None => format!("{}: the types do not fit", describe(value)),
+                },
+                Err(why) => format!("{}: {why}", self.summary(response)),
+            };
+            return Err(format!("`{}` does not hold for {why}", assert.written));
         }
         Ok(())
     }

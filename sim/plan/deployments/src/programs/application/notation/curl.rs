@@ -2,7 +2,7 @@
 
 use super::requests::{FORM, JSON, add_header, add_query, default_header, finish, set_url, verbatim};
 use super::{Requests, pause_of};
-use firedrill_clients::http::script::{Encoding, ScriptedRequest, Text};
+use firedrill_clients::http::script::{Encoding, Redirection, ScriptedRequest, Text};
 use std::iter::Peekable;
 use std::str::Chars;
 use std::time::Duration;
@@ -141,6 +141,50 @@ fn add_data(step: &mut ScriptedRequest, name: &str, value: &str) -> Result<(), S
     Ok(())
 }
 
+/// Reads the value of `--form` or `--form-string`. The first of the two trims its text, and has a syntax for files and quotes.
+fn field_of(option: &str, value: &str) -> Result<(String, String), String> {
+    let help =
+        "--form can only send a text here, as `name=text`. A text with `;` or quotes needs --form-string";
+    let (name, text) = value.split_once('=').ok_or(help)?;
+    match text.trim() {
+        _ if option == "form-string" => Ok((name.to_owned(), text.to_owned())),
+        text if text.starts_with(['@', '<', '"', '(']) || text.contains(';') => Err(help.to_owned()),
+        text => Ok((name.to_owned(), text.to_owned())),
+    }
+}
+
+/// Whether the value of `--cookie` is no name of a file.
+fn is_cookie(value: &str) -> bool {
+    value.contains('=') || value.contains("{{")
+}
+
+fn has_glob(url: &Text) -> bool {
+    let variables = url.variables().map(|name| (name.to_owned(), String::new())).collect();
+    let glob = regex_lite::Regex::new(r"\{.+\}|\[(\d+-\d+|[a-zA-Z]-[a-zA-Z])(:\d+)?\]")
+        .expect("the pattern is valid");
+    glob.is_match(&url.fill(&variables))
+}
+
+/// Adds the headers that options stand for. A `--header` of the same name replaces them.
+fn add_implied_headers(step: &mut ScriptedRequest, options: &[(&str, String)]) -> Result<(), String> {
+    let all = |name: &'static str| options.iter().filter(move |it| it.0 == name).map(|it| it.1.clone());
+    let cookies = Vec::from_iter(all("cookie").filter(|it| is_cookie(it)));
+    let implied = [
+        ("Authorization", all("oauth2-bearer").next_back().map(|token| format!("Bearer {token}"))),
+        ("User-Agent", all("user-agent").next_back()),
+        ("Referer", all("referer").next_back()),
+        ("Cookie", (!cookies.is_empty()).then(|| cookies.join("; "))),
+    ];
+    for (name, value) in implied {
+        if let Some(value) = value
+            && !step.has_header(name)
+        {
+            add_header(step, name, &value)?;
+        }
+    }
+    Ok(())
+}
+
 fn step_of(
     options: &[(&str, String)],
     has_jar: bool,
@@ -155,39 +199,44 @@ fn step_of(
             }
             "url" if value.contains("://") || value.starts_with("{{") => set_url(&mut step, value)?,
             "url" => set_url(&mut step, &format!("http://{value}"))?,
-            "request" => step.method = value.to_ascii_uppercase(),
-            "head" => step.method = "HEAD".to_owned(),
+            "request"
+                if value.is_empty() || !value.bytes().all(|it| it.is_ascii_alphabetic() || it == b'-') =>
+            {
+                return Err("write --request as a method, such as POST".to_owned());
+            }
+            "request" => {
+                step.method.clone_from(value);
+                step.redirection = Redirection::KeepsMethod;
+            }
             "header" => {
                 let (name, value) = value.split_once(':').unwrap_or_default();
                 add_header(&mut step, name, value)?;
             }
             "user" if value.contains(':') || value.contains("{{") => step.user = Some(verbatim(value)?),
             "user" => return Err("write --user as `name:$PASSWORD`".to_owned()),
-            "oauth2-bearer" => add_header(&mut step, "Authorization", &format!("Bearer {value}"))?,
-            "user-agent" | "referer" => add_header(&mut step, name, value)?,
-            "cookie" if value.contains('=') || value.contains("{{") => add_header(&mut step, name, value)?,
-            "cookie" if !has_jar && !value.is_empty() => {
+            "referer" if value.contains(";auto") => {
+                return Err("--referer cannot have `;auto` here".to_owned());
+            }
+            "cookie" if !is_cookie(value) && !has_jar && !value.is_empty() => {
                 return Err(
                     "--cookie cannot read a file here: put the curl that logs in first, and then `&&`"
                         .to_owned(),
                 );
             }
-            "form" | "form-string" => {
-                let field = value
-                    .split_once('=')
-                    .filter(|it| *name != "form" || !it.1.starts_with(['@', '<']) && !it.1.contains(';'));
-                let (field, value) = field.ok_or(
-                    "--form can only send a text here, as `name=text`. A text with `;` needs --form-string",
-                )?;
-                parts.push((field.to_owned(), value.to_owned()));
-            }
+            "form" | "form-string" => parts.push(field_of(name, value)?),
             "location" => step.follows_redirects = true,
             "insecure" => step.accepts_any_certificate = true,
             "rate" => *pause = Some(pause_of(value)?),
             _ if name.starts_with("data") || *name == "json" => add_data(&mut step, name, value)?,
-            // The others change only what curl prints, or ask for what a check does anyway.
+            // The others are applied below, change only what curl prints, or ask for what a check does anyway.
             _ => {}
         }
+    }
+    add_implied_headers(&mut step, options)?;
+    if !options.iter().any(|it| it.0 == "globoff") && has_glob(&step.url) {
+        return Err(
+            "curl makes several URLs from `{a,b}` or `[1-9]`: give it one, or add --globoff".to_owned()
+        );
     }
     complete(&mut step, &|name| options.iter().any(|it| it.0 == name), &parts).map(|()| step)
 }
@@ -203,16 +252,26 @@ fn complete(
     } else if has("get") && !step.body.0.is_empty() {
         let parameters = std::mem::take(&mut step.body);
         add_query(step, parameters);
-    } else if has("json") {
-        ["Content-Type", "Accept"].iter().for_each(|name| default_header(step, name, JSON));
+    } else if has("head") && !(step.body.0.is_empty() && parts.is_empty()) {
+        return Err("--head cannot send a body: add --get, or leave it out".to_owned());
     } else if !step.body.0.is_empty() {
-        default_header(step, "Content-Type", FORM);
+        step.body_type = Some(FORM.to_owned());
+    }
+    if has("json") {
+        ["Content-Type", "Accept"].iter().for_each(|name| default_header(step, name, JSON));
     }
     finish(step, parts)?;
     // A header without a value only removes the one that curl would send.
+    if step.has_header("authorization") {
+        step.user = None;
+    }
+    if step.has_header("content-type") {
+        step.body_type = None;
+    }
     step.headers.retain(|(_, value)| !value.fill(&Default::default()).is_empty());
     if step.method.is_empty() {
-        step.method = if step.body.0.is_empty() { "GET" } else { "POST" }.to_owned();
+        let usual = if step.body.0.is_empty() { "GET" } else { "POST" };
+        step.method = if has("head") { "HEAD" } else { usual }.to_owned();
     }
     Ok(())
 }

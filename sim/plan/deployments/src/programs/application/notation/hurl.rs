@@ -1,8 +1,8 @@
 //! Reads the part of Hurl's file format that the manual lists, and refuses the rest with the number of its line.
 
-use super::requests::{FORM, JSON, add_header, add_query, default_header, finish, set_url, verbatim};
+use super::requests::{FORM, JSON, add_header, add_query, finish, set_url, verbatim};
 use super::{Requests, pause_of, queries};
-use firedrill_clients::http::script::{Encoding, ScriptedRequest, Text};
+use firedrill_clients::http::script::{Encoding, Redirection, ScriptedRequest, Text};
 
 /// This marks the content of a file where a check is expected.
 pub(super) const FIRST_LINE: &str = "# hurl\n";
@@ -43,6 +43,8 @@ struct Reader {
     step: ScriptedRequest,
     section: Section,
     parts: Vec<(String, String)>,
+    /// The login of `[BasicAuth]`, which takes precedence over that of an option or of the URL.
+    basic_auth: Option<Text>,
 }
 
 pub(super) fn read(text: &str) -> Result<Requests, String> {
@@ -89,7 +91,9 @@ impl Reader {
             _ if self.step.method.is_empty() => {
                 Err("begin with a request, such as `GET http://web:8000/`".to_owned())
             }
-            _ if ["HTTP", "HTTP/1.1"].contains(&first) => self.take_status(&unquoted(rest)?),
+            _ if ["HTTP", "HTTP/1.0", "HTTP/1.1"].contains(&first) => {
+                self.take_status(first, &unquoted(rest)?)
+            }
             Some(name) => self.begin_section(name),
             None if self.section == Section::Asserts => {
                 queries::assert(line).map(|it| self.step.asserts.push(it))
@@ -111,6 +115,9 @@ impl Reader {
 
     fn take_comment(&mut self, comment: &str) -> Result<(), String> {
         match comment.strip_prefix("firedrill:").map(str::trim) {
+            None if comment.contains("@cookie_storage_") => {
+                return Err("the commands for the cookie storage are not supported".to_owned());
+            }
             None => {}
             Some("repeat") if self.all.script.login.is_empty() => {
                 self.end_request()?;
@@ -128,12 +135,18 @@ impl Reader {
         let mut step = std::mem::take(&mut self.step);
         let parts = std::mem::take(&mut self.parts);
         finish(&mut step, &parts)?;
+        step.user = self.basic_auth.take().or(step.user);
+        step.redirection = Redirection::AlwaysGets;
         self.all.script.repeated.extend(Some(step).filter(|it| !it.method.is_empty()));
         self.section = Section::Headers;
         Ok(())
     }
 
-    fn take_status(&mut self, status: &str) -> Result<(), String> {
+    fn take_status(&mut self, protocol: &str, status: &str) -> Result<(), String> {
+        if self.step.status.is_some() {
+            return Err("a request can have only one response".to_owned());
+        }
+        self.step.asserts.extend(protocol.strip_prefix("HTTP/").map(queries::version_assert));
         let statuses = if status == "*" { Ok(0..=u16::MAX) } else { status.parse().map(|it| it..=it) };
         self.step.status = Some(statuses.map_err(|_| "write a status such as `HTTP 200`, or `HTTP *`")?);
         self.section = Section::Response;
@@ -182,7 +195,7 @@ impl Reader {
         }
         self.step.body =
             Text::from_template(&body, if line.starts_with('`') { Encoding::None } else { Encoding::Json })?;
-        kind.iter().for_each(|kind| default_header(&mut self.step, "Content-Type", kind));
+        self.step.body_type = kind.map(str::to_owned);
         Ok(())
     }
 
@@ -198,18 +211,18 @@ impl Reader {
             Section::Headers => add_header(step, name, &value)?,
             Section::Query => add_query(step, field),
             Section::Form => {
-                default_header(step, "Content-Type", FORM);
+                step.body_type = Some(FORM.to_owned());
                 step.body.append("&", field);
             }
             Section::Multipart if value.starts_with("file,") => {
                 return Err("a check cannot send a file".to_owned());
             }
             Section::Multipart => self.parts.push((name.to_owned(), value)),
-            Section::BasicAuth => step.user = Some(verbatim(&format!("{name}:{value}"))?),
+            Section::BasicAuth => self.basic_auth = Some(verbatim(&format!("{name}:{value}"))?),
             Section::Cookies => add_header(step, "Cookie", &format!("{name}={value}"))?,
             Section::Options => self.take_option(name, &value)?,
             Section::Response | Section::Captures | Section::Asserts => {
-                step.asserts.push(queries::assert(&format!("header {name:?} == {value:?}"))?);
+                step.asserts.push(queries::header_assert(name, &value)?);
             }
         }
         Ok(())

@@ -84,7 +84,7 @@ fn plain(check: &str) -> Result<Requests, String> {
     let scheme = if parts.is_secure { "https" } else { "http" };
     step.url = text(format!("{scheme}://{}{}", parts.server, parts.path), Encoding::Url)?;
     if let Some(kind) = parts.content_type() {
-        step.headers.push(("Content-Type".to_owned(), Text::literal(kind)));
+        step.body_type = Some(kind.to_owned());
         step.body = text(parts.body, if kind.ends_with("json") { Encoding::Json } else { Encoding::Url })?;
     }
     step.method = parts.method;
@@ -150,6 +150,9 @@ impl Requests {
         }
         let mut secrets = Vec::new();
         for name in needed {
+            if std::env::var_os(format!("HURL_SECRET_{name}")).is_some() {
+                self.script.secrets.insert(name.clone());
+            }
             let of_shell = ["HURL_SECRET_", "HURL_VARIABLE_", "HURL_", ""]
                 .map(|it| std::env::var(format!("{it}{name}")));
             let value = of_shell.into_iter().flatten().next().or_else(|| of_programs(&name)).ok_or_else(|| {
@@ -180,5 +183,7 @@ impl Requests {
     }
 }
 
+#[cfg(test)]
+mod exchanges;
 #[cfg(test)]
 mod tests;

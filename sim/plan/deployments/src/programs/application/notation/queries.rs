@@ -1,8 +1,13 @@
 //! Reads the captures and the asserts of a file of Hurl.
 
-use firedrill_clients::http::script::{Assert, Encoding, Filter, Predicate, Query, Source, Text};
+use firedrill_clients::http::script::{
+    Assert, CookiePart, Encoding, Filter, JsonStep, Operand, Predicate, Query, Selector, Source, Text,
+};
 use regex_lite::Regex;
+use serde_json::Value;
 use std::cmp::Ordering::{Equal, Greater, Less};
+
+const ONLY_EXISTS: &str = "only `exists` or `not exists` can follow a cookie's Secure, HttpOnly or Expires";
 
 /// The rest of a line.
 struct Words<'a>(&'a str);
@@ -29,32 +34,52 @@ pub(super) fn unescape(text: &str, end: char) -> Result<(String, Option<&str>), 
     Ok((read, None))
 }
 
-/// Turns a JSONPath that names one value into a JSON pointer.
-fn pointer_of(path: &str) -> Option<String> {
+/// Reads a JSONPath of RFC 9535 that names one value.
+fn steps_of(path: &str) -> Option<Vec<JsonStep>> {
+    let step = r#"^(?:\.((?:[A-Za-z_]|[^\x00-\x7f])(?:\w|[^\x00-\x7f])*)|\['([^'\\]*)'\]|\["([^"\\]*)"\]|\[(0|[1-9]\d*)\])"#;
+    let step = Regex::new(step).expect("the pattern is valid");
     let mut rest = path.strip_prefix('$')?;
-    let mut pointer = String::new();
+    let mut steps = Vec::new();
     while !rest.is_empty() {
-        let (name, after) = if let Some(quoted) = rest.strip_prefix("['") {
-            quoted.split_once("']")?
-        } else if let Some(index) = rest.strip_prefix(".[").or(rest.strip_prefix('[')) {
-            index.split_once(']').filter(|it| it.0.parse::<usize>().is_ok())?
-        } else {
-            let name = rest.strip_prefix('.')?;
-            Some(name.split_at(name.find(['.', '[']).unwrap_or(name.len())))
-                .filter(|it| !["", "*"].contains(&it.0))?
-        };
-        pointer += &format!("/{}", name.replace('~', "~0").replace('/', "~1"));
-        rest = after;
+        let found = step.captures(rest)?;
+        steps.push(match (1..=3).find_map(|group| found.get(group)) {
+            Some(name) => JsonStep::Member(name.as_str().to_owned()),
+            None => JsonStep::Index(found[4].parse().ok()?),
+        });
+        rest = &rest[found[0].len()..];
     }
-    Some(pointer)
+    Some(steps)
 }
 
 fn attribute_of(xpath: &str) -> Option<Source> {
     let form =
-        r#"^(?:string|normalize-space)\(\s*//([\w*-]+)\[@([\w-]+)\s*=\s*['"]([^'"]*)['"]\]/@([\w-]+)\s*\)$"#;
-    let (_, [tag, name, value, wanted]) = Regex::new(form).ok()?.captures(xpath)?.extract();
-    let having = (name.to_ascii_lowercase(), value.to_owned());
-    Some(Source::Attribute { tag: tag.to_owned(), having, wanted: wanted.to_ascii_lowercase() })
+        r#"^(string|normalize-space)\(\s*//([\w-]+|\*)\[@([\w-]+)\s*=\s*['"]([^'"]*)['"]\]/@([\w-]+)\s*\)$"#;
+    let (_, [function, tag, name, value, wanted]) = Regex::new(form).ok()?.captures(xpath)?.extract();
+    let selector = Selector {
+        tag: tag.to_owned(),
+        having: (name.to_owned(), value.to_owned()),
+        wanted: wanted.to_owned(),
+    };
+    Some(Source::Attribute { selector, normalizes_space: function != "string" })
+}
+
+/// Reads the name of a cookie, which an attribute in brackets may follow.
+fn cookie_of(path: &str) -> Result<Source, String> {
+    let (name, attribute) = path.split_once('[').unwrap_or((path, "value]"));
+    let part = match attribute.to_ascii_lowercase().strip_suffix(']').map(str::trim) {
+        Some("value") => CookiePart::Value,
+        Some("domain") => CookiePart::Text("domain"),
+        Some("path") => CookiePart::Text("path"),
+        Some("samesite") => CookiePart::Text("samesite"),
+        Some("max-age") => CookiePart::MaxAge,
+        Some("expires") => CookiePart::Expires,
+        Some("secure") => CookiePart::Flag("secure"),
+        Some("httponly") => CookiePart::Flag("httponly"),
+        _ => {
+            return Err("a cookie has only the attributes Value, Domain, Path, SameSite, Max-Age, Expires, Secure and HttpOnly".to_owned());
+        }
+    };
+    Ok(Source::Cookie(name.trim_end().to_owned(), part))
 }
 
 impl<'a> Words<'a> {
@@ -89,31 +114,49 @@ impl<'a> Words<'a> {
         Regex::new(&self.constant()?).map_err(|why| format!("the pattern is invalid: {why}"))
     }
 
-    /// Reads the operand of a predicate as JSON.
-    fn operand(&mut self) -> Result<Text, String> {
+    fn operand(&mut self) -> Result<Operand, String> {
         if self.peek().starts_with('"') {
-            let quoted = serde_json::json!(self.between('"')?).to_string();
-            return Ok(Text::from_template(&quoted, Encoding::Json)?);
+            return self.quoted();
         }
         let text = std::mem::take(&mut self.0).split('#').next().unwrap_or_default().trim();
-        match text.starts_with("{{") || serde_json::from_str::<serde_json::Value>(text).is_ok() {
-            true => Ok(Text::from_template(text, Encoding::None)?),
-            false => {
-                Err("a number, `true`, `false`, `null` or a text in double quotes must follow".to_owned())
+        if text.starts_with("{{") && text.find("}}") == Some(text.len() - 2) {
+            return Ok(Operand::Variable(Text::from_template(text, Encoding::None)?));
+        }
+        // An integer beyond 64 bits would be rounded, and Hurl has no exponents.
+        let is_exact = |it: &Value| match it {
+            Value::Number(number) => !text.contains(['e', 'E']) && (!number.is_f64() || text.contains('.')),
+            _ => it.is_boolean() || it.is_null(),
+        };
+        let constant = serde_json::from_str(text).ok().filter(is_exact);
+        let help = "a number of at most 64 bits, `true`, `false`, `null`, a variable or a text in double quotes must follow";
+        Ok(Operand::Constant(constant.ok_or(help)?))
+    }
+
+    fn quoted(&mut self) -> Result<Operand, String> {
+        Ok(Operand::Quoted(Text::from_template(&self.between('"')?, Encoding::None)?))
+    }
+
+    /// Reads the operand of `<` and its relatives.
+    fn bound(&mut self) -> Result<Operand, String> {
+        match self.operand()? {
+            Operand::Constant(value) if !value.is_number() => {
+                Err("only numbers and texts have an order".to_owned())
             }
+            operand => Ok(operand),
         }
     }
 
     fn source(&mut self) -> Result<Source, String> {
         Ok(match if self.peek() == "regex" { "body" } else { self.word() } {
             "status" => Source::Status,
+            "version" => Source::Version,
             "url" => Source::Url,
             "body" => Source::Body,
             "header" => Source::Header(self.constant()?),
-            "cookie" => Source::Cookie(self.constant()?),
+            "cookie" => cookie_of(&self.constant()?)?,
             "jsonpath" => Source::Json(
-                pointer_of(&self.constant()?)
-                    .ok_or("a JSONPath can only name one value, as `$.items[0].id` does")?,
+                steps_of(&self.constant()?)
+                    .ok_or("a JSONPath can only name one value, as `$.items[0].id` or `$['item-id']` does")?,
             ),
             "xpath" => attribute_of(&self.constant()?).ok_or(
                 "an XPath must have the form `string(//input[@name='token']/@value)`. Otherwise use `regex`",
@@ -160,7 +203,31 @@ fn unsupported(word: &str) -> String {
 
 pub(super) fn capture(text: &str) -> Result<Query, String> {
     let mut words = Words(text);
-    words.query().and_then(|query| words.end(query))
+    let query = words.query()?;
+    if has_only_existence(&query) { Err(ONLY_EXISTS.to_owned()) } else { words.end(query) }
+}
+
+/// Whether Hurl gives the query's value a type that we lack.
+fn has_only_existence(query: &Query) -> bool {
+    matches!(query.source, Source::Cookie(_, CookiePart::Expires | CookiePart::Flag(_)))
+}
+
+fn implicit(source: Source, predicate: Predicate, written: String) -> Assert {
+    Assert { query: Query { source, filters: Vec::new() }, predicate, is_negated: false, written }
+}
+
+/// Returns the assert of a line such as `HTTP/1.1 200`.
+pub(super) fn version_assert(version: &str) -> Assert {
+    implicit(Source::Version, Predicate::Equals(Operand::Constant(version.into())), format!("HTTP/{version}"))
+}
+
+/// Returns the assert of a header below the status. One of the headers of that name must have the value.
+pub(super) fn header_assert(name: &str, value: &str) -> Result<Assert, String> {
+    if name.contains("{{") {
+        return Err("the name of a header cannot have a variable".to_owned());
+    }
+    let expected = Operand::Quoted(Text::from_template(value, Encoding::None)?);
+    Ok(implicit(Source::Headers(name.to_owned()), Predicate::Contains(expected), format!("{name}: {value}")))
 }
 
 pub(super) fn assert(line: &str) -> Result<Assert, String> {
@@ -169,23 +236,22 @@ pub(super) fn assert(line: &str) -> Result<Assert, String> {
     let first = words.word();
     let name = if first == "not" { words.word() } else { first };
     let predicate = match name {
-        "==" | "!=" => Predicate::Compares(&[Equal], words.operand()?),
-        "<" => Predicate::Compares(&[Less], words.operand()?),
-        "<=" => Predicate::Compares(&[Less, Equal], words.operand()?),
-        ">" => Predicate::Compares(&[Greater], words.operand()?),
-        ">=" => Predicate::Compares(&[Greater, Equal], words.operand()?),
+        "==" => Predicate::Equals(words.operand()?),
+        "!=" => Predicate::Differs(words.operand()?),
+        "<" => Predicate::Compares(&[Less], words.bound()?),
+        "<=" => Predicate::Compares(&[Less, Equal], words.bound()?),
+        ">" => Predicate::Compares(&[Greater], words.bound()?),
+        ">=" => Predicate::Compares(&[Greater, Equal], words.bound()?),
         "contains" => Predicate::Contains(words.operand()?),
-        "startsWith" => Predicate::StartsWith(words.operand()?),
-        "endsWith" => Predicate::EndsWith(words.operand()?),
+        "startsWith" => Predicate::StartsWith(words.quoted()?),
+        "endsWith" => Predicate::EndsWith(words.quoted()?),
         "matches" => Predicate::Matches(words.pattern()?),
         "exists" => Predicate::Exists,
         "isEmpty" => Predicate::IsEmpty,
         other => return Err(unsupported(other)),
     };
-    words.end(Assert {
-        query,
-        predicate,
-        is_negated: (first == "not") != (name == "!="),
-        written: line.to_owned(),
-    })
+    if has_only_existence(&query) && (name != "exists" || !query.filters.is_empty()) {
+        return Err(ONLY_EXISTS.to_owned());
+    }
+    words.end(Assert { query, predicate, is_negated: first == "not", written: line.to_owned() })
 }

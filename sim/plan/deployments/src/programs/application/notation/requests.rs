@@ -12,12 +12,18 @@ pub(super) fn verbatim(text: &str) -> Result<Text, String> {
     Ok(Text::from_template(text, Encoding::None)?)
 }
 
-/// Sets the URL, and takes a login out of it.
+/// Sets the URL without its fragment, and takes a login out of it. A login that the request already has takes precedence.
 pub(super) fn set_url(step: &mut ScriptedRequest, url: &str) -> Result<(), String> {
+    let url = url.split('#').next().unwrap_or_default();
     let (scheme, rest) = url.split_once("://").unwrap_or(("", url));
     let login = rest.split(['/', '?']).next().and_then(|it| it.rsplit_once('@')).map(|it| it.0);
     let url = login.map_or(url.to_owned(), |login| format!("{scheme}://{}", &rest[login.len() + 1..]));
-    step.user = login.map(verbatim).transpose()?.or(step.user.take());
+    if let Some(login) = login
+        && step.user.is_none()
+    {
+        let colon = if login.contains(':') || login.contains("{{") { "" } else { ":" };
+        step.user = Some(Text::wholly_encoded(&format!("{login}{colon}"), Encoding::FromUrl)?);
+    }
     step.url = verbatim(&url)?;
     match url.contains("{{") || Url::parse(&url).is_some() {
         true => Ok(()),
@@ -41,7 +47,12 @@ pub(super) fn default_header(step: &mut ScriptedRequest, name: &str, value: &str
 }
 
 pub(super) fn add_query(step: &mut ScriptedRequest, parameters: Text) {
-    step.url.append(if step.url.fill(&Variables::new()).contains('?') { "&" } else { "?" }, parameters);
+    let separator = match step.url.fill(&Variables::new()).split_once('?') {
+        Some((_, "")) => "",
+        Some(_) => "&",
+        None => "?",
+    };
+    step.url.append(separator, parameters);
 }
 
 /// Adds the fields of a multipart form, and the headers that both programs send by themselves.
@@ -51,11 +62,15 @@ pub(super) fn finish(step: &mut ScriptedRequest, parts: &[(String, String)]) -> 
             return Err("a request cannot have a multipart form and another body".to_owned());
         }
         let part = |(name, value): &(String, String)| {
+            let name = name.replace('"', "%22");
             format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
         };
         step.body = verbatim(&format!("{}--{BOUNDARY}--\r\n", String::from_iter(parts.iter().map(part))))?;
-        step.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("content-type"));
-        default_header(step, "Content-Type", &format!("multipart/form-data; boundary={BOUNDARY}"));
+        step.body_type = Some(format!("multipart/form-data; boundary={BOUNDARY}"));
+        for (_, kind) in step.headers.iter_mut().filter(|(name, _)| name.eq_ignore_ascii_case("content-type"))
+        {
+            kind.append("; ", Text::literal(&format!("boundary={BOUNDARY}")));
+        }
     }
     default_header(step, "Accept", "*/*");
     default_header(step, "User-Agent", "firedrill");

@@ -9,7 +9,8 @@ fn sent(check: &str) -> Vec<String> {
     let line = |(at, it): (usize, &ScriptedRequest)| {
         let headers =
             it.headers.iter().filter(|it| !["Accept", "User-Agent"].contains(&&*it.0)).map(|it| &it.1);
-        let texts = [&it.url].into_iter().chain(&it.user).chain(headers).chain([&it.body]);
+        let kind = it.body_type.as_deref().map(Text::literal);
+        let texts = [&it.url].into_iter().chain(&it.user).chain(headers).chain(&kind).chain([&it.body]);
         let texts = Vec::from_iter(texts.map(|it| it.fill(&variables))).join("|");
         format!("{}{} {texts}", if at < all.script.login.len() { "*" } else { "" }, it.method)
     };
@@ -71,6 +72,11 @@ fn nothing_that_is_unsupported_is_skipped() {
         ("curl 'web", "quote"),
         ("curl --rate 0/s web", "rate"),
         ("curl -s", "URL"),
+        ("curl 'web/{a,b}'", "several URLs"),
+        ("curl web/[1-3]", "several URLs"),
+        ("curl -I -d a web", "--head"),
+        ("curl -e 'a;auto' web", ";auto"),
+        ("curl -F 'a=\"b\"' web", "--form-string"),
     ];
     let of_hurl = [
         ("[Options]\nretry: 3", "line 3: the option `retry`"),
@@ -78,6 +84,17 @@ fn nothing_that_is_unsupported_is_skipped() {
         ("HTTP 200\n[Asserts]\nduration < 9", "`duration`"),
         ("HTTP 200\n[Asserts]\njsonpath \"$..a\" exists", "JSONPath"),
         ("HTTP 200\n[Captures]\na: body base64Decode", "`base64Decode`"),
+        ("HTTP 200\n[Asserts]\njsonpath \"$['a','b']\" exists", "line 4: a JSONPath"),
+        ("HTTP 200\n[Asserts]\njsonpath \"$.a.length()\" not exists", "line 4: a JSONPath"),
+        ("HTTP 200\n[Asserts]\ncookie \"a[Colour]\" not exists", "line 4: a cookie has only"),
+        ("HTTP 200\n[Asserts]\ncookie \"a[Secure]\" == true", "line 4: only `exists`"),
+        ("HTTP 200\n[Captures]\na: cookie \"a[Expires]\"", "line 4: only `exists`"),
+        ("HTTP 200\n[Asserts]\nbody == []", "line 4: a number"),
+        ("HTTP 200\n[Asserts]\nstatus < 99999999999999999999", "line 4: a number"),
+        ("HTTP 200\n[Asserts]\nstatus <= true", "line 4: only numbers"),
+        ("HTTP 200\n[Asserts]\nbody startsWith 1", "line 4: a text"),
+        ("HTTP 200\nHTTP 201", "line 3: a request can have only one"),
+        ("# @cookie_storage_clear", "line 2: the commands"),
         ("HTTP 200\n{}", "only a request"),
         ("file,a.bin;", "not supported"),
         ("{", "does not end"),
