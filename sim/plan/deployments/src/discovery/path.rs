@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Dependency {
-    /// The name of the container, or that of the service if it has several.
+    /// The name of the container, or that of its workload or of a service with replicas.
     pub name: String,
     /// The containers that were in use come first.
     pub containers: Vec<String>,

@@ -164,10 +164,17 @@ impl Watch<'_> {
         let mut replicas = Vec::from_iter(self.subject.watched().filter(|it| self.are_replicas(node, *it)));
         replicas.compact_sort_by_key(|it| (!used.contains(it), self.name(*it)));
         let own = &self.subject.nodes[node];
-        let name = match own.name.split_once('.') {
-            _ if replicas.len() == 1 => own.name.clone(),
-            Some((_, container)) if self.subject.is_in_pods => format!("{}.{container}", own.service),
-            _ => own.service.clone(),
+        // The name of a workload follows that of its namespace.
+        let service = own.service.rsplit('/').next().unwrap_or_default();
+        let shared = match own.name.split_once('.') {
+            Some((_, container)) if self.subject.is_in_pods => format!("{service}.{container}"),
+            _ => service.to_owned(),
+        };
+        let is_free = found.iter().all(|it| it.name != shared);
+        let name = if is_free && (replicas.len() > 1 || self.subject.is_in_pods) {
+            shared
+        } else {
+            own.name.clone()
         };
         let containers = replicas.into_iter().map(|it| self.name(it).to_owned()).collect();
         found.push(Dependency { name, containers, needs_failover });

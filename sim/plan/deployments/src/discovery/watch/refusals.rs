@@ -1,14 +1,15 @@
 //! Finds the containers whose writes reach a read-only server while the deployment is healthy. Our own clients find the primary, so
 //! no drill would show that.
 
-use super::{Formation, ROUND, Watch};
+use super::{Formation, INCOMPLETE_FOR, ROUND, Watch};
+use crate::discovery::NodeRole;
 use crate::discovery::path::Kind;
 use firedrill_binary::Conversation;
 use firedrill_checkers::text::listed;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// A container that may write to a replica is watched for this long. One that writes every few seconds gets several tries.
+/// The healthy cluster is watched for this long, so that a container that writes every few seconds gets several tries.
 const WATCHED_FOR: Duration = Duration::from_secs(20);
 
 /// The refused writes of one container.
@@ -66,19 +67,28 @@ fn refused_since<'a>(all: &'a [Conversation], kinds: &[Kind], since: Duration) -
 }
 
 impl Watch<'_> {
-    /// Adds a warning for each container whose writes are refused. A refusal while the cluster was forming proves nothing, so the
-    /// discovery then waits for another one. It also waits if a container has used a replica.
-    pub(super) fn warn_of_refused_writes(&mut self, formation: &mut Formation, kinds: &[Kind]) {
-        let since = formation.start_time;
-        let mut all = self.world.conversations();
-        let is_replica = |node: usize| {
-            kinds.get(node) == Some(&Kind::Data) && formation.primary.is_some_and(|primary| primary != node)
+    /// Whether a write could be refused soon: one was before, or there is a replica and a container that may write to it.
+    fn may_see_refusal(&self, formation: &Formation, all: &[Conversation], kinds: &[Kind]) -> bool {
+        let data = formation.with_role(NodeRole::Data);
+        let nodes = &self.subject.nodes;
+        let may_write = |node: usize| {
+            let is_in_data_pod = self.subject.is_in_pods
+                && data.iter().any(|it| nodes[it.node].machine == nodes[node].machine);
+            kinds[node] == Kind::Unknown && !is_in_data_pod && !nodes[node].image.contains("exporter")
         };
-        let is_exporter = |node: usize| self.subject.instances[node].image.contains("exporter");
-        let is_suspect = all
-            .iter()
-            .filter(|it| is_of_writer(it, &all, kinds))
-            .any(|it| it.refusal.is_some() || is_replica(it.server) && !it.client.is_some_and(is_exporter));
+        let has_replica = formation.primary.is_some() && data.len() > 1 && self.subject.managed.is_none();
+        has_replica && self.subject.watched().any(may_write)
+            || all.iter().any(|it| it.refusal.is_some() && is_of_writer(it, all, kinds))
+    }
+
+    /// Adds a warning for each container whose writes are refused. A refusal while the cluster was forming proves nothing.
+    pub(super) fn warn_of_refused_writes(&mut self, formation: &mut Formation, kinds: &[Kind]) {
+        // The discovery has watched a healthy cluster for long already if a container has kept it waiting for a server.
+        let has_waited = formation.problems.is_empty() && !formation.silent.is_empty();
+        let since =
+            formation.start_time.saturating_sub(if has_waited { INCOMPLETE_FOR / 2 } else { Duration::ZERO });
+        let mut all = self.world.conversations();
+        let is_suspect = self.may_see_refusal(formation, &all, kinds);
         while is_suspect
             && refused_since(&all, kinds, since).is_empty()
             && self.world.now() < since + WATCHED_FOR

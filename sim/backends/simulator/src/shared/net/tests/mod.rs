@@ -96,6 +96,22 @@ fn readable_at(net: &mut Net, id: SocketId) -> u64 {
 }
 
 #[test]
+fn a_conversation_knows_who_has_dialled_and_finds_an_error_only_in_a_reply() {
+    let (mut net, client, accepted) = connected();
+    net.record_conversations(|bytes| (bytes == b"no").then_some("refused"));
+    let mut seen_after = |id| {
+        net.send(id, b"no").unwrap();
+        wait(&mut net, 10);
+        Vec::from_iter(
+            net.conversations()
+                .map(|it| (it.client, it.server, it.port, it.last_error.map(|error| error.name))),
+        )
+    };
+    assert_eq!(seen_after(client), [(0, 1, 7, None)]);
+    assert_eq!(seen_after(accepted), [(0, 1, 7, Some("refused"))]);
+}
+
+#[test]
 fn bytes_behind_a_cut_arrive_with_the_first_retransmission_after_the_heal() {
     let (mut net, client, accepted) = connected();
     cut(&mut net);
