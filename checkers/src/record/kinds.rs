@@ -90,6 +90,7 @@ stored_kinds! {
         NeedsReplica = "needs-replica",
         SharedMachine = "shared-machine",
         ProxyDown = "proxy-down",
+        SpareUnused = "spare-unused",
         DependencyDown = "dependency-down",
         SlowDetection = "slow-detection",
         NoAgreement = "no-agreement",

@@ -67,3 +67,10 @@ advice:
       steps: Start the second proxy with the same configuration, and test it before you give its address to the clients.
       source: for example, HAProxy's starter guide
     helps: [proxy-down]
+  - change: Let the health checks in front of the poolers reach each pooler itself, and let more than one pooler lead to the primary.
+    design: true
+    cost: A pooler that serves another machine's database must follow its failovers, and adds connections to the primary.
+    rollout:
+      steps: Give the poolers their new routes first, and then change and reload one of the proxies in front of them at a time.
+      source: for example, HAProxy's configuration manual, on `check`, `addr` and `backup`
+    helps: [spare-unused]

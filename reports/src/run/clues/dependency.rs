@@ -43,6 +43,17 @@ impl Killed {
     }
 }
 
+/// Adds that a killed proxy had a spare, if another kind of proxy could have used that. A second one is then no advice.
+fn add_unused_spare(scene: &Scene, killed: &Killed, clue: &mut Clue) {
+    let Some((setup, server)) = scene.setup().zip(scene.proxy_in(&killed.names[0])) else { return };
+    let spares = setup.proxies.iter().filter(|(name, own)| own == server && !killed.names.contains(name));
+    let spares = Vec::from_iter(spares.map(|(name, _)| name));
+    if !spares.is_empty() && setup.proxies.iter().any(|(_, other)| other != server) {
+        clue.kind = ClueKind::SpareUnused.name().to_owned();
+        clue.text += &format!(". {} did not take its place", listed(&spares));
+    }
+}
+
 /// Lets the first clue for the longest outage, and the first for the application, begin with the container that was killed before.
 /// If there is no such clue, the kill becomes one.
 pub(super) fn name_killed_containers(scene: &Scene, outage_from: Option<SimTime>, clues: &mut Vec<Clue>) {
@@ -51,7 +62,10 @@ pub(super) fn name_killed_containers(scene: &Scene, outage_from: Option<SimTime>
         let Some(killed) = from.and_then(|from| Killed::before(scene, from)) else { continue };
         let words = killed.in_words();
         match clues.iter_mut().find(|it| it.explains.contains(&symptom)) {
-            Some(first) if first.clue_kind() == ClueKind::ProxyDown || first.text.starts_with(&words) => {}
+            Some(first) if first.clue_kind() == ClueKind::ProxyDown => {
+                add_unused_spare(scene, &killed, first)
+            }
+            Some(first) if first.text.starts_with(&words) => {}
             Some(first) => first.text = format!("{words}. {}", first.text),
             None => {
                 clues.push(clue(ClueKind::DependencyDown, &killed.names[0], killed.at, words, &[symptom]))

@@ -149,6 +149,25 @@ fn a_lost_majority_names_its_members_and_only_a_single_machine_counts_as_shared(
 }
 
 #[test]
+fn the_cause_names_a_killed_service_and_the_spare_that_did_not_replace_it() {
+    let mut run = Run::new(&[2], 62).logs([30], 5, "no answer in time");
+    run.records.topology.nodes[2..5].iter_mut().for_each(|node| node.class = NodeClass::Service);
+    run.setup();
+    let killed = "vote-1 was down from 10.0 s until 60.0 s. Clients could not write";
+    assert!(!run.cause(Symptom::Outage).starts_with(killed), "a power loss may take more than the container");
+    run.records.journal.faults[0].kind = "crash".to_owned();
+    assert!(run.cause(Symptom::Outage).starts_with(killed), "{}", run.cause(Symptom::Outage));
+
+    let proxies = [("vote-1", "PgBouncer"), ("vote-2", "HAProxy"), ("vote-3", "PgBouncer")];
+    let proxies = proxies.map(|(name, server)| (name.to_owned(), server.to_owned()));
+    run.setup().proxies = proxies[..2].to_vec();
+    assert_eq!(run.clues()[0].clue_kind(), ClueKind::ProxyDown);
+    run.setup().proxies = proxies.to_vec();
+    assert_eq!(run.clues()[0].clue_kind(), ClueKind::SpareUnused);
+    assert!(run.clues()[0].text.ends_with("vote-3 did not take its place"));
+}
+
+#[test]
 fn only_a_step_that_was_observed_is_blamed_for_a_slow_failover() {
     let promoted = |second| Run::new(&[0], 45).with(second, 1, Fact::Role(Role::Primary));
     assert_eq!(
