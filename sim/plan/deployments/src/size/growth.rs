@@ -4,6 +4,15 @@ use super::folder::Growth;
 use super::{ByteRate, Estimate, NodeSettings};
 use firedrill_checkers::text::{data_size, ms};
 
+/// Formats a time that can be far longer than any run.
+fn long_time(seconds: f64) -> String {
+    match seconds / 3_600.0 {
+        hours @ 48.0.. => format!("{:.0} days", hours / 24.0),
+        hours @ 1.0.. => format!("{hours:.1} hours"),
+        _ => ms(seconds * 1e3),
+    }
+}
+
 impl Estimate<'_> {
     /// Returns a warning for each rule of `fills` that applies, with its first node. `volume` is the size of the largest volume
     /// that the deployment claims.
@@ -48,7 +57,7 @@ impl Estimate<'_> {
                 .then(|| format!("that takes {hourly} more in each hour, until the disk is full")));
         };
         let room = capacity - data;
-        let time = ms(room as f64 * 1e3 / rate.0 as f64);
+        let time = long_time(room as f64 / rate.0 as f64);
         Ok(keeps
             .is_none_or(|it| it > room)
             .then(|| format!("{noun} of {} is full after {time}", data_size(capacity))))
@@ -104,6 +113,11 @@ mod tests {
             warnings("valkey", &[("appendonly", "yes"), ("auto-aof-rewrite-percentage", "0")], None),
             ""
         );
+    }
+
+    #[test]
+    fn long_times_count_in_hours_and_days() {
+        assert_eq!([5_400.0, 864_000.0].map(super::long_time), ["1.5 hours", "10 days"]);
     }
 
     #[test]
