@@ -17,9 +17,8 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// The output of a probe or a hook follows in brackets, and may differ each time.
     pub(super) fn by_kubelet(note: String) -> Failure {
-        let identity = note.split(" (").next().unwrap_or_default().to_owned();
+        let identity = without_output(&note).to_owned();
         Failure { how: note, identity }
     }
 
@@ -32,6 +31,11 @@ impl Failure {
         };
         Failure { how, identity }
     }
+}
+
+/// The output of a probe or a hook follows in brackets, and may differ each time.
+fn without_output(clause: &str) -> &str {
+    clause.split(" (").next().unwrap_or_default()
 }
 
 /// Drops the times, addresses and ids of a line. Plain numbers stay, because they may show progress, as in "step 3 of 8".
@@ -51,6 +55,8 @@ pub(super) struct Series {
     known: BTreeSet<String>,
     /// The size of the member's files at its last progress, in bytes.
     stored: u64,
+    /// The clauses of the different failures since the last progress.
+    clauses: Vec<String>,
     current: RepeatedFailure,
 }
 
@@ -62,9 +68,13 @@ impl Series {
             self.stored = self.stored.max(stored);
             self.current.since = now;
             self.current.times = 0;
+            self.clauses.clear();
         }
         self.current.times += 1;
-        self.current.how = failure.how;
+        if !self.clauses.iter().any(|known| without_output(known) == without_output(&failure.how)) {
+            self.clauses.push(failure.how);
+        }
+        self.current.how = self.clauses.join(", or ");
     }
 
     pub(super) fn repeated(&self) -> Option<RepeatedFailure> {
@@ -101,9 +111,15 @@ mod tests {
     }
 
     #[test]
-    fn the_output_of_a_probe_does_not_make_its_failure_another_one() {
-        let stop =
-            |output: &str| Failure::by_kubelet(format!("it fails its livenessProbe ({output})")).identity;
-        assert_eq!(stop("refused"), stop("timeout"));
+    fn a_series_names_each_of_its_failures_once() {
+        let probe = |output: &str| Failure::by_kubelet(format!("it fails its probe ({output})"));
+        let mut series = Series::default();
+        let exit = Failure::of_exit(Some(Exit::Code(2)), &[]);
+        for failure in [probe("refused"), exit, probe("timeout"), probe("reset")] {
+            series.add(failure, 0, SimTime(0));
+        }
+        let repeated = series.repeated().unwrap();
+        assert_eq!(repeated.times, 3);
+        assert_eq!(repeated.how, "it ends with exit code 2, or it fails its probe (timeout)");
     }
 }
