@@ -131,18 +131,26 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
     choices
 }
 
+fn is_on_path(node: &Node, formation: &Formation) -> bool {
+    formation.dependencies.iter().any(|it| it.containers.contains(&node.name))
+}
+
 /// Returns one phrase for the containers of each role and server. Those of the application are left out.
 fn roles_in_words(nodes: &[Node], formation: &Formation) -> Vec<String> {
-    let mut groups = BTreeMap::<(NodeRole, &str), Vec<String>>::new();
+    let mut groups = BTreeMap::<(NodeRole, bool, &str), Vec<String>>::new();
     let members = formation.application.as_ref().map_or(&[][..], |it| &it.members);
     for node in nodes.iter().filter(|node| !node.name.is_empty() && !members.contains(&node.name)) {
-        groups.entry((node.role, &node.product)).or_default().push(node.name.clone());
+        groups
+            .entry((node.role, !is_on_path(node, formation), &node.product))
+            .or_default()
+            .push(node.name.clone());
     }
-    let group = |((role, product), names): ((NodeRole, &str), Vec<String>)| {
+    let group = |((role, is_off_path, product), names): ((NodeRole, bool, &str), Vec<String>)| {
         let title = match role {
             NodeRole::Data => "data nodes",
             NodeRole::Arbiter => "arbiters",
             NodeRole::Proxy => "proxies",
+            NodeRole::Service if !is_off_path => "further containers on the path",
             NodeRole::Service if formation.route == Route::Application => "other containers",
             NodeRole::Service => "other containers, which run but get no workload",
             NodeRole::Job => "jobs, which end before a drill begins",
@@ -209,12 +217,14 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
         };
         // A member without data belongs to the tested database, unless a hint has set it apart.
         if store.name != tested.name || subject.instances[at].hints.role.is_some() {
-            others.entry(&store.name).or_default().push(node.name.clone());
+            others.entry((&store.name, is_on_path(node, formation))).or_default().push(node.name.clone());
         }
     }
-    let warning = |(product, names): (&String, Vec<String>)| {
+    let warning = |((product, is_on_path), names): ((&String, bool), Vec<String>)| {
+        // A drill fails a database on the path, but no client checks what it has stored.
+        let part = if is_on_path { "the data of " } else { "" };
         format!(
-            "{UNTESTED_DATABASE}{product} in {} ({} chooses another database)",
+            "{UNTESTED_DATABASE}{part}{product} in {} ({} chooses another database)",
             listed(&names),
             subject.wording().hint("role: data")
         )
