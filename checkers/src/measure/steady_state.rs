@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct SteadyState {
     /// The length of each of the two periods.
     pub watched_ms: f64,
-    /// The reason why nothing was compared.
+    /// The reason why nothing was compared. In a summary, it concerns at least one of the runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<NotCompared>,
     /// The watched containers.
@@ -88,9 +88,9 @@ impl SteadyState {
     /// Adds another run of the same scenario. Each container keeps the changes of the first run in which it has changed.
     #[doc(hidden)]
     pub fn add(&mut self, run: &SteadyState) {
-        if self.not_compared.is_some() {
-            self.clone_from(run);
-            return;
+        self.not_compared = self.not_compared.or(run.not_compared);
+        if self.containers.is_empty() {
+            self.containers.clone_from(&run.containers);
         }
         for (own, other) in self.containers.iter_mut().zip(&run.containers) {
             if !own.has_changed() && !other.changes.is_empty()

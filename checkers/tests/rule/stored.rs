@@ -42,7 +42,7 @@ impl StoredRun {
             ..MeterOptions::default()
         };
         let expectations = self.expectations.keys().cloned().collect();
-        Terms { meter, expectations, evidence: self.evidence.clone(), load_ends: None, appends: true }
+        Terms { meter, expectations, evidence: self.evidence.clone(), appends: true, ..Terms::default() }
     }
 }
 

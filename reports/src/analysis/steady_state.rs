@@ -168,7 +168,7 @@ impl<'a> Comparisons<'a> {
                 }
                 _ => "this backend cannot see into them",
             };
-            limits.push(format!("{drill} did not compare the other containers, because {why}."));
+            limits.push(format!("A run of {drill} did not compare the other containers, because {why}."));
         }
         limits
     }

@@ -1,9 +1,13 @@
 //! Sums the series of one container to the flows that are compared: each pattern, each family of patterns, and each whole signal.
 
 use super::trend::{Comparison, Counts, Periods, Trend};
+use crate::CompactSort;
 use crate::record::behaviour::{Peer, Series, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+/// This many patterns of a signal may come or go without a fault before they count as noise.
+const WARM_UP_PATTERNS: usize = 2;
 
 /// The events of a signal that one flow counts. The finest comes first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,13 +98,20 @@ impl<'a> Flows<'a> {
 
     /// Returns the signals that recur before the fault.
     pub fn recurring_signals(&self) -> Vec<Signal> {
-        let recurs = |flow: &Flow| flow.usual.ticks(&self.periods.before).len() > 1;
+        let recurs = |flow: &Flow| flow.usual.recurs_in(&self.periods.before);
         let whole = self.all.iter().filter(|((_, scope), flow)| *scope == Scope::All && recurs(flow));
         whole.map(|((signal, _), _)| signal.clone()).collect()
     }
 
     pub fn is_silent_at_end(&self) -> bool {
         self.all.values().all(|flow| flow.run.events(&self.periods.after) == 0)
+    }
+
+    /// Returns by how much the flow of a shift exceeds its usual figure in the last period. The shift may be another container's.
+    pub fn rise(&self, shift: &Shift) -> i64 {
+        let Some(flow) = self.all.get(&(shift.signal.clone(), shift.scope.clone())) else { return 0 };
+        let figure = if shift.trend.is_of_size() { Counts::bytes } else { Counts::events };
+        figure(&flow.run, &self.periods.after) as i64 - figure(&flow.usual, &self.periods.before) as i64
     }
 
     pub fn shifts(&self) -> Vec<Shift> {
@@ -133,22 +144,23 @@ impl<'a> Flows<'a> {
         self.all.get(&(signal.clone(), others)).is_some_and(|flow| flow.usual.events(&self.periods.usual) > 0)
     }
 
-    /// Returns for each signal in how many ticks a pattern occurs at most that comes or goes without a fault. Random keys and
-    /// names make such patterns, and a change must stand out from them.
+    /// Returns for each signal in how many ticks those patterns occur that come or go without a fault. Random keys and names make
+    /// many such patterns, and a change must stand out from them. A warm-up makes only a few, which do not count.
     fn noise(&self) -> BTreeMap<&Signal, usize> {
         let Periods { before, after, .. } = self.periods;
-        let mut noise = BTreeMap::new();
-        if !self.periods.has_twin() {
-            return noise;
-        }
-        for ((signal, _), flow) in &self.all {
+        let mut passing = BTreeMap::<_, Vec<usize>>::new();
+        for ((signal, scope), flow) in &self.all {
             let [early, late] = [before, after].map(|period| flow.usual.ticks(period).len());
-            if early == 0 || late == 0 {
-                let most = noise.entry(signal).or_insert(0);
-                *most = (early + late).max(*most);
+            if self.periods.has_twin() && matches!(scope, Scope::Pattern { .. }) && (early == 0 || late == 0)
+            {
+                passing.entry(signal).or_default().push(early + late);
             }
         }
-        noise
+        let level = |mut ticks: Vec<usize>| {
+            ticks.compact_sort_by_key(|ticks| std::cmp::Reverse(*ticks));
+            ticks.get(WARM_UP_PATTERNS).copied().unwrap_or(0)
+        };
+        passing.into_iter().map(|(signal, ticks)| (signal, level(ticks))).collect()
     }
 }
 
@@ -158,9 +170,11 @@ pub(super) fn only_searches_replicas(series: &[&Series], period: &Range<u32>) ->
     let sent_to = |peer: Peer| {
         let is_active = |it: &&&Series| it.ticks.iter().any(|tick| period.contains(&tick.at));
         let own = series.iter().filter(|it| it.signal == Signal::Sent(peer.clone())).filter(is_active);
-        BTreeSet::from_iter(own.map(|it| &it.pattern.key))
+        BTreeSet::from_iter(own.map(|it| (&it.pattern.key, &it.pattern.family)))
     };
     let of_replicas = sent_to(Peer::Replica);
     let of_primary = sent_to(Peer::Primary);
-    of_replicas.is_subset(&of_primary) && of_replicas.len() < of_primary.len()
+    // Encrypted requests have no words that could show the difference.
+    let is_encrypted = !of_primary.is_empty() && of_primary.iter().all(|(_, family)| family.is_empty());
+    of_replicas.is_subset(&of_primary) && (of_replicas.len() < of_primary.len() || is_encrypted)
 }

@@ -80,7 +80,8 @@ fn periods(records: &Records, length: SimTime, has_twin: bool) -> Result<Periods
 /// Returns the part of a name that the replicas of one service share.
 fn service_of(container: &str) -> String {
     let is_number = |part: &str| part.len() == 1 || part.chars().all(|it| it.is_ascii_digit());
-    let parts = container.split(['-', '_']).enumerate().filter(|(at, part)| *at == 0 || !is_number(part));
+    let parts =
+        container.split(['-', '_', '.']).enumerate().filter(|(at, part)| *at == 0 || !is_number(part));
     let parts = parts.map(|(_, part)| part.trim_end_matches(|it: char| it.is_ascii_digit()));
     Vec::from_iter(parts).join("-")
 }
@@ -95,9 +96,31 @@ struct Watched<'a> {
 /// The first result for one container, which the other replicas of its service can still excuse.
 struct Observed<'a> {
     name: &'a str,
-    signals: Vec<Signal>,
+    /// All its flows, with the data nodes as one peer.
+    flows: Flows<'a>,
+    /// Its requests to the primary, and those to the replicas.
+    by_role: Flows<'a>,
     shifts: Vec<Shift>,
-    is_silent: bool,
+}
+
+impl Observed<'_> {
+    /// Returns by how much this container's figure for the flow of a shift has risen.
+    fn rise(&self, shift: &Shift) -> i64 {
+        self.flows.rise(shift) + self.by_role.rise(shift)
+    }
+}
+
+/// Returns the requests that have moved from the replicas to the primary, or all that have left the primary for a replica.
+fn moves_between_roles(by_role: &Flows<'_>) -> Vec<Shift> {
+    let (of_primary, of_replicas): (Vec<_>, Vec<_>) =
+        by_role.shifts().into_iter().partition(|shift| shift.signal == Signal::Sent(Peer::Primary));
+    let is_move = |shift: &Shift| {
+        let has_left = shift.trend == Trend::Stopped && shift.scope == Scope::All;
+        (shift.trend.is_rise() || has_left) && of_replicas.iter().any(|other| shift.is_offset_by(other))
+    };
+    let moves = Vec::from_iter(of_primary.into_iter().filter(is_move));
+    let counterparts = of_replicas.iter().filter(|shift| moves.iter().any(|other| shift.is_offset_by(other)));
+    counterparts.chain(&moves).cloned().collect()
 }
 
 impl<'a> Watched<'a> {
@@ -114,7 +137,7 @@ impl<'a> Watched<'a> {
         all.iter().map(|own| self.conclude(own, &all)).collect()
     }
 
-    fn observe(&self, name: &'a str) -> Observed<'a> {
+    fn observe(&self, name: &'a str) -> Observed<'_> {
         let own = |all: &'a [Series]| Vec::from_iter(all.iter().filter(|it| it.container == name));
         let run = own(&self.behaviour.series);
         let usual = self.behaviour.without_faults.as_deref().map_or_else(|| run.clone(), own);
@@ -128,10 +151,13 @@ impl<'a> Watched<'a> {
         });
         let mut shifts = flows.shifts();
         shifts.retain(|shift| !shift.trend.is_of_rate() || !self.depends_on_load(name, &shift.signal));
+        let by_role = Flows::of(&usual, &run, &self.periods, |signal| {
+            matches!(signal, Signal::Sent(Peer::Primary | Peer::Replica)).then(|| signal.clone())
+        });
         if self.watch.roles_matter {
-            shifts.extend(self.moves_between_roles(&usual, &run));
+            shifts.extend(moves_between_roles(&by_role));
         }
-        Observed { name, signals: flows.recurring_signals(), shifts, is_silent: flows.is_silent_at_end() }
+        Observed { name, flows, by_role, shifts }
     }
 
     /// Joins the peers between which traffic moves in every failover.
@@ -160,33 +186,17 @@ impl<'a> Watched<'a> {
         }
     }
 
-    /// Returns the requests that have moved from the replicas to the primary, or all that have left the primary for a replica.
-    fn moves_between_roles(&self, usual: &[&Series], run: &[&Series]) -> Vec<Shift> {
-        let by_role = |signal: &Signal| {
-            matches!(signal, Signal::Sent(Peer::Primary | Peer::Replica)).then(|| signal.clone())
-        };
-        let all = Flows::of(usual, run, &self.periods, by_role).shifts();
-        let (of_primary, of_replicas): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|shift| shift.signal == Signal::Sent(Peer::Primary));
-        let is_move = |shift: &Shift| {
-            let has_left = shift.trend == Trend::Stopped && shift.scope == Scope::All;
-            (shift.trend.is_rise() || has_left) && of_replicas.iter().any(|other| shift.is_offset_by(other))
-        };
-        let moves = Vec::from_iter(of_primary.into_iter().filter(is_move));
-        let counterparts =
-            of_replicas.iter().filter(|shift| moves.iter().any(|other| shift.is_offset_by(other)));
-        counterparts.chain(&moves).cloned().collect()
-    }
-
     fn conclude(&self, own: &Observed<'_>, all: &[Observed<'_>]) -> ComparedContainer {
         // The replicas of a service may share its work in another way than before, unless one of them no longer does anything.
-        let may_idle = !own.is_silent || self.behaviour.under_load.iter().any(|it| it == own.name);
+        // The others must make up for at least half of a change.
+        let may_idle =
+            !own.flows.is_silent_at_end() || self.behaviour.under_load.iter().any(|it| it == own.name);
         let siblings =
             all.iter().filter(|it| it.name != own.name && service_of(it.name) == service_of(own.name));
-        let of_siblings = Vec::from_iter(siblings.flat_map(|it| &it.shifts));
         let has_moved = |shift: &Shift| {
-            let is_counterpart = |other: &&Shift| other.signal == shift.signal && shift.is_offset_by(other);
-            may_idle && of_siblings.iter().any(is_counterpart)
+            let own_rise = own.rise(shift);
+            let of_siblings: i64 = siblings.clone().map(|sibling| sibling.rise(shift)).sum();
+            may_idle && own_rise != 0 && 2 * (own_rise + of_siblings) * own_rise.signum() <= own_rise.abs()
         };
         let is_repetition = |shift: &Shift| own.shifts.iter().any(|other| shift.is_explained_by(other));
         let mut shifts = Vec::from_iter(own.shifts.iter().filter(|it| !has_moved(it) && !is_repetition(it)));
@@ -201,7 +211,7 @@ impl<'a> Watched<'a> {
                 changes.push(change);
             }
         }
-        ComparedContainer { name: own.name.to_owned(), signals: own.signals.clone(), changes }
+        ComparedContainer { name: own.name.to_owned(), signals: own.flows.recurring_signals(), changes }
     }
 
     fn change(&self, container: &str, shift: &Shift) -> Change {

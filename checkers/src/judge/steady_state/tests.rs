@@ -95,6 +95,18 @@ fn work_may_move_to_another_replica_of_a_service_unless_the_first_one_falls_sile
 }
 
 #[test]
+fn exporters_of_single_nodes_may_exchange_their_roles() {
+    let run = vec![
+        request("db-0.metrics", Peer::Primary, "INFO", BEFORE),
+        request("db-0.metrics", Peer::Replica, "INFO", AFTER),
+        request("db-1.metrics", Peer::Replica, "INFO", BEFORE),
+        request("db-1.metrics", Peer::Primary, "INFO", AFTER),
+    ];
+    assert_eq!(changes(run.clone()), [""; 0]);
+    assert_eq!(changes(run[2..].to_vec()).len(), 2);
+}
+
+#[test]
 fn an_accepted_change_does_not_hide_another_one() {
     let run = vec![
         series("job", Signal::Log, "using spare", AFTER),
@@ -111,7 +123,7 @@ fn an_accepted_change_does_not_hide_another_one() {
 
 #[test]
 fn idle_containers_prove_nothing() {
-    let containers = compared(vec![series("admin", Signal::Log, "ready", 100..101)], &Watch::default());
+    let containers = compared(vec![series("admin", Signal::Log, "ready", 10..12)], &Watch::default());
     assert_eq!(containers[0].signals, []);
     assert_eq!(SteadyState { containers, ..SteadyState::default() }.changed(), None);
 }

@@ -81,6 +81,12 @@ impl Counts {
     pub fn ticks(&self, period: &Range<u32>) -> Vec<u32> {
         self.0.range(period.clone()).map(|(at, _)| *at).collect()
     }
+
+    /// Whether a period has more than one burst of events, or one that lasts for half of it.
+    pub fn recurs_in(&self, period: &Range<u32>) -> bool {
+        let ticks = self.ticks(period);
+        bursts(&ticks).len() > 1 || ticks.len() >= period.len() / 2
+    }
 }
 
 /// One series in the run, and in the time that shows its usual behaviour.

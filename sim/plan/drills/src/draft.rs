@@ -166,7 +166,7 @@ impl Draft {
                 "`only` has `{start}`, and the name of no drill begins with that"
             )));
         }
-        self.fit(objectives).check_steady_state()?;
+        self.check_steady_state(objectives)?;
         if let Some(sites) = &self.profile.sites {
             if let Some(node) = sites.data_node_without_site(&self.topology) {
                 return Err(Error::BadInput(format!(
@@ -176,6 +176,21 @@ impl Draft {
             self.warnings.extend(sites.warnings(&self.topology));
         }
         self.assumed.extend(self.profile.restore.as_ref().map(|it| it.assumed()));
+        Ok(())
+    }
+
+    /// Fails if the settings of `steady_state` could have no effect.
+    fn check_steady_state(&self, objectives: Objectives) -> Result<(), Error> {
+        let fit = self.fit(objectives);
+        fit.check_steady_state()?;
+        let is_watched = || catalog::select(&fit).plans.iter().any(|(_, plan)| plan.steady_state.is_some());
+        if self.profile.steady_state.expect && !is_watched() {
+            return Err(Error::BadInput(
+                "`steady_state.expect` is set, but no drill compares the containers\n  help: keep `machine-lost`, \
+                 `switchover` or `primary-read-only`, and give it no times of your own"
+                    .to_owned(),
+            ));
+        }
         Ok(())
     }
 

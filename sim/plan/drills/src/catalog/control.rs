@@ -33,6 +33,6 @@ const UNSAFE_SETTINGS: Drill = Drill {
         let (_, mut plan) = own.ok_or("the drill that `unsafe_settings` changes does not apply")?;
         plan.patches
             .extend([json!({ "name": NAME, "expect": ["rpo.writes_min >= 1"] }), risk.changes.clone()]);
-        Ok(Plan { has_fixed_times: true, must_lose_writes: true, ..plan })
+        Ok(Plan { has_fixed_times: true, must_lose_writes: true, steady_state: None, ..plan })
     }),
 };

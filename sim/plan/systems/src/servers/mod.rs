@@ -96,6 +96,16 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
     Advisor::of(system).usual_advice()
 }
 
+/// Whether the data nodes decide by majority. Such servers pass a request on to their leader, so clients need not choose a node.
+#[doc(hidden)]
+pub fn has_equal_peers(system: &SystemConfig) -> bool {
+    let catalog = read_catalog(system).unwrap_or_default();
+    let topology = system.topology().unwrap_or_default();
+    let holds_data =
+        |product: &str| topology.members.iter().any(|it| it.role == NodeRole::Data && it.product == product);
+    products(system, &catalog).iter().any(|it| it.needs_majority && holds_data(&it.name))
+}
+
 /// Returns what the folders of the servers know about the clues of a run.
 #[doc(hidden)]
 pub fn knowledge(system: &SystemConfig) -> Knowledge {

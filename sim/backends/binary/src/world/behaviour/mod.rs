@@ -123,7 +123,7 @@ impl BinaryWorld {
         let at = (self.shared.now().0 / self.behaviour.tick) as u32;
         let known = self.behaviour.series.entry((container, signal)).or_default();
         if known.len() >= PATTERNS_MAX && !known.contains_key(&pattern.key) {
-            pattern = Pattern::default();
+            pattern = Pattern { example: "(various)".to_owned(), ..Pattern::default() };
         }
         let (_, ticks) = known.entry(pattern.key.clone()).or_insert((pattern, Vec::new()));
         match ticks.last_mut().filter(|tick| tick.at == at) {

@@ -46,14 +46,17 @@ impl Patterns {
 
     /// A message is known by its first two words, which are usually a command and its subject.
     pub fn of_message(&self, head: &[u8]) -> Pattern {
-        let example = self.first_words(head);
-        let family = example.split(' ').next().unwrap_or_default().to_owned();
-        Pattern { family, key: format!("message {example}"), example }
+        let words = self.first_words(head);
+        let family = words.split(' ').next().unwrap_or_default().to_owned();
+        let key = format!("message {words}");
+        Pattern { family, key, example: if words.is_empty() { "(binary)".to_owned() } else { words } }
     }
 
     fn first_words(&self, head: &[u8]) -> String {
         // PostgreSQL's passwords begin with `p`. The letters in a record of TLS are random.
-        if matches!(head, [b'p', 0, ..] | [20..=23, 3, ..]) {
+        // Half of all random bytes are beyond ASCII, which reveals the later segments of such a record.
+        let is_random = head.iter().take(32).filter(|byte| !byte.is_ascii()).count() >= 8;
+        if is_random || matches!(head, [b'p', 0, ..] | [20..=23, 3, ..]) {
             return String::new();
         }
         let readable = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
@@ -112,8 +115,9 @@ mod tests {
     #[test]
     fn no_pattern_shows_a_password_or_encrypted_bytes() {
         assert_eq!(message(b"*2\r\n$4\r\nauth\r\n$5\r\ntulip\r\n"), "auth");
-        assert_eq!(message(b"p\0\0\0\x0atulip\0"), "");
-        assert_eq!(message(b"\x17\x03\x03\0\x20random letters"), "");
+        assert_eq!(message(b"p\0\0\0\x0atulip\0"), "(binary)");
+        assert_eq!(message(&b"word\x91\xf0\xa3\xc8".repeat(9)), "(binary)");
+        assert_eq!(message(b"\x17\x03\x03\0\x20random letters"), "(binary)");
     }
 
     #[test]
