@@ -22,9 +22,9 @@ impl Fit<'_> {
         }
         let victim = self.primary();
         let mut step = self.power_loss(&victim);
-        // The failover would hide a restart loop or an outage that follows the rolling part, so the long watch comes first.
+        // The failover would hide an outage that follows the rolling part, so it waits for one.
         step.faults[0].set_start(at::after_recovery(LONG_WATCH_MS));
-        plan.has_early_watch = true;
+        plan.has_final_failover = true;
         plan.faults.extend(step.faults);
         plan.lasts += LONG_WATCH_MS + step.lasts;
         plan.description +=

@@ -29,8 +29,8 @@ pub(crate) struct Plan {
     pub evidence: Vec<firedrill_scenario::Evidence>,
     /// Whether a restart loop or a further outage can follow the recovery. The catalogue sets this from the plan's entry.
     pub can_fail_late: bool,
-    /// Whether the watch for such a failure comes before the last fault, and not after it.
-    pub has_early_watch: bool,
+    /// Whether the fault of `machine-lost` follows its own faults.
+    pub has_final_failover: bool,
     /// The comparison of the other containers. The catalogue sets this from the plan's entry.
     pub steady_state: Option<firedrill_scenario::SteadyState>,
     /// Whether its cut takes the victim from all writers. Another variant must then test a writer.

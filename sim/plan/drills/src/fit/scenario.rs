@@ -75,6 +75,9 @@ impl Fit<'_> {
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
             heal_at += START_WITHIN_MS + plan.waits() * (self.healthy_within() + 2_000);
             let (terms, longest_wait) = self.until_healthy(plan);
+            if plan.has_final_failover && terms.get("application").is_some() {
+                heal_at += millis(self.profile.application_within);
+            }
             load["until_whole"] = terms;
             time_after_healing = longest_wait;
         }
@@ -124,7 +127,7 @@ impl Fit<'_> {
         let watch = plan.steady_state.as_ref().map(|it| millis(it.watch));
         if let Some(watch) = watch {
             terms["stays"] = json!(ms(watch));
-        } else if (plan.can_fail_late && !plan.has_early_watch) || self.topology.application.is_some() {
+        } else if plan.can_fail_late || self.topology.application.is_some() {
             // An application finds a dead connection of its pool only when it next uses that one.
             terms["stays"] = json!(ms(LONG_WATCH_MS));
         } else {
@@ -133,7 +136,7 @@ impl Fit<'_> {
             terms["at_least"] = json!(ms(self.recovery.min(REACTION_MAX_MS)));
         }
         // One long wait shows how late the application is, so a drill with several faults need not repeat it.
-        if self.topology.application.is_some() && plan.waits() == 0 {
+        if self.topology.application.is_some() && plan.waits() == u64::from(plan.has_final_failover) {
             within = within.max(millis(self.profile.application_within));
             terms["application"] = json!(ms(within));
         }
