@@ -102,10 +102,16 @@ impl Watch<'_> {
         let mut found = Vec::new();
         for (node, peers) in self.with_peers(&used, &graph.kinds) {
             // Only its own pod can use a sidecar, so none of its peers can take over.
-            let is_sidecar = self.subject.is_in_pods
-                && used.contains(&node)
-                && conversations.iter().filter(|it| it.server == node).all(|it| it.is_local);
-            let needs_failover = peers.iter().any(|it| route.contains(it)) || peers.len() > 1 && !is_sidecar;
+            let mut in_use =
+                conversations.iter().filter(|it| used.contains(&it.server) && peers.contains(&it.server));
+            let is_sidecar = self.subject.is_in_pods && in_use.all(|it| it.is_local);
+            // A proxy of the same image that is in use too may serve another purpose.
+            let is_spare = |other: &usize| self.are_replicas(node, *other) || !used.contains(other);
+            let has_spare = peers.iter().any(|other| *other != node && is_spare(other));
+            let needs_failover = match used.contains(&node) {
+                true => route.contains(&node) || has_spare && !is_sidecar,
+                false => peers.iter().any(|it| route.contains(it)) || !is_sidecar,
+            };
             self.add_dependency(&mut found, node, &used, needs_failover);
         }
         found.compact_sort_by_key(|it| it.name.clone());

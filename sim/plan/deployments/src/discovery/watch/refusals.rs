@@ -74,7 +74,9 @@ impl Watch<'_> {
         let may_write = |node: usize| {
             let is_in_data_pod = self.subject.is_in_pods
                 && data.iter().any(|it| nodes[it.node].machine == nodes[node].machine);
-            kinds[node] == Kind::Unknown && !is_in_data_pod && !nodes[node].image.contains("exporter")
+            matches!(kinds[node], Kind::Unknown | Kind::WebProxy)
+                && !is_in_data_pod
+                && !nodes[node].image.contains("exporter")
         };
         let has_replica = formation.primary.is_some() && data.len() > 1 && self.subject.managed.is_none();
         has_replica && self.subject.watched().any(may_write)
@@ -89,11 +91,7 @@ impl Watch<'_> {
             formation.start_time.saturating_sub(if has_waited { INCOMPLETE_FOR / 2 } else { Duration::ZERO });
         let mut all = self.world.conversations();
         let is_suspect = self.may_see_refusal(formation, &all, kinds);
-        while is_suspect
-            && refused_since(&all, kinds, since).is_empty()
-            && self.world.now() < since + WATCHED_FOR
-            && self.world.wait(ROUND)
-        {
+        while is_suspect && self.world.now() < since + WATCHED_FOR && self.world.wait(ROUND) {
             all = self.world.conversations();
         }
         for refused in refused_since(&all, kinds, since) {
