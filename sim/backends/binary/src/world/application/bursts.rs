@@ -115,7 +115,8 @@ impl Bursts {
 
     /// Ends the growth, because after a fault a failed burst can no longer be told from an outage.
     fn interrupt(&mut self) -> Option<Shortfall> {
-        let was_growing = self.is_trying() || matches!(self.growth, Growth::Due(size) if size > self.size);
+        let was_growing = matches!(self.growth, Growth::Sent { .. })
+            || matches!(self.growth, Growth::Due(size) if size > self.size);
         self.growth = Growth::Over;
         was_growing.then_some(Shortfall::Fault)
     }

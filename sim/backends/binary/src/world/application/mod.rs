@@ -41,6 +41,8 @@ pub(super) struct Tested {
     repeaters: Vec<Repeater>,
     open: BTreeMap<u64, Open>,
     attempts: u64,
+    /// The time at which the last attempt of a trial burst has ended.
+    trial_ended: Option<u64>,
     /// The faults during which no check is made.
     quiet: BTreeSet<FaultId>,
     record: record::Application,
@@ -365,6 +367,11 @@ impl BinaryWorld {
             self.jobs.remove(&job);
             self.shared.linux.kill(node, Some(job));
         }
+        if open.is_trial {
+            self.application.trial_ended = Some(self.shared.linux.now());
+        } else if matches!(outcome, Outcome::Failed(_)) && !self.has_had_fault && self.has_met_trial(&open) {
+            return;
+        }
         let is_wrong = matches!(outcome, Outcome::Wrong(_));
         let error = match outcome {
             Outcome::Passed => None,
@@ -405,6 +412,12 @@ impl BinaryWorld {
             .for_each(|(node, note)| self.announce(node, Shard(0), Observation::Note(note)));
         self.see_result(open.check, open.began, attempt.error.is_none() && !attempt.is_late);
         self.application.record.checks[open.check].attempts.push(attempt);
+    }
+
+    /// Whether an attempt has run beside the trial of a larger burst, which may have overloaded the application.
+    fn has_met_trial(&self, open: &Open) -> bool {
+        self.application.trial_ended >= Some(open.began)
+            || self.application.open.values().any(|it| it.is_trial)
     }
 
     /// A refusal by a rate limit says nothing about the application's health, so it counts neither for nor against it.

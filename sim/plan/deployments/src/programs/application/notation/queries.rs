@@ -34,9 +34,9 @@ pub(super) fn unescape(text: &str, end: char) -> Result<(String, Option<&str>), 
     Ok((read, None))
 }
 
-/// Reads a JSONPath of RFC 9535 that names one value.
+/// Reads a JSONPath of RFC 9535 that names one value. Earlier releases also took `-` in a name and a dot before a bracket.
 fn steps_of(path: &str) -> Option<Vec<JsonStep>> {
-    let step = r#"^(?:\.((?:[A-Za-z_]|[^\x00-\x7f])(?:\w|[^\x00-\x7f])*)|\['([^'\\]*)'\]|\["([^"\\]*)"\]|\[(0|[1-9]\d*)\])"#;
+    let step = r#"^(?:\.((?:[A-Za-z_]|[^\x00-\x7f])(?:[\w-]|[^\x00-\x7f])*)|\.?\['([^'\\]*)'\]|\.?\["([^"\\]*)"\]|\.?\[(0|[1-9]\d*)\])"#;
     let step = Regex::new(step).expect("the pattern is valid");
     let mut rest = path.strip_prefix('$')?;
     let mut steps = Vec::new();
