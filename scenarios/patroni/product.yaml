@@ -169,7 +169,7 @@ advice:
     helps: [wal-removed]
     bears_on: [redundancy]
     edits: [{option: use_slots, to: "true", under: dcs.postgresql}]
-  - change: Give each member a permanent slot of its own name under `slots`, because Patroni drops any other slot of an absent member.
+  - change: Give each member a permanent slot of its own name under `slots`. Patroni drops any other slot of an absent member after `member_slots_ttl`, or before 4.0 when its key expires.
     design: true
     cost: A member that never returns then fills the primary's disk, unless `max_slot_wal_keep_size` limits that.
     rollout:

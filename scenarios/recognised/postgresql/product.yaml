@@ -85,14 +85,15 @@ size:
     - {send: checkpoint, when: is_primary}
     - {send: checkpoint, when: not is_primary}
   logs: [/pg_wal/]
-  # A checkpoint removes all other segments, however large `max_wal_size` is.
+  # A checkpoint on the primary removes all other segments but the current one, however large `max_wal_size` is.
   log_keeps: >-
-    [wal_keep_size * 1048576, wal_keep_segments * wal_segment_size, max_slot_wal_keep_size * 1048576 if primary_slot_name else 0] | max
-    if not (is_primary or restore_command or primary_slot_name and max_slot_wal_keep_size < 0)
+    [wal_segment_size, primary.wal_keep_size * 1048576, primary.wal_keep_segments * wal_segment_size,
+    primary.max_slot_wal_keep_size * 1048576 if primary_slot_name else 0] | max
+    if not (is_primary or restore_command or primary_slot_name and primary.max_slot_wal_keep_size < 0)
   fills:
-    # Patroni drops the slot of an absent member, unless it is one of the permanent `slots`.
-    - when: primary_slot_name != '' and (not manager or manager.slots | default([], true) | length > 0)
-      keeps: max_slot_wal_keep_size * 1048576 if max_slot_wal_keep_size >= 0
+    # Patroni drops the slot of an absent member in time, unless it is one of the permanent `slots`.
+    - when: primary_slot_name != '' and (not manager or primary_slot_name in (manager.slots | default([], true)))
+      keeps: primary.max_slot_wal_keep_size * 1048576 if primary.max_slot_wal_keep_size >= 0
       means: has a replication slot, for which its primary keeps WAL while it is away. `max_slot_wal_keep_size` sets no limit, or too high a limit
     - {when: wal_keep_size > 0, keeps: wal_keep_size * 1048576, means: keeps more WAL for `wal_keep_size` than it has room for}
   # Each switch uses up a segment. The pauses let the other standbys keep up, as they would at the real rate.
@@ -108,6 +109,8 @@ size:
           ask
       - when: wal_keep_size > 128 and missed > wal_keep_size * 1048576 and missed > written
         send: -c "alter system set wal_keep_size = 128" -c "select pg_reload_conf()"
+      - when: wal_keep_segments > 8 and missed > wal_keep_segments * wal_segment_size and missed > written
+        send: -c "alter system set wal_keep_segments = 8" -c "select pg_reload_conf()"
       - when: max_slot_wal_keep_size > 128 and missed > max_slot_wal_keep_size * 1048576 and missed > written
         send: -c "alter system set max_slot_wal_keep_size = 128" -c "select pg_reload_conf()"
       - send: >-

@@ -68,18 +68,23 @@ impl Estimate<'_> {
         for (name, value) in further {
             variables[name] = json!(value);
         }
+        let primary = self.nodes.iter().find(|it| it.is_primary).unwrap_or(node);
+        variables["primary"] = json!({});
         for (name, default) in &self.folder.settings {
-            // The reader of YAML keeps a fraction as it is written.
-            let fraction = default.as_str().and_then(|it| it.parse::<f64>().ok()).map(Value::from);
-            let default = fraction.as_ref().unwrap_or(default);
-            let own = name.replace('_', "-");
-            let text = node
-                .settings
-                .get(&own)
-                .or_else(|| node.settings.get(&format!("{}{own}", self.folder.prefix)));
-            variables[name] = text.map_or_else(|| default.clone(), |text| like(default, text));
+            variables[name] = self.setting(node, name, default);
+            variables["primary"][name] = self.setting(primary, name, default);
         }
         Scope::new(&variables)
+    }
+
+    fn setting(&self, node: &NodeSettings, name: &str, default: &Value) -> Value {
+        // The reader of YAML keeps a fraction as it is written.
+        let fraction = default.as_str().and_then(|it| it.parse::<f64>().ok()).map(Value::from);
+        let default = fraction.as_ref().unwrap_or(default);
+        let own = name.replace('_', "-");
+        let text =
+            node.settings.get(&own).or_else(|| node.settings.get(&format!("{}{own}", self.folder.prefix)));
+        text.map_or_else(|| default.clone(), |text| like(default, text))
     }
 
     pub(super) fn mistake(&self, why: FormulaError) -> String {
@@ -321,7 +326,7 @@ pub(super) mod tests {
             costs("postgresql", json!({"write_rate": "1MB/s"}), settings, None).unwrap().known.log_keeps
         };
         let slot = ("primary-slot-name", "second");
-        assert_eq!([kept(&[]), kept(&[("wal-keep-size", "64")])], [Some(0), Some(64 << 20)]);
+        assert_eq!([kept(&[]), kept(&[("wal-keep-size", "64")])], [Some(16 << 20), Some(64 << 20)]);
         assert_eq!(kept(&[("wal-keep-segments", "4")]), Some(64 << 20));
         assert_eq!([kept(&[slot]), kept(&[slot, ("max-slot-wal-keep-size", "32")])], [None, Some(32 << 20)]);
         assert_eq!(kept(&[("restore-command", "cp /archive/%f %p")]), None);
