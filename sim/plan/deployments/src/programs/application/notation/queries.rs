@@ -136,6 +136,15 @@ impl<'a> Words<'a> {
         Ok(Operand::Quoted(Text::from_template(&self.between('"')?, Encoding::None)?))
     }
 
+    /// Reads a text in quotes. Earlier releases also took a variable without them.
+    fn text(&mut self) -> Result<Operand, String> {
+        if !self.peek().starts_with("{{") {
+            return self.quoted();
+        }
+        let variable = std::mem::take(&mut self.0).split('#').next().unwrap_or_default().trim();
+        Ok(Operand::Quoted(Text::from_template(variable, Encoding::None)?))
+    }
+
     /// Reads the operand of `<` and its relatives.
     fn bound(&mut self) -> Result<Operand, String> {
         match self.operand()? {
@@ -243,8 +252,8 @@ pub(super) fn assert(line: &str) -> Result<Assert, String> {
         ">" => Predicate::Compares(&[Greater], words.bound()?),
         ">=" => Predicate::Compares(&[Greater, Equal], words.bound()?),
         "contains" => Predicate::Contains(words.operand()?),
-        "startsWith" => Predicate::StartsWith(words.quoted()?),
-        "endsWith" => Predicate::EndsWith(words.quoted()?),
+        "startsWith" => Predicate::StartsWith(words.text()?),
+        "endsWith" => Predicate::EndsWith(words.text()?),
         "matches" => Predicate::Matches(words.pattern()?),
         "exists" => Predicate::Exists,
         "isEmpty" => Predicate::IsEmpty,
