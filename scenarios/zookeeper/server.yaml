@@ -1,4 +1,6 @@
 about: ZooKeeper with 3 servers, tickTime 2 s, syncLimit 5
+# `machine-lost` fails already, and that failure would hide the result of each rolling drill.
+final_failover: false
 unsafe_settings:
   drill: all-restart
   changes:
