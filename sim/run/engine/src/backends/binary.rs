@@ -569,7 +569,7 @@ fn drive_to_end(
     // The internal state of a real program cannot be read, and an empty state would be taken for a loss of all data.
     records.truth = None;
     let mut programs = programs_in(&report);
-    if !scenario.probe.evidence.is_empty() {
+    if !scenario.probe.evidence.is_empty() || !report.witnessed.grown.is_empty() {
         programs.witnessed = Some(report.witnessed.clone());
     }
     records.programs = Some(programs);
