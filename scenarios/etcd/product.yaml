@@ -18,6 +18,11 @@ without:
 fills_disk: true
 whole:
   - {http: /health, lacks: '"health": ?"false".*', flaw: has no healthy cluster}
+  - send: "POST /v3/cluster/member/list HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}"
+    lists: '"peerURLs"'
+    entries: etcd members
+    usually: members
+    means: A member that is gone counts towards the quorum until `etcdctl member remove` removes it
 audit:
   scripts:
     - {has: '\b(?:cp|tar|rsync)\b.*member/snap/db', means: "copies the file `db`, which can be torn and lacks the newest writes. Use `etcdctl snapshot save`"}

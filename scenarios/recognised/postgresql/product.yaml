@@ -18,6 +18,12 @@ burst: >-
   export PGPASSWORD="${PGPASSWORD:-${PATRONI_SUPERUSER_PASSWORD:-${POSTGRES_PASSWORD:-}}}" PGUSER="${POSTGRES_USER:-postgres}";
   switch() { timeout 3 psql -w "$@" -c "select pg_logical_emit_message(true, current_user, current_user), pg_switch_wal()"; };
   for round in 1 2 3 4 5 6 7 8; do switch -h 127.0.0.1 || switch || break; done; true
+whole:
+  - statement: select 'slot' from pg_replication_slots where not temporary
+    lists: slot
+    entries: replication slots
+    usually: replicas
+    means: An unused slot keeps WAL on the disk, and takes one of the `max_replication_slots` until it is dropped
 needs_operator:
   - log: the lock file is the remnant of a previous server startup crash
     reason: a crash during PostgreSQL's start left an empty lock file, which must be deleted
