@@ -124,6 +124,27 @@ fn runs_that_differ_late_share_all_before_and_memory_stays_bounded() {
 }
 
 #[test]
+fn a_group_of_drills_keeps_its_snapshots_only_until_another_first_fault() {
+    let mut snapshots = Snapshots::default();
+    let mut run = |hold_outputs: bool, shares_first_fault: bool| {
+        let (layout, settings, deployment) = parts(copied(&[]), 1, Deployment::default());
+        let mut branching = Branching::default();
+        branching.deployment = Some(String::new());
+        branching.bytes_max = u64::MAX;
+        branching.shares_first_fault = shares_first_fault;
+        let mut stage =
+            StageIn::of(snapshots.start(layout, &settings, None, deployment, &branching).unwrap());
+        stage.until(500).act(1, Action::Pause { node: NodeIndex(0), hold_outputs }).until(900).undo(1);
+        stage.finish();
+        drop(stage);
+        snapshots.bytes()
+    };
+    let of_group = run(false, true);
+    assert_eq!(run(false, false), of_group);
+    assert!(run(true, false) + 4_096 < of_group);
+}
+
+#[test]
 fn a_program_that_cannot_be_copied_runs_from_its_beginning_and_says_so() {
     let mut snapshots = Snapshots::default();
     for seed in 1..=2 {

@@ -13,10 +13,19 @@ use crate::{Branching, Error, ProgramWorld, Report};
 use firedrill_checkers::CompactSort;
 use player::Player;
 use std::rc::{Rc, Weak};
-use tape::Tape;
+use tape::{Input, Tape};
 
 /// A start keeps this many snapshots beside its first, and drops the one that was unused for longest.
 const LATER_SNAPSHOTS_MAX: usize = 8;
+
+/// The runs that are expected to use a snapshot, which decides when it is dropped.
+#[derive(Clone, Copy)]
+enum Audience {
+    AnyRun,
+    /// The drills that have the same first fault.
+    Group,
+    NextTwig,
+}
 
 /// The snapshots of one start.
 #[derive(Default)]
@@ -28,6 +37,8 @@ pub(crate) struct Store {
     last_trunk: Rc<Tape>,
     /// The steps to the snapshot that the last twig has left. The next twig's snapshot replaces it.
     last_fork: Weak<Tape>,
+    /// The steps to the snapshots that serve only a group of drills with one first fault. Those drills follow each other.
+    of_group: Vec<Weak<Tape>>,
     bytes_max: u64,
     discovered: Option<Discovered>,
 }
@@ -53,11 +64,25 @@ impl Store {
         self.snapshots.len() <= LATER_SNAPSHOTS_MAX && self.bytes() + next <= self.bytes_max
     }
 
-    fn add(&mut self, tape: Tape, snapshot: Snapshot, is_of_twig: bool) {
+    /// Drops the snapshots of the groups that are over, because a run has come to this first fault.
+    fn begin_first_fault(&mut self, fault: &Input) {
+        let is_over = |tape: &Rc<Tape>| {
+            self.of_group.iter().any(|own| own.as_ptr() == Rc::as_ptr(tape))
+                && tape::first_fault(tape).is_some_and(|own| own != fault)
+        };
+        self.snapshots.retain(|(tape, _)| !is_over(tape));
+        self.of_group.retain(|tape| tape.strong_count() > 0);
+    }
+
+    fn add(&mut self, tape: Tape, snapshot: Snapshot, audience: Audience) {
         let tape = Rc::new(tape);
-        if is_of_twig {
-            let replaced = std::mem::replace(&mut self.last_fork, Rc::downgrade(&tape));
-            self.snapshots.retain(|(own, _)| Rc::as_ptr(own) != replaced.as_ptr());
+        match audience {
+            Audience::AnyRun => {}
+            Audience::Group => self.of_group.push(Rc::downgrade(&tape)),
+            Audience::NextTwig => {
+                let replaced = std::mem::replace(&mut self.last_fork, Rc::downgrade(&tape));
+                self.snapshots.retain(|(own, _)| Rc::as_ptr(own) != replaced.as_ptr());
+            }
         }
         while self.snapshots.len() > 1 && !self.has_room() {
             self.snapshots.remove(1);

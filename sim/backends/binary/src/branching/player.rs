@@ -1,7 +1,7 @@
 //! Takes the steps of one run, from a tape while that is possible and then in a world.
 
-use super::Store;
-use super::tape::{Input, Tape, TapeStep};
+use super::tape::{self, Input, Tape, TapeStep};
+use super::{Audience, Store};
 use crate::activity::{self, Phase};
 use crate::host;
 use crate::world::{BinaryWorld, Clients, Progress};
@@ -13,6 +13,8 @@ use std::time::{Duration, Instant};
 
 /// A snapshot costs about as much as this many microseconds of a run, so it must save more.
 const WORTH_A_SNAPSHOT: u64 = 2_000_000;
+/// A run leaves no snapshot at a fault if it has left one fewer microseconds before, because that one serves as well.
+const NEARLY_AT_ONCE: u64 = 100_000;
 /// The work of a sweep is spread unevenly over virtual time, so it leaves a snapshot after this much real time.
 const TRUNK_SNAPSHOT_AFTER: Duration = Duration::from_millis(500);
 const TWIG_SNAPSHOT_AFTER: Duration = Duration::from_millis(60);
@@ -33,6 +35,8 @@ pub(super) struct Player<'a> {
     copied_at: Option<Instant>,
     /// Each copy lengthens the time until a trunk's next snapshot, so that a long one does not push its early snapshots out.
     copies: u32,
+    /// The time of the last snapshot that this run has left.
+    left_snapshot_at: Option<SimTime>,
     /// The cost of the worlds that this run has frozen.
     spent: Usage,
     has_started: bool,
@@ -73,10 +77,11 @@ impl<'a> Player<'a> {
             reuse: branching.reuse,
             copied_at: None,
             copies: 0,
+            left_snapshot_at: None,
             spent: Usage::default(),
             not_copied: None,
         };
-        player.not_copied = player.leave_snapshot(false).err();
+        player.not_copied = player.leave_snapshot(Audience::AnyRun).err();
         player.takes_snapshots &= !player.store.snapshots.is_empty();
         activity::enter(Phase::Running);
         player.step(Input::Join(player.clients.identity()));
@@ -84,6 +89,9 @@ impl<'a> Player<'a> {
     }
 
     pub(super) fn step(&mut self, input: Input) -> Rc<TapeStep> {
+        if matches!(input, Input::Act(..)) && self.is_recording() && tape::first_fault(&self.tape).is_none() {
+            self.store.begin_first_fault(&input);
+        }
         let step = self.read(&input).unwrap_or_else(|| self.take(input).into());
         // Reading goes on by the length of the tape, and no tape that it reads is longer than the limit allows.
         if self.is_recording() {
@@ -108,8 +116,10 @@ impl<'a> Player<'a> {
 
     fn take(&mut self, input: Input) -> TapeStep {
         let repeated = self.catch_up();
-        // All seeds of a start come this far, and their client programs have started by now.
-        let is_common = matches!(input, Input::Branch(_)) && repeated != Some(0);
+        // All seeds of a start come this far, and their client programs have started by now. Most starts have only one seed, so a
+        // campaign leaves this snapshot when the second one arrives.
+        let is_needed_again = repeated.map_or(self.reuse != Reuse::Unknown, |micros| micros > 0);
+        let is_common = matches!(input, Input::Branch(_)) && is_needed_again;
         let has_run_for = |time: Duration| self.copied_at.is_some_and(|at| at.elapsed() >= time);
         let is_worth_it = match self.reuse {
             Reuse::Unknown if repeated.is_none() => self.is_parting(&input) && self.store.has_room(),
@@ -121,8 +131,13 @@ impl<'a> Player<'a> {
             Reuse::Twig => repeated.is_some() && has_run_for(TWIG_SNAPSHOT_AFTER),
         };
         if is_common || is_worth_it {
+            let audience = match self.reuse {
+                Reuse::Twig if !is_common => Audience::NextTwig,
+                Reuse::Unknown if self.shares_first_fault => Audience::Group,
+                _ => Audience::AnyRun,
+            };
             // Without this snapshot, later runs only have more steps to repeat.
-            let _ = self.leave_snapshot(self.reuse == Reuse::Twig && !is_common);
+            let _ = self.leave_snapshot(audience);
         }
         match &mut self.state {
             State::Running(world) => TapeStep::take(world, input, &self.clients),
@@ -135,6 +150,9 @@ impl<'a> Player<'a> {
         let earlier =
             || self.tape.iter().filter(|it| matches!(it.input, Input::Act(..) | Input::Undo(_))).count();
         match input {
+            _ if self.left_snapshot_at.is_some_and(|at| at.0 > 0 && self.now.0 - at.0 < NEARLY_AT_ONCE) => {
+                false
+            }
             Input::Act(..) | Input::Undo(_) => earlier() <= usize::from(self.shares_first_fault),
             _ => false,
         }
@@ -158,7 +176,7 @@ impl<'a> Player<'a> {
     }
 
     /// Freezes the running world, and goes on with a copy. The error says why it cannot be copied.
-    fn leave_snapshot(&mut self, is_of_twig: bool) -> Result<(), String> {
+    fn leave_snapshot(&mut self, audience: Audience) -> Result<(), String> {
         let mappings = match &self.state {
             State::Running(world) if self.is_recording() && !world.is_over() => world.prepare_snapshot()?,
             // Every other drill would wait for the same failure.
@@ -174,10 +192,11 @@ impl<'a> Player<'a> {
             unreachable!()
         };
         self.spent += world.report().usage;
+        self.left_snapshot_at = Some(self.now);
         let copy = host::tolerating(|| {
             let snapshot = world.freeze(mappings)?;
             let copy = snapshot.copy();
-            self.store.add(self.tape.clone(), snapshot, is_of_twig);
+            self.store.add(self.tape.clone(), snapshot, audience);
             copy
         });
         self.continue_with(copy);

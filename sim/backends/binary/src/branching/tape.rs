@@ -32,6 +32,10 @@ pub(super) enum Input {
     Advance(Option<SimTime>),
 }
 
+pub(super) fn first_fault(tape: &Tape) -> Option<&Input> {
+    tape.iter().map(|step| &step.input).find(|input| matches!(input, Input::Act(..)))
+}
+
 pub(super) struct TapeStep {
     pub(super) input: Input,
     /// The time after the step.

@@ -72,19 +72,31 @@ pub(super) fn note_use_and_decide_to_keep(system: &SystemConfig, start: Start) -
 /// The first faults of the present campaign's scenarios. They only decide where snapshots are taken, and so change no run.
 static FIRST_FAULTS: Mutex<Vec<u64>> = Mutex::new(Vec::new());
 
-/// Returns a digest that is equal for scenarios whose runs are likely to be the same until their first fault ends.
+/// Returns a digest that is equal for scenarios that should run one after another, because they have the same first fault. The time
+/// until a restart is left out, because the runs are the same until the earlier restart.
 pub(crate) fn first_fault(scenario: &Scenario) -> u64 {
+    let mut fault = serde_json::json!(scenario.faults.first());
+    let kinds = fault.as_object_mut().into_iter().flat_map(|kinds| kinds.values_mut());
+    for fields in kinds.filter_map(serde_json::Value::as_object_mut) {
+        fields.remove("restart_after");
+    }
+    StableHasher::digest(&serde_json::json!([scenario.system, fault]).to_string())
+}
+
+/// Returns a digest that is equal for scenarios whose runs are likely to be the same until their first fault ends.
+fn first_fault_with_its_end(scenario: &Scenario) -> u64 {
     StableHasher::digest(&serde_json::json!([scenario.system, scenario.faults.first()]).to_string())
 }
 
 /// Announces the scenarios of a campaign, for [`shares_first_fault`].
 pub(crate) fn expect_runs_of<'a>(scenarios: impl Iterator<Item = &'a Scenario>) {
-    *FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner) = scenarios.map(first_fault).collect();
+    *FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner) =
+        scenarios.map(first_fault_with_its_end).collect();
 }
 
 /// Whether another scenario of the campaign has the same first fault, so that a snapshot at its end is of use.
 pub(super) fn shares_first_fault(scenario: &Scenario) -> bool {
-    let own = first_fault(scenario);
+    let own = first_fault_with_its_end(scenario);
     let all = FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner);
     all.iter().filter(|other| **other == own).count() > 1
 }
