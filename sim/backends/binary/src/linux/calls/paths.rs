@@ -352,7 +352,7 @@ impl Linux {
             }
             Body::Device(Device::Terminal) | Body::Socket => Err(Errno::NXIO.into()),
             Body::Device(Device::Watchdog) => {
-                self.open_watchdog(call.node)?;
+                self.open_watchdog(call)?;
                 Ok(Kind::Device(Device::Watchdog, Target::Inode(inode)))
             }
             Body::Device(device) => Ok(Kind::Device(*device, Target::Inode(inode))),

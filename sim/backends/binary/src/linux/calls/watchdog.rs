@@ -3,8 +3,10 @@
 
 use super::{Call, Reply};
 use crate::linux::clocks::{Alarm, TimerKey};
+use crate::linux::credentials::Owner;
 use crate::linux::table::cases;
 use crate::linux::{Linux, SECOND};
+use linux_raw_sys::general::CAP_DAC_OVERRIDE;
 use linux_raw_sys::ioctl::{
     WDIOC_GETBOOTSTATUS, WDIOC_GETSUPPORT, WDIOC_GETTIMEOUT, WDIOC_KEEPALIVE, WDIOC_SETOPTIONS,
     WDIOC_SETTIMEOUT,
@@ -63,8 +65,14 @@ impl Linux {
         }
     }
 
-    pub(super) fn open_watchdog(&mut self, node: usize) -> Result<(), Errno> {
+    pub(super) fn open_watchdog(&mut self, call: &Call) -> Result<(), Errno> {
+        let node = call.node;
         self.meet(cases::WATCHDOG);
+        // Linux creates the device for root alone, and a container gets the owner and the mode that it has on the host.
+        let credentials = &self.processes[call.process].credentials;
+        if credentials.owner().user != Owner::ROOT.user && !credentials.has(CAP_DAC_OVERRIDE) {
+            self.meet(cases::WATCHDOG_OF_USER);
+        }
         if std::mem::replace(&mut self.watchdog(node).is_open, true) {
             return Err(Errno::BUSY);
         }
