@@ -162,6 +162,11 @@ impl Supervisor {
         Ok(copy)
     }
 
+    /// Returns true about ten times in a real second, so that the caller can count the memory of the guest that runs.
+    pub fn is_count_due(&self) -> bool {
+        self.active.as_ref().is_some_and(|active| active.watchdog.is_count_due())
+    }
+
     /// Lets a thread run until its next stop.
     pub fn run(&mut self, tracee: &mut Tracee) -> io::Result<Stop> {
         let Active { watchdog, timestamps, pinned } =

@@ -8,21 +8,31 @@ use std::os::unix::fs::FileExt;
 const PAGE: usize = 4_096;
 /// The pages that one read of the host's page map covers.
 const BATCH: usize = 512;
+/// Only a program itself touches all pages of an aligned block of this size, as `memset` does.
+const BLOCK: u64 = 256 << 10;
 /// The bits in the last byte of an entry of that map for a page that is resident or swapped.
 const EXISTS: u8 = 0xc0;
 
 impl Memory {
     /// The bytes that the host holds for it outside files, in memory or in swap.
     pub fn anonymous_bytes(self) -> u64 {
-        let status =
-            String::from_utf8_lossy(&std::fs::read(format!("/proc/{}/status", self.0)).unwrap_or_default())
-                .into_owned();
+        self.size_in("status", ["RssAnon:", "VmRSS:"], "VmSwap:")
+    }
+
+    /// As [`Memory::anonymous_bytes`], but a shared page is divided among its users. The host walks all pages for that.
+    pub fn anonymous_share(self) -> u64 {
+        self.size_in("smaps_rollup", ["Pss_Anon:", "Pss:"], "SwapPss:")
+    }
+
+    /// Adds two sizes in a file of `/proc`. Older kernels have only the second name of the resident one.
+    fn size_in(self, file: &str, resident: [&str; 2], swapped: &str) -> u64 {
+        let bytes = std::fs::read(format!("/proc/{}/{file}", self.0)).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
         let size = |name| {
-            status
-                .lines()
+            text.lines()
                 .find_map(|line| line.strip_prefix(name)?.trim_end_matches("kB").trim().parse::<u64>().ok())
         };
-        (size("RssAnon:").or_else(|| size("VmRSS:")).unwrap_or(0) + size("VmSwap:").unwrap_or(0)) << 10
+        (resident.into_iter().find_map(size).unwrap_or(0) + size(swapped).unwrap_or(0)) << 10
     }
 
     /// Returns the aligned addresses in some ranges that hold a number other than zero.
@@ -38,27 +48,23 @@ impl Memory {
         places
     }
 
-    /// Returns a digest of the address and the content of each page that holds anything but zeros.
-    /// The host's page map only saves the reading of untouched ones.
-    pub fn pages_in_use(self, range: Range<u64>) -> Vec<u64> {
-        let map = File::open(format!("/proc/{}/pagemap", self.0));
-        let in_batch = |start: u64| {
-            let count = BATCH.min((range.end - start) as usize / PAGE);
-            let entries = &mut [0; 8 * BATCH][..8 * count];
-            let is_known =
-                map.as_ref().is_ok_and(|map| map.read_exact_at(entries, start / PAGE as u64 * 8).is_ok());
-            if is_known && entries.chunks(8).all(|entry| entry[7] & EXISTS == 0) {
-                return Vec::new();
+    /// Returns a digest of the address and the content of each page that holds anything but zeros, or that lies in a wholly touched
+    /// block. Single pages of zeros are left out, because the supervisor's own accesses touch some, and not in every repetition.
+    pub fn pages_in_use(self, ranges: impl Iterator<Item = Range<u64>>) -> Vec<u64> {
+        let map = File::open(format!("/proc/{}/pagemap", self.0)).ok();
+        let mut digests = Vec::new();
+        for range in ranges {
+            let touched = touched_pages(map.as_ref(), range);
+            // Reading an untouched page would make it a touched one.
+            let is_in_block = |first: &u64, next: &u64| *next == first + PAGE as u64 && next % BLOCK != 0;
+            for pages in touched.chunk_by(is_in_block) {
+                let bytes = self.read(pages[0], pages.len() * PAGE).unwrap_or_default();
+                let is_whole = map.is_some() && bytes.len() as u64 == BLOCK;
+                let used = bytes.chunks(PAGE).zip(pages).filter(|(page, _)| is_whole || **page != [0; PAGE]);
+                digests.extend(used.map(|(page, address)| xxhash_rust::xxh3::xxh3_64(page) ^ address));
             }
-            self.read(start, count * PAGE)
-                .unwrap_or_default()
-                .chunks(PAGE)
-                .zip((start..).step_by(PAGE))
-                .filter(|(page, _)| **page != [0; PAGE])
-                .map(|(page, address)| xxhash_rust::xxh3::xxh3_64(page) ^ address)
-                .collect()
-        };
-        range.clone().step_by(BATCH * PAGE).flat_map(in_batch).collect()
+        }
+        digests
     }
 }
 

@@ -4,7 +4,7 @@
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -20,6 +20,7 @@ struct State {
     /// The last turn in which the watchdog stopped a process.
     fired: AtomicU64,
     periods: AtomicU64,
+    is_count_due: AtomicBool,
 }
 
 pub(super) struct Watchdog {
@@ -49,6 +50,11 @@ impl Watchdog {
         self.state.periods.load(Relaxed) >= 3 && self.state.periods.swap(0, Relaxed) > 0
     }
 
+    /// Returns true once in each period.
+    pub(super) fn is_count_due(&self) -> bool {
+        self.state.is_count_due.load(Relaxed) && self.state.is_count_due.swap(false, Relaxed)
+    }
+
     pub(super) fn rest(&self) {
         self.state.turn.store(0, Relaxed);
     }
@@ -73,6 +79,7 @@ fn watch(state: &State, ended: &mpsc::Receiver<()>) {
     let mut at_first = None;
     while ended.recv_timeout(PERIOD) == Err(mpsc::RecvTimeoutError::Timeout) {
         state.periods.fetch_add(1, Relaxed);
+        state.is_count_due.store(true, Relaxed);
         let turn = state.turn.load(Relaxed);
         if turn == 0 || turn != seen {
             seen = turn;

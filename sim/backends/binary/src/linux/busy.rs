@@ -80,6 +80,9 @@ impl Linux {
         let mut stretch = Stretch::default();
         let stop = loop {
             let stop = self.supervisor.run(&mut self.threads[id].tracee)?;
+            if self.supervisor.is_count_due() {
+                self.enforce_host_limits(self.threads[id].node)?;
+            }
             let waits = match stop {
                 Stop::Busy => Some(self.judge_busy_thread(id, &mut stretch)?),
                 Stop::Fault(fault) if fault.signal == SIGTRAP => self.pass_remembered(id, &mut stretch)?,

@@ -313,7 +313,7 @@ impl BinaryWorld {
             && (has_failed || !self.real(node).is_ready)
         {
             self.fail(node, &Sentence::EarlyExit.with(&[&exit]));
-        } else if has_failed && self.has_begun {
+        } else if has_failed && self.has_begun && !self.is_abandoned {
             // Before the run, a program that is restarted may fail until the others are there.
             self.record_crash(node, self.shared.members[node].name.clone(), exit);
         }

@@ -215,6 +215,7 @@ impl Linux {
             }
             Kind::Output { job, is_error } => {
                 let bytes = buffers.read(CHUNK)?;
+                self.charge_log(call.node, job, &bytes)?;
                 call.note_written(&bytes);
                 self.charge_work_of_log_line(call, &bytes);
                 let length = bytes.len();
@@ -319,6 +320,7 @@ impl Linux {
         while !bytes.is_empty() {
             call.note_written(&bytes);
             self.storage(call.node).write(inode, start + call.progress as u64, &bytes)?;
+            self.charge_file(call.node, inode, bytes.len() as u64)?;
             self.charge_write(call.thread, inode, bytes.len());
             self.charge_marks_written(call, id, &bytes);
             call.progress += bytes.len();

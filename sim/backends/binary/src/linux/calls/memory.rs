@@ -116,6 +116,9 @@ impl Linux {
             NativeCall::new(Sysno::close, &[NativeCall::DESCRIPTOR]),
         ];
         self.change_guest(call.thread, Change::calls_with(path.as_os_str().as_bytes(), calls))?;
+        if may_change {
+            self.charge_file(call.node, inode, 0)?;
+        }
         if !is_of_host {
             self.forbid_copy(call.thread);
         }

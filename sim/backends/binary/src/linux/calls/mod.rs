@@ -209,6 +209,9 @@ impl Linux {
         if call.was_stopped {
             return if call.progress > 0 { Ok(call.progress as u64) } else { Err(Errno::INTR.into()) };
         }
+        if self.awaits_memory_kill(call)? {
+            return Err(Halt::Yield);
+        }
         let has_waited = call.timeout.is_some();
         let reply = self.handle(call);
         if has_waited && matches!(reply, Err(Halt::Errno(Errno::BADF))) {

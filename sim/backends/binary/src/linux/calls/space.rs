@@ -153,6 +153,7 @@ impl Linux {
         }
         if allocates {
             self.storage(call.node).allocate(inode, part.clone());
+            self.charge_file(call.node, inode, part.end - part.start)?;
         }
         if part == range { Ok(0) } else { Err(Errno::NOSPC.into()) }
     }

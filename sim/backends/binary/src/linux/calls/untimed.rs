@@ -32,7 +32,11 @@ impl Linux {
             count = if std::mem::replace(&mut moment, now) == now { count + 1 } else { 1 };
             match stop {
                 Stop::Call { number, arguments } if is_untimed(number, arguments) && count <= IN_A_ROW => {
-                    let result = match self.handle(&mut Call::new(&self.threads[id], id, number, arguments)) {
+                    let mut call = Call::new(&self.threads[id], id, number, arguments);
+                    if self.awaits_memory_kill(&call)? {
+                        return Ok(stop);
+                    }
+                    let result = match self.handle(&mut call) {
                         Ok(value) => value,
                         Err(Halt::Errno(errno)) => -i64::from(errno.raw_os_error()) as u64,
                         Err(Halt::Host(error)) => return Err(error),

@@ -88,6 +88,7 @@ impl Linux {
         for journal in self.nodes[node].disk.journals() {
             self.stores[node].tree.set_mode(journal, self.disk_mode);
         }
+        self.renew_account(node);
         self.mount_all(node)?;
         self.apply_settings(node)?;
         self.start_pause(node);

@@ -306,3 +306,57 @@ fn a_watchdog_expires_a_minute_after_its_last_write_unless_that_had_the_magic_le
         assert_eq!(expiry, expected);
     }
 }
+
+#[test]
+fn a_watchdog_is_a_caveat_only_if_a_user_other_than_root_opens_it() {
+    for (user, is_caveat) in [("0", false), ("70", true)] {
+        let watchdogs = vec!["/dev/watchdog".into()];
+        let (mut linux, _) = started([Sandbox { watchdogs, user: user.into(), ..sandbox(&[]) }], 1);
+        assert_eq!(shell(&mut linux, 0, "printf V > /dev/watchdog"), "");
+        let caveats = linux.deviations().into_iter().filter(|it| it.can_affect_verdict);
+        assert_eq!(caveats.filter(|it| it.name.contains("watchdog")).count(), usize::from(is_caveat));
+    }
+}
+
+/// Returns a command that fills a buffer of this size with zeros, and exits without releasing it.
+fn filling(size: &str) -> String {
+    format!("dd if=/dev/zero of=/dev/null bs={size} count=1 iflag=fullblock status=none")
+}
+
+#[test]
+fn a_memory_limit_counts_what_is_touched_or_in_tmpfs_even_if_it_is_gone_within_a_second() {
+    let commands = [
+        (filling("4M"), false),
+        (filling("24M"), true),
+        ("dd if=/dev/null of=/dev/null bs=1G status=none".to_owned(), false),
+        ("dd if=/dev/zero of=/file bs=1M count=24".to_owned(), false),
+        ("dd if=/dev/zero of=/dev/shm/file bs=1M count=24".to_owned(), true),
+    ];
+    for (command, is_killed) in commands {
+        let (mut linux, _) = started([Sandbox { memory_limit: Some(16 << 20), ..sandbox(&[]) }], 1);
+        let output = shell(&mut linux, 0, &format!("{command}; echo $?"));
+        assert!(output.ends_with(if is_killed { "137" } else { "0" }), "{command}: {output}");
+        assert_eq!(linux.is_oom_killed(0), is_killed);
+        assert!(linux.first_process(0).is_some());
+    }
+}
+
+#[test]
+fn a_memory_limit_in_a_pod_kills_all_processes_of_the_container() {
+    let (mut linux, _) = started([Sandbox { memory_limit: Some(16 << 20), ..sandbox(&[]) }], 1);
+    linux.pod_machines.insert(HostIndex(0), HostIndex(0));
+    assert_eq!(shell(&mut linux, 0, &format!("{}; echo survived", filling("24M"))), "");
+    assert!(linux.nodes[0].processes.is_empty() && linux.is_oom_killed(0));
+    start(&mut linux, 0);
+    assert!(!linux.is_oom_killed(0));
+}
+
+#[test]
+fn an_endless_log_ends_the_run_and_names_its_container() {
+    let (mut linux, _) = started([sandbox(&[])], 1);
+    let job = linux.start_container(0, &Command::new(["yes"])).unwrap();
+    let mut printed = 0;
+    linux.run_job(job, SECOND, &mut |_, bytes| printed += bytes.len());
+    assert!(linux.problems()[0].contains("the log of node has grown"), "{:?}", linux.problems());
+    assert!(printed < 1 << 20);
+}

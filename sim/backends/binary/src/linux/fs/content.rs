@@ -10,7 +10,7 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -89,6 +89,30 @@ impl Content {
 
     pub fn len(&self) -> u64 {
         self.length
+    }
+
+    /// The bytes that the host stores for the node's own version of the file. The figure depends on the host's file system.
+    pub fn stored_bytes(&mut self) -> u64 {
+        let of_real = |path: &Path| path.metadata().map_or(0, |metadata| metadata.blocks() * 512);
+        match &self.source {
+            Source::Bytes(extents) => extents.size().next_multiple_of(PAGE),
+            Source::Host(_) => 0,
+            Source::Own => of_real(&self.own_path),
+            Source::Memory(path) => of_real(path),
+        }
+    }
+
+    /// The size of the pages that hold anything but zeros, which is the same on every host.
+    pub fn filled_bytes(&mut self) -> u64 {
+        let mut size = 0;
+        let mut count = |_, bytes: &[u8]| size += if *bytes == ZEROS[..bytes.len()] { 0 } else { PAGE };
+        if self.is_own() {
+            // If the host cannot read the file, the next access to it reports that.
+            let _ = self.visit_pages(0..self.length, count);
+        } else if let Source::Bytes(extents) = &self.source {
+            extents.pages().for_each(|bytes| count(0, bytes));
+        }
+        size
     }
 
     pub fn is_own(&self) -> bool {

@@ -1,5 +1,6 @@
 //! Holds the bytes of a file in memory, without its empty pages. Databases allocate files that are large and almost empty.
 
+use firedrill_simulator::shared::disk::PAGE;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -42,6 +43,11 @@ impl Extents {
 
     pub(super) fn write_to(&self, file: &File) -> io::Result<()> {
         self.0.iter().try_for_each(|(at, bytes)| file.write_all_at(bytes, *at))
+    }
+
+    /// Returns the stored pages. Each stretch of a file begins with a page.
+    pub(super) fn pages(&self) -> impl Iterator<Item = &[u8]> {
+        self.0.iter().flat_map(|(_, bytes)| bytes.chunks(PAGE as usize))
     }
 
     pub(super) fn size(&self) -> u64 {

@@ -90,6 +90,11 @@ impl Tree {
         own.map(|it| if let super::Body::File(content) = &it.body { content.len() } else { 0 }).sum()
     }
 
+    /// The size of the blocks that writes and `fallocate` have given to an inode.
+    pub fn allocated_bytes(&self, id: InodeId) -> u64 {
+        self.inode(id).blocks * PAGE
+    }
+
     pub fn free_blocks(&mut self, id: InodeId) -> u64 {
         self.space(id).map_or(u64::MAX, |space| space.free())
     }

@@ -148,6 +148,13 @@ impl History {
         !self.pages.is_empty() || !self.resizes.is_empty()
     }
 
+    /// Estimates its own memory.
+    pub(super) fn bytes(&self) -> u64 {
+        let of_changes =
+            self.pages.values().flatten().map(|change| size_of::<Change>() + change.before.len());
+        (of_changes.sum::<usize>() + size_of_val(&self.resizes[..])) as u64
+    }
+
     pub(super) fn has_delayed_blocks(&self) -> bool {
         self.has_delayed_blocks
     }

@@ -260,6 +260,12 @@ impl Volume {
         self.files.get(&file).map(|history| history.allocated.count())
     }
 
+    /// Estimates the memory that holds the changes of a file until they are durable.
+    #[doc(hidden)]
+    pub fn bytes_of_history(&self, file: u64) -> u64 {
+        self.files.get(&file).map_or(0, History::bytes)
+    }
+
     /// Sends the dirty pages of a range to the device, whose own cache may still lose them. `fails` says that the device
     /// refuses them although it is not failing all the time.
     pub fn write_back(&mut self, file: u64, range: Range<u64>, fails: bool) {
