@@ -131,6 +131,9 @@ pub struct NodeState {
     pub is_held: bool,
     /// How the container's last process 1 has ended.
     pub exit: Option<Exit>,
+    /// Its memory limit has killed a process since its last start.
+    #[doc(hidden)]
+    pub is_oom_killed: bool,
     pub power_losses: u32,
 }
 

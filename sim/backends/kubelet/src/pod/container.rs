@@ -21,6 +21,7 @@ const RETRY: Duration = Duration::from_secs(10);
 const RETRY_JITTER: Duration = Duration::from_secs(6);
 /// containerd reports this code for a container that a reboot has ended.
 const UNKNOWN_EXIT: u8 = 255;
+const OOM_KILLED: &str = "OOMKilled";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -36,8 +37,7 @@ pub(super) struct Container {
     pub(super) index: usize,
     pub(super) node: usize,
     life: Option<Life>,
-    /// The exit code and the end of its last life.
-    last: Option<(u8, Duration)>,
+    last: Option<End>,
     pub(super) starts: u64,
     back_off: BackOff,
     restart: Restart,
@@ -65,8 +65,26 @@ pub(super) struct Listed {
     starts: u64,
     /// The start of the life that runs.
     began: Option<Duration>,
-    last: Option<(u8, Duration)>,
+    last: Option<End>,
     is_backing_off: bool,
+}
+
+/// How and when a life of a container has ended.
+#[derive(Clone, Copy, PartialEq)]
+struct End {
+    code: u8,
+    at: Duration,
+    is_oom_killed: bool,
+}
+
+impl End {
+    fn reason(self) -> &'static str {
+        match self.code {
+            _ if self.is_oom_killed => OOM_KILLED,
+            0 => "Completed",
+            _ => "Error",
+        }
+    }
 }
 
 impl Listed {
@@ -146,10 +164,13 @@ impl Container {
             false => (Kind::Init, pod.init_statuses()),
         };
         let earlier = statuses.find(|it| it.name() == spec.name() && it.id().is_some());
-        let code =
-            |status: view::ContainerStatus<'_>| status.exit_code().map_or(UNKNOWN_EXIT, |code| code as u8);
+        let end_of = |status: view::ContainerStatus<'_>| End {
+            code: status.exit_code().map_or(UNKNOWN_EXIT, |code| code as u8),
+            at: now,
+            is_oom_killed: status.reason_of_end() == OOM_KILLED,
+        };
         let last = match earlier {
-            Some(status) if pod.restart_policy() != "Always" => Some((code(status), now)),
+            Some(status) if pod.restart_policy() != "Always" => Some(end_of(status)),
             _ => None,
         };
         let starts = earlier.and_then(view::ContainerStatus::restarts).map_or(0, |count| count + 1);
@@ -182,7 +203,7 @@ impl Container {
     }
 
     pub(super) fn has_succeeded(&self) -> bool {
-        !self.is_running() && self.last.is_some_and(|(code, _)| code == 0)
+        !self.is_running() && self.last.is_some_and(|end| end.code == 0)
     }
 
     /// Whether it has ended, and its policy does not restart it.
@@ -306,21 +327,23 @@ impl Container {
     /// Returns whether the process has ended, even if the kubelet does not know it yet.
     fn sees_end(&mut self, runtime: &mut dyn Runtime) -> bool {
         let Some(life) = &mut self.life else { return false };
-        let Some(exit) = runtime.state(self.node).exit else { return false };
+        let state = runtime.state(self.node);
+        let Some(exit) = state.exit else { return false };
         let now = runtime.now();
         let longest = if matches!(life.stage, Stage::Signalled { .. }) { Duration::ZERO } else { RELIST };
         let (end, noticed) = *life.end.get_or_insert_with(|| (now, now + runtime.jitter(longest)));
         if is_due(runtime, noticed) {
             let was_stopped = !matches!(life.stage, Stage::PostStart | Stage::Running);
             let replacement = if life.is_replaced {
-                self.back_off.replacement(self.last.map(|(_, end)| end), now)
+                self.back_off.replacement(self.last.map(|end| end.at), now)
             } else {
                 None
             };
             self.restart = replacement
                 .unwrap_or_else(|| self.back_off.restart_after(end, now, |most| runtime.jitter(most)));
             self.close(runtime);
-            self.last = Some((crate::exit_code(exit), end));
+            self.last =
+                Some(End { code: crate::exit_code(exit), at: end, is_oom_killed: state.is_oom_killed });
             if !was_stopped {
                 self.list(runtime);
             }
@@ -417,7 +440,7 @@ impl Container {
     /// Continues a sentence about a container that is not ready.
     pub(super) fn trouble(&self) -> (UnreadyKind, String) {
         let kind = match self.last {
-            Some((0, _)) => UnreadyKind::EndedCleanly,
+            Some(End { code: 0, .. }) => UnreadyKind::EndedCleanly,
             None if self.is_running() && self.startup.passes() && self.readiness.is_failing() => {
                 UnreadyKind::FailsReadiness
             }
@@ -425,7 +448,10 @@ impl Container {
         };
         let words =
             match (self.last, [&self.startup, &self.readiness].into_iter().find(|probe| !probe.passes())) {
-                (Some((code, _)), _) => format!("has ended with exit code {code}"),
+                (Some(end), _) if end.is_oom_killed => {
+                    format!("has ended with exit code {} ({OOM_KILLED})", end.code)
+                }
+                (Some(end), _) => format!("has ended with exit code {}", end.code),
                 _ if !self.is_running() => "has not started".to_owned(),
                 (None, Some(probe)) => probe.complaint(),
                 (None, None) => "has not finished its work".to_owned(),
@@ -437,8 +463,8 @@ impl Container {
     pub(super) fn status(&self, pod: &Value, is_ending: bool, date: Duration) -> Value {
         let Listed { starts, began, last, is_backing_off } = self.listed;
         let has_init = view::Pod(pod).containers().count() > view::Pod(pod).main_containers().len();
-        let ended = last.map(|(code, end)| {
-            json!({ "terminated": { "exitCode": code, "reason": if code == 0 { "Completed" } else { "Error" }, "finishedAt": timestamp(date + end) } })
+        let ended = last.map(|end| {
+            json!({ "terminated": { "exitCode": end.code, "reason": end.reason(), "finishedAt": timestamp(date + end.at) } })
         });
         let waiting = |reason: &str| json!({ "waiting": { "reason": reason } });
         let (state, last_state) = match (began, ended) {

@@ -79,6 +79,7 @@ views! {
         restarts: Option<u64> = ["restartCount"],
         running: Option<&'a Value> = ["state", "running"],
         exit_code: Option<u64> = ["state", "terminated", "exitCode"],
+        reason_of_end: &'a str = ["state", "terminated", "reason"],
     }
 }
 

@@ -88,6 +88,7 @@ impl Runtime for BinaryWorld {
             is_paused: shared.linux.is_paused(node),
             is_held: shared.pod_container(node).is_some_and(|container| container.is_held),
             exit: shared.exit_in_pod(node),
+            is_oom_killed: shared.linux.is_oom_killed(node),
             power_losses: shared
                 .pods
                 .as_ref()
