@@ -29,6 +29,14 @@ fn without_numbers(text: &str) -> String {
     result
 }
 
+/// Removes a length of four bytes at the beginning, or after a type. Its last byte can be a letter, which would join the first word.
+fn without_length(head: &[u8]) -> &[u8] {
+    match head {
+        [0, 0, _, _, rest @ ..] | [_, 0, 0, _, _, rest @ ..] => rest,
+        _ => head,
+    }
+}
+
 fn shortened(text: &str) -> String {
     text.chars().take(EXAMPLE_MAX).collect()
 }
@@ -60,7 +68,7 @@ impl Patterns {
             return String::new();
         }
         let readable = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
-        let text = mask(&String::from_iter(head.iter().map(readable)));
+        let text = mask(&String::from_iter(without_length(head).iter().map(readable)));
         // In binary data, two letters often meet by chance.
         let is_text = head.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
         let mut words =
