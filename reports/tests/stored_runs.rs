@@ -50,7 +50,7 @@ impl StoredRun {
             ..MeterOptions::default()
         };
         let expectations = self.expectations.keys().cloned().collect();
-        Terms { meter, expectations, evidence: self.evidence.clone(), load_ends: None, appends: true }
+        Terms { meter, expectations, evidence: self.evidence.clone(), appends: true, ..Terms::default() }
     }
 
     /// The server profiles belong to a crate above this one, so the log lines that they explain give no clues here.
