@@ -58,8 +58,15 @@ fn a_released_server_description_gives_the_same_faults() {
         let folder = copy_of("server", "fields");
         folder.run("new --system ./mine --out new", 0);
         for name in drills_of(&folder, "drills") {
-            let [mut released, now] =
+            let [mut released, mut now] =
                 ["drills", "new"].map(|drills| stored(&folder, &format!("{drills}/{name}")));
+            // A rolling drill goes on with a failover after the faults that it had.
+            if let Some(faults) = now["faults"].as_array_mut()
+                && name.starts_with("rolling-")
+            {
+                let failover = faults.iter().position(|fault| fault.get("host_crash").is_some());
+                faults.truncate(failover.expect("the members of this description can fail over"));
+            }
             // The time for which a drill watches after the recovery is no part of the description.
             if let Some(Value::Object(limits)) = released.pointer_mut("/workload/register/until_whole") {
                 limits.remove("stays");

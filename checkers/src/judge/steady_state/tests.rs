@@ -21,11 +21,11 @@ fn request(container: &str, peer: Peer, words: &str, time: Range<u32>) -> Series
     series(container, Signal::Sent(peer), words, time)
 }
 
-/// Compares a run with one without faults, in which each event from before the fault goes on.
+/// Compares a run with one without faults, in which each recurring event from before the fault goes on.
 fn compared(run: Vec<Series>, watch: &Watch) -> Vec<ComparedContainer> {
     let mut usual = run.clone();
     usual.retain(|it| BEFORE.contains(&it.ticks[0].at));
-    for series in &mut usual {
+    for series in usual.iter_mut().filter(|it| it.ticks.len() > 1) {
         series.ticks = ALWAYS.step_by(2).map(|at| Tick { at, ..series.ticks[0] }).collect();
     }
     let mut containers = Vec::from_iter(run.iter().map(|it| it.container.clone()));

@@ -17,7 +17,10 @@ fn planted() -> Vec<(Value, &'static str)> {
     let sessions = json!({ "reads": 9, "read_your_writes": 1, "monotonic_reads": 1, "causal": 2 });
     let violated = Linearizability::Violated { key: "k".to_owned(), why: String::new(), levels: None };
     vec![
-        (json!({ "rpo": loss, "extra": { "rpo.before_faults": 5.0, "rpo.holes": 2.0 } }), "7 writes"),
+        (
+            json!({ "rpo": loss, "extra": { "rpo.before_faults": 5.0, "rpo.holes": 2.0, "rpo.before_host_crash": 7.0 } }),
+            "7 writes",
+        ),
         (json!({ "rpo": { "probe_writes": 1 } }), "probe write"),
         (json!({ "split_brain": { "grade": 2, "ms": 12_300.0 } }), "12.3 s"),
         (
