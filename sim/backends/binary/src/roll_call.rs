@@ -32,7 +32,7 @@ pub struct Question {
 pub struct List {
     /// Its entries in words, such as "known sentinels".
     pub entries: String,
-    /// What its growth will cost, as a sentence without its full stop.
+    /// The consequence of its growth, as a sentence without its full stop.
     pub means: String,
 }
 

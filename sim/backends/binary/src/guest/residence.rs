@@ -56,7 +56,8 @@ impl Memory {
         for range in ranges {
             let touched = touched_pages(map.as_ref(), range);
             // Reading an untouched page would make it a touched one.
-            let is_in_block = |first: &u64, next: &u64| *next == first + PAGE as u64 && next % BLOCK != 0;
+            let is_in_block =
+                |first: &u64, next: &u64| *next == first + PAGE as u64 && !next.is_multiple_of(BLOCK);
             for pages in touched.chunk_by(is_in_block) {
                 let bytes = self.read(pages[0], pages.len() * PAGE).unwrap_or_default();
                 let is_whole = map.is_some() && bytes.len() as u64 == BLOCK;

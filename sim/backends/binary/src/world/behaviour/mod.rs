@@ -16,6 +16,9 @@ use std::time::Duration;
 /// A signal of a container has at most this many patterns, so that random words cannot fill the memory. Further events share one.
 const PATTERNS_MAX: usize = 256;
 
+/// The events of one signal, by the keys of their patterns.
+type TicksByPattern = BTreeMap<String, (Pattern, Vec<Tick>)>;
+
 #[derive(Clone, Default)]
 pub(super) struct Recorder {
     /// The length of a tick in microseconds.
@@ -24,7 +27,7 @@ pub(super) struct Recorder {
     containers: BTreeSet<usize>,
     under_load: BTreeSet<usize>,
     patterns: Patterns,
-    series: BTreeMap<(usize, Signal), BTreeMap<String, (Pattern, Vec<Tick>)>>,
+    series: BTreeMap<(usize, Signal), TicksByPattern>,
 }
 
 impl BinaryWorld {
