@@ -48,7 +48,7 @@ impl Flaw {
 pub struct Growth {
     /// The entries of the list in words, such as "other sentinels".
     pub entries: String,
-    /// What the growth will cost, as a sentence without its full stop. It may be empty.
+    /// The consequence of the growth, as a sentence without its full stop. It may be empty.
     pub means: String,
     /// The member with the longest list at the end.
     pub member: String,

@@ -48,9 +48,9 @@ impl Memory {
         places
     }
 
-    /// Returns a digest of the address and the content of each page that holds anything but zeros, or that lies in a wholly touched
-    /// block. Single pages of zeros are left out, because the supervisor's own accesses touch some, and not in every repetition.
-    pub fn pages_in_use(self, ranges: impl Iterator<Item = Range<u64>>) -> Vec<u64> {
+    /// Returns a digest of the address and the content of each page that holds anything but zeros. With `counts_zeros`, wholly
+    /// touched blocks count too. Single pages of zeros never do, because the supervisor's own accesses touch some, and not in every repetition.
+    pub fn pages_in_use(self, ranges: impl Iterator<Item = Range<u64>>, counts_zeros: bool) -> Vec<u64> {
         let map = File::open(format!("/proc/{}/pagemap", self.0)).ok();
         let mut digests = Vec::new();
         for range in ranges {
@@ -60,7 +60,7 @@ impl Memory {
                 |first: &u64, next: &u64| *next == first + PAGE as u64 && !next.is_multiple_of(BLOCK);
             for pages in touched.chunk_by(is_in_block) {
                 let bytes = self.read(pages[0], pages.len() * PAGE).unwrap_or_default();
-                let is_whole = map.is_some() && bytes.len() as u64 == BLOCK;
+                let is_whole = counts_zeros && map.is_some() && bytes.len() as u64 == BLOCK;
                 let used = bytes.chunks(PAGE).zip(pages).filter(|(page, _)| is_whole || **page != [0; PAGE]);
                 digests.extend(used.map(|(page, address)| xxhash_rust::xxh3::xxh3_64(page) ^ address));
             }

@@ -186,6 +186,17 @@ pub(crate) enum Progress {
     Ended,
 }
 
+/// Keeps the output of a command up to a limit, so that one that prints without end cannot fill the host's memory.
+fn append_output(output: &mut String, bytes: &[u8]) {
+    const BYTES_MAX: usize = 64 << 20;
+    if output.len() < BYTES_MAX {
+        *output += &String::from_utf8_lossy(bytes);
+        if output.len() >= BYTES_MAX {
+            *output += "\n[Firedrill has dropped the output beyond 64 MiB]\n";
+        }
+    }
+}
+
 impl Shared {
     /// Microseconds since the run began.
     fn now(&self) -> SimTime {
@@ -364,7 +375,7 @@ impl BinaryWorld {
             Some(Purpose::Program(node) | Purpose::PreStop(node)) => self.read_output(*node, is_error, bytes),
             Some(Purpose::Query(key)) if !is_error => self.read_reply(*key, bytes),
             Some(Purpose::Inspection(number)) => {
-                self.report.inspections[*number].1 += &String::from_utf8_lossy(bytes)
+                append_output(&mut self.report.inspections[*number].1, bytes)
             }
             Some(Purpose::Once(node)) => self.read_once_output(*node, bytes),
             Some(Purpose::Health(node)) => self.read_health_output(*node, bytes),

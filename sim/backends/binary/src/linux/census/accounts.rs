@@ -50,6 +50,14 @@ impl Linux {
         account.files.iter().copied().filter(|id| tree.inode(*id).is_volatile == is_in_memory).collect()
     }
 
+    pub(super) fn is_charged_to_another(&self, node: usize, file: InodeId) -> bool {
+        let shares_files = |other: usize| other != node && self.stores.key(other) == self.stores.key(node);
+        self.census
+            .accounts
+            .iter()
+            .any(|(other, account)| shares_files(*other) && account.files.contains(&file))
+    }
+
     /// Returns the processes of a node that have memory of their own.
     pub(super) fn memories_of(&self, node: usize) -> Vec<(ProcessId, Memory)> {
         // The memory of a linking process depends on whether it has a loaded copy.

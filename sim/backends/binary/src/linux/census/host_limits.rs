@@ -28,6 +28,11 @@ static HOST_LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| {
     given.to_str()?.trim().parse::<u64>().ok().filter(|it| *it > 0).map(|it| it.saturating_mul(1 << 20))
 });
 
+/// Returns the factor by which [`VARIABLE`] raises the limits of a log.
+fn log_scale() -> u64 {
+    (HOST_LIMIT.unwrap_or(DEFAULT_BYTES) / DEFAULT_BYTES).max(1)
+}
+
 /// Limits a log by its rate in virtual time, so that a long run may print more than a short one.
 #[derive(Clone, Default)]
 pub(super) struct LogAllowance {
@@ -41,7 +46,7 @@ impl LogAllowance {
         let lines = bytes.iter().filter(|byte| **byte == b'\n').count() as u64;
         let time_for = |bytes: u64| bytes * SECOND / LOG_BYTES_PER_SECOND;
         let cost = (bytes.len() as u64).max(lines * LINE_BYTES);
-        self.caught_up_at = self.caught_up_at.max(now) + time_for(cost);
+        self.caught_up_at = self.caught_up_at.max(now) + time_for(cost) / log_scale();
         self.caught_up_at - now <= time_for(LOG_BYTES_AT_ONCE)
     }
 }
@@ -60,7 +65,7 @@ impl Linux {
         let host_limit = HOST_LIMIT.ok_or_else(|| {
             io::Error::other(format!("{VARIABLE} must be a whole number of MiB above 0, such as 4096"))
         })?;
-        let own_limit = self.sandbox(node).and_then(|it| it.memory_limit).filter(|limit| *limit > 0);
+        let own_limit = self.memory_limit(node);
         let with_margin = own_limit.map_or(0, |limit| limit.saturating_add(BEYOND_MEMORY_LIMIT));
         let memory_max = host_limit.max(with_margin.min(MEMORY_BYTES));
         let name = self.nodes[node].name.clone();
@@ -121,10 +126,13 @@ impl Linux {
         let what = format!(
             "the log of {} has grown by more than {} MiB or {} lines in a short time",
             self.nodes[node].name,
-            LOG_BYTES_AT_ONCE >> 20,
-            LOG_BYTES_AT_ONCE / LINE_BYTES
+            (LOG_BYTES_AT_ONCE >> 20) * log_scale(),
+            LOG_BYTES_AT_ONCE / LINE_BYTES * log_scale()
         );
-        Err(self.reach_limit(&what, "Lower its log level, or end the loop that prints"))
+        Err(self.reach_limit(
+            &what,
+            &format!("Lower its log level, end the loop that prints, or raise {VARIABLE}"),
+        ))
     }
 }
 

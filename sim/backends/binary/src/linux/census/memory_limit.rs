@@ -35,14 +35,15 @@ impl Linux {
         let limit = self.memory_limit(node)?;
         let own = self.memories_of(node);
         let resident: u64 = own.iter().map(|(_, memory)| memory.anonymous_bytes()).sum();
-        if resident + self.bytes_of_memory_files(node, Content::stored_bytes) <= limit {
+        if resident + self.bytes_of_memory_files(node, Content::bytes_at_most) <= limit {
             return None;
         }
         // Processes that stem from one `exec` may share each page that they have in common, so it counts once.
         let mut families = BTreeMap::<_, BTreeSet<u64>>::new();
         let mut largest = None;
         for (id, memory) in own {
-            let pages = memory.pages_in_use(self.private_ranges(id));
+            // Memory that was only read looks like written zeros, but is not resident. So zeros count only in a process that is too large alone.
+            let pages = memory.pages_in_use(self.private_ranges(id), memory.anonymous_bytes() > limit);
             largest = largest.max(Some((pages.len(), id)));
             families.entry(Rc::as_ptr(&self.processes[id].started_with)).or_default().extend(pages);
         }
@@ -54,7 +55,9 @@ impl Linux {
 
     /// Adds up the shared memory and the files in tmpfs. A store through a mapping takes no block, so `measure` must find those.
     fn bytes_of_memory_files(&mut self, node: usize, measure: fn(&mut Content) -> u64) -> u64 {
-        let files = self.files_of(node, true);
+        let mut files = self.files_of(node, true);
+        // Linux charges each page of a shared file only to its first user, who is not known here.
+        files.retain(|id| !self.is_charged_to_another(node, *id));
         let tree = &mut self.stores[node].tree;
         files.into_iter().map(|id| tree.content(id).map_or(0, measure).max(tree.allocated_bytes(id))).sum()
     }

@@ -102,6 +102,15 @@ impl Content {
         }
     }
 
+    /// An upper bound of [`Content::filled_bytes`] that is quick to get, also on a file system that compresses.
+    pub fn bytes_at_most(&mut self) -> u64 {
+        if matches!(self.source, Source::Own) {
+            self.len().next_multiple_of(PAGE)
+        } else {
+            self.stored_bytes()
+        }
+    }
+
     /// The size of the pages that hold anything but zeros, which is the same on every host.
     pub fn filled_bytes(&mut self) -> u64 {
         let mut size = 0;

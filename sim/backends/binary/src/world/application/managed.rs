@@ -60,7 +60,7 @@ impl BinaryWorld {
     }
 
     pub(in crate::world) fn read_role_output(&mut self, job: JobId, bytes: &[u8]) {
-        self.application.endpoint.outputs.entry(job).or_default().push_str(&String::from_utf8_lossy(bytes));
+        crate::world::append_output(self.application.endpoint.outputs.entry(job).or_default(), bytes);
     }
 
     pub(in crate::world) fn role_changed(&mut self, job: JobId, exit: Exit) {
