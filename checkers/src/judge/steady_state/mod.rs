@@ -201,7 +201,9 @@ impl<'a> Watched<'a> {
         let is_repetition = |shift: &Shift| own.shifts.iter().any(|other| shift.is_explained_by(other));
         let mut shifts = Vec::from_iter(own.shifts.iter().filter(|it| !has_moved(it) && !is_repetition(it)));
         shifts.compact_sort_by_key(|shift| {
-            (shift.trend, shift.signal.clone(), u64::MAX - shift.before.max(shift.after))
+            // An indented line is usually a frame of a stack trace, whose first or last line says more.
+            let is_indented = shift.example.starts_with(char::is_whitespace);
+            (shift.trend, is_indented, shift.signal.clone(), u64::MAX - shift.before.max(shift.after))
         });
 
         let mut changes: Vec<Change> = Vec::new();
