@@ -131,6 +131,14 @@ impl<'a> Comparisons<'a> {
         all
     }
 
+    /// Returns the sentence for the verdict, if any container has changed.
+    pub fn headline(&self) -> Option<String> {
+        let containers = self.containers();
+        let changed = containers.iter().filter(|it| it.drills.iter().any(|(_, own, _)| own.has_changed()));
+        let names = Vec::from_iter(changed.map(|it| it.name));
+        (!names.is_empty()).then(|| format!("After a failover, {} did not behave as before.", listed(&names)))
+    }
+
     /// Returns one warning for each container that has changed. A drill that fails for that change states it as its cause instead.
     pub fn warnings(&self) -> Vec<String> {
         let is_expected = |summary: &ScenarioSummary| {

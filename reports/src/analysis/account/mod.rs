@@ -12,6 +12,7 @@ pub(crate) use causes::Explanation;
 
 use super::cover::objectives::{Row, row};
 use super::damage;
+use crate::analysis::steady_state::Comparisons;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary};
 
 /// A summary has a line for each of this many scenarios, which fit on one screen and on two pages.
@@ -89,6 +90,7 @@ impl<'a> Account<'a> {
     /// The sentences below the verdict.
     pub fn findings(&self) -> Vec<String> {
         let limits = [
+            Comparisons::of(self.summaries()).headline(),
             self.without_objectives(),
             self.without_failover(),
             self.controls(),
