@@ -3,6 +3,7 @@
 //! The resident size depends on the host, so it only tells whether a count is necessary. The count has the pages that are the same
 //! in each repetition of a run, and is never more than Linux would count.
 
+use crate::guest::Memory;
 use crate::guest::layout::PAGE_SIZE;
 use crate::linux::fs::Content;
 use crate::linux::{Event, Linux, ProcessId};
@@ -40,17 +41,22 @@ impl Linux {
         }
         // Processes that stem from one `exec` may share each page that they have in common, so it counts once.
         let mut families = BTreeMap::<_, BTreeSet<u64>>::new();
-        let mut largest = None;
-        for (id, memory) in own {
+        for &(id, memory) in &own {
             // Memory that was only read looks like written zeros, but is not resident. So zeros count only in a process that is too large alone.
             let pages = memory.pages_in_use(self.private_ranges(id), memory.anonymous_bytes() > limit);
-            largest = largest.max(Some((pages.len(), id)));
             families.entry(Rc::as_ptr(&self.processes[id].started_with)).or_default().extend(pages);
         }
         let private: u64 = families.values().map(|pages| pages.len() as u64 * PAGE_SIZE).sum();
         let used = private + self.bytes_of_memory_files(node, Content::filled_bytes);
-        let (_, largest) = largest?;
-        (used > limit).then_some(Excess { node, largest, used, limit })
+        if used <= limit {
+            return None;
+        }
+        // A buffer of zeros makes a process the largest one too.
+        let size = |&(id, memory): &(ProcessId, Memory)| {
+            (memory.pages_in_use(self.private_ranges(id), true).len(), id)
+        };
+        let (_, largest) = own.iter().map(size).max()?;
+        Some(Excess { node, largest, used, limit })
     }
 
     /// Adds up the shared memory and the files in tmpfs. A store through a mapping takes no block, so `measure` must find those.
