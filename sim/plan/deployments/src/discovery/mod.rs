@@ -21,7 +21,7 @@ pub(crate) use wording::Wording;
 
 use crate::programs::application::TestedApplication;
 use crate::slots::Shards;
-use firedrill_binary::Command;
+use firedrill_binary::{Command, Startup};
 use firedrill_contract::Ipv4Addr;
 use firedrill_servers::Catalog;
 use hints::{ProjectHints, ServiceHints};
@@ -64,6 +64,16 @@ pub(crate) struct Subject {
     pub(crate) pod_addresses: BTreeMap<usize, Ipv4Addr>,
     /// The name of each Service, by its cluster address.
     pub(crate) service_names: BTreeMap<std::net::IpAddr, String>,
+    pub(crate) read_secrets: Option<ReadSecrets>,
+}
+
+/// Returns the Secrets that a cluster has at this moment.
+pub(crate) type ReadSecrets = fn(&mut dyn Startup) -> Vec<ClusterSecret>;
+
+#[derive(PartialEq)]
+pub(crate) struct ClusterSecret {
+    pub(crate) name: String,
+    pub(crate) values: BTreeMap<String, String>,
 }
 
 #[derive(Clone)]

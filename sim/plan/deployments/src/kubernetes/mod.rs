@@ -15,6 +15,7 @@ mod namespace;
 mod node_labels;
 mod programs;
 mod readiness;
+mod secrets;
 mod services;
 mod standby;
 mod start;

@@ -4,7 +4,7 @@ use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use super::readiness::{await_pods, get};
 use super::{
-    Config, Container, DiscoveredCluster, hints, identity_of, namespace, programs, services, standby,
+    Config, Container, DiscoveredCluster, hints, identity_of, namespace, programs, secrets, services, standby,
 };
 use crate::Findings;
 use crate::RealPrograms;
@@ -43,6 +43,7 @@ fn subject_of(manifests: &Manifests, config: &Config) -> Result<Subject, String>
         starts_degraded: config.starts_degraded,
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
         is_in_pods: true,
+        read_secrets: Some(secrets::read),
         application: config.tested_application.clone(),
         managed: config.managed.clone(),
         services_of_pair: manifests.services_of_pair.clone(),

@@ -3,6 +3,7 @@
 use super::accounts::{
     DatabaseAccount, in_configuration, in_options, in_pairs, in_urls_and_statements, in_variables,
 };
+use super::secrets::in_secrets;
 use super::{Obstacle, Server, Watch};
 use crate::discovery::certificates::Texts;
 use crate::discovery::{NodeRole, Subject};
@@ -138,7 +139,7 @@ impl Watch<'_> {
         certificates.ways()
     }
 
-    /// Returns the logins that only the deployment's applications or its scripts name.
+    /// Returns the logins that only the deployment's applications, its scripts or the cluster's Secrets name.
     fn accounts_of_others(&self, server: &Server) -> Vec<DatabaseAccount> {
         let logins = &server.product.logins;
         let mut accounts = Vec::new();
@@ -151,6 +152,7 @@ impl Watch<'_> {
                     .concat(),
             );
         }
+        accounts.extend(in_secrets(&self.memory.secrets, logins));
         accounts
     }
 
@@ -335,6 +337,9 @@ impl Watch<'_> {
                 Err(refusal) => refusal.unwrap_or(failure),
             },
         };
+        if failure.cause.is_denial() && self.renew_secrets() {
+            return self.log_in(server, all);
+        }
         Err(self.obstacle(server.node, &advice_for(&failure, server.port, self.subject)))
     }
 

@@ -3,7 +3,7 @@
 //! Each round takes these steps:
 //! 1. `progress` runs the user's commands that form the cluster.
 //! 2. `servers` recognises what listens in the containers.
-//! 3. `logins` tries the `accounts` that the deployment's files name at each server.
+//! 3. `logins` tries the `accounts` that the deployment's files or the cluster's `secrets` name at each server.
 //! 4. `formation` asks the servers for their roles, and `witnesses` sets apart those that only look like primaries.
 //! 5. `route` finds how an application would reach the data, for example through `proxies`.
 //!
@@ -29,6 +29,7 @@ mod redis;
 mod refusals;
 mod route;
 mod sample;
+mod secrets;
 mod servers;
 mod setup;
 mod software;
@@ -135,6 +136,8 @@ pub(crate) struct Memory {
     have_served: BTreeSet<usize>,
     /// The settings that the server at each node and port has reported last.
     reported: BTreeMap<(usize, u16), serde_json::Value>,
+    /// The cluster's Secrets, once a server has denied every login in the files.
+    secrets: Vec<super::ClusterSecret>,
     progress: progress::Progress,
     /// The names of the servers that have turned out to store nothing in this deployment.
     without_data: BTreeSet<String>,

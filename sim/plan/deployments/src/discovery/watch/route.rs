@@ -99,11 +99,14 @@ impl Watch<'_> {
             Err(failure) if failure.cause.is_denial() || server.has_queue() => failure,
             result => return result.map(|()| known),
         };
-        let account = self
-            .candidate_logins(server, all)
-            .into_iter()
-            .find(|it| self.write(&client(it)).is_ok())
-            .ok_or(denial)?;
+        let search = |watch: &mut Self| {
+            watch.candidate_logins(server, all).into_iter().find(|it| watch.write(&client(it)).is_ok())
+        };
+        let mut found = search(self);
+        if found.is_none() && self.renew_secrets() {
+            found = search(self);
+        }
+        let account = found.ok_or(denial)?;
         self.memory.accounts.insert((server.node, server.port), account.clone());
         Ok(account)
     }
