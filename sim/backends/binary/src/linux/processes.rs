@@ -52,6 +52,8 @@ pub struct Process {
     pub root: InodeId,
     pub directory: InodeId,
     pub umask: u32,
+    /// The kinds of mappings that a core dump would contain.
+    pub coredump_filter: u32,
     /// The soft and the hard limit of each resource.
     pub limits: [(u64, u64); RLIM_NLIMITS as usize],
     pub actions: [Action; SIGNALS as usize + 1],
@@ -155,6 +157,7 @@ impl Process {
             root,
             directory: root,
             umask: 0o022,
+            coredump_filter: 0x33,
             limits,
             actions: [Action::default(); SIGNALS as usize + 1],
             signals: Vec::new(),
@@ -192,6 +195,7 @@ impl Process {
             group: self.group,
             session: self.session,
             umask: self.umask,
+            coredump_filter: self.coredump_filter,
             limits: self.limits,
             actions: self.actions,
             signal_frames: self.signal_frames,

@@ -65,5 +65,11 @@ int main(void) {
     T(close(last));
     int pid = 0;
     T(fscanf(fopen("/proc/self/stat", "r"), "%d", &pid) + (pid == getpid()));
+    const char *filters[] = {"0x31\n", "017", "+3", "0xffff", "zz", "-1", "0x100000000", "08"};
+    for (int i = 0; i < 8; i++) {
+        int filter = open("/proc/self/coredump_filter", O_WRONLY | O_CREAT | O_TRUNC, 0600);
+        T(write(filter, filters[i], strlen(filters[i])));
+        T(fscanf(fopen("/proc/self/coredump_filter", "r"), "%x", &filter) * filter);
+    }
     return DONE;
 }

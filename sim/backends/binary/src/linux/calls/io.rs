@@ -9,7 +9,7 @@ use crate::linux::pipes::ATOMIC_WRITE;
 use crate::linux::signals::SignalInfo;
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
-use crate::linux::{Event, FileId, Linux, PipeId};
+use crate::linux::{Event, FileId, Linux, PipeId, ProcessId};
 use firedrill_simulator::shared::disk::{SECTOR, Scope};
 use linux_raw_sys::general::{
     __O_SYNC, IN_ACCESS, IN_MODIFY, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, POSIX_FADV_NOREUSE, RWF_APPEND,
@@ -233,7 +233,7 @@ impl Linux {
             Kind::Device(..) => buffers.len(),
             Kind::Text { ref target, .. } => {
                 let target = target.clone();
-                self.write_to_proc(call.node, &target, &buffers.read(CHUNK)?).map(|()| buffers.len())?
+                self.write_to_proc(call.process, &target, &buffers.read(CHUNK)?).map(|()| buffers.len())?
             }
             _ => return Err(Errno::INVAL.into()),
         };
@@ -258,12 +258,14 @@ impl Linux {
         }
     }
 
-    fn write_to_proc(&mut self, node: usize, target: &Target, bytes: &[u8]) -> Result<(), Halt> {
+    fn write_to_proc(&mut self, writer: ProcessId, target: &Target, bytes: &[u8]) -> Result<(), Halt> {
+        let node = self.processes[writer].node;
         match target {
             Target::Proc(path) if self.may_change_network(node, path) => self.change_network(node, bytes)?,
             Target::Proc(path) if path.starts_with("/sys/") => {
                 self.change_setting(node, path, &String::from_utf8_lossy(bytes))?
             }
+            Target::Proc(path) => self.write_process_file(writer, path, &String::from_utf8_lossy(bytes))?,
             _ => self.meet(cases::WRITE_TO_PROC),
         }
         Ok(())

@@ -16,6 +16,7 @@ mod mounts;
 pub mod proc;
 pub mod proc_net;
 mod proc_sys;
+mod proc_writes;
 mod resolve;
 mod space;
 mod stores;
