@@ -2,7 +2,8 @@
 
 use crate::api::Client;
 use crate::control_plane::{
-    API_SERVER, CERTIFICATE, CONTROLLER_MANAGER, ETCD, KEY, KUBECTL, MANIFESTS, PROCESSES, SCHEDULER,
+    API_SERVER, CERTIFICATE, CONTROLLER_MANAGER, ETCD, KEY, KUBECTL, LARGE_MANIFESTS, MANIFESTS, PROCESSES,
+    SCHEDULER,
 };
 use crate::{SECOND, Settings, is_due};
 use firedrill_binary::orchestration::{Handle, Runtime};
@@ -86,13 +87,15 @@ impl Installation {
                 }
                 (0..PROCESSES.len() + usize::from(settings.nodes))
                     .for_each(|at| runtime.start_node(settings.first_process + at));
-                Installation::AwaitsAttempt { attempts: 0, at: Duration::ZERO, is_server_side: false }
+                let is_server_side = runtime.read_file(kubectl, LARGE_MANIFESTS).is_some();
+                Installation::AwaitsAttempt { attempts: 0, at: Duration::ZERO, is_server_side }
             }
             Installation::AwaitsAttempt { attempts, at, is_server_side }
                 if nodes_accept_pods() && is_due(runtime, at) =>
             {
+                let file = if is_server_side { LARGE_MANIFESTS } else { MANIFESTS };
                 let words =
-                    ["kubectl", "apply", "--filename", MANIFESTS, &format!("--server-side={is_server_side}")];
+                    ["kubectl", "apply", "--filename", file, &format!("--server-side={is_server_side}")];
                 Installation::Applies {
                     attempts: attempts + 1,
                     command: runtime.exec(kubectl, words.map(str::to_owned).into()),
@@ -118,19 +121,15 @@ fn after_attempt(
     let result = transfer.end.clone()?;
     let output = String::from_utf8_lossy(&transfer.bytes).into_owned();
     runtime.close(command);
-    // A large definition does not fit into the annotation in which `kubectl apply` keeps a copy.
-    let is_too_long = !is_server_side && output.contains("metadata.annotations: Too long");
-    let may_pass = is_too_long || PASSING_ERRORS.iter().any(|error| output.contains(error));
+    let may_pass = PASSING_ERRORS.iter().any(|error| output.contains(error));
     if result.is_err() && may_pass && !has_removed_version(&output) && attempts < ATTEMPTS {
         let at = runtime.now() + SECOND * (1 << attempts);
-        return Some(Installation::AwaitsAttempt {
-            attempts,
-            at,
-            is_server_side: is_server_side || is_too_long,
-        });
+        return Some(Installation::AwaitsAttempt { attempts, at, is_server_side });
     }
     if let Err(why) = result {
         runtime.abort(refusal(&why, &output));
+    } else if is_server_side {
+        return Some(Installation::AwaitsAttempt { attempts: 0, at: Duration::ZERO, is_server_side: false });
     }
     Some(Installation::Done)
 }

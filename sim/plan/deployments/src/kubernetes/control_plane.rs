@@ -5,7 +5,7 @@ use super::manifests::Manifests;
 use crate::installed::Installed;
 use firedrill_binary::{Command, PATH, Program};
 use firedrill_images::{Image, Kind};
-use firedrill_kubelet::control_plane::{self, KUBECTL, MANIFESTS, PROCESSES};
+use firedrill_kubelet::control_plane::{self, KUBECTL, LARGE_MANIFESTS, MANIFESTS, PROCESSES};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -75,9 +75,12 @@ pub(super) fn programs(config: &Config, manifests: &Manifests) -> Result<Vec<Pro
         let name = control_plane::program(process);
         let mut program = program(name, control_plane::arguments(process, &kinds), files.remove(name))?;
         program.files.splice(0..0, control_plane::files_in(config.namespace.as_deref()));
-        program
-            .files
-            .extend((process == KUBECTL).then(|| (MANIFESTS.to_owned(), manifests.applied_text().into())));
+        if process == KUBECTL {
+            program.files.push((MANIFESTS.to_owned(), manifests.applied_text().into()));
+            program
+                .files
+                .extend(manifests.large_text().map(|text| (LARGE_MANIFESTS.to_owned(), text.into())));
+        }
         Ok(program)
     };
     PROCESSES.into_iter().map(of_process).collect()

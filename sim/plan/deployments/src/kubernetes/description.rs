@@ -14,6 +14,9 @@ settings! {
     pub struct Config {
         /// The manifests, in the order of `kubectl apply -f`.
         files: Vec<String> = Vec::new(),
+        /// The manifests of the release to which the drills of an upgrade change.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        upgrade_files: Vec<String> = Vec::new(),
         /// The namespace of the objects that name none, and of the clients. Without one, it is `default`.
         #[serde(skip_serializing_if = "Option::is_none")]
         namespace: Option<String> = None,
@@ -30,6 +33,9 @@ settings! {
         nodes: u8 = 3,
         /// The number of zones, which get the nodes in turns.
         zones: u8 = 3,
+        /// How close together the scheduler puts the pods, within what the manifests allow.
+        #[serde(skip_serializing_if = "Placement::is_default")]
+        placement: Placement = Placement::Spread,
         /// Further labels of the nodes, which get the values of each in turns. The labels that pods select are added here.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         node_labels: BTreeMap<String, Vec<String>> = BTreeMap::new(),
@@ -128,6 +134,29 @@ settings! {
         /// The settings that its server has told, as far as advice could change them. Names that begin with `client.` are those of the clients.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, String> = BTreeMap::new(),
+    }
+}
+
+/// Chooses a configuration of the scheduler.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "KubernetesPlacement")]
+#[non_exhaustive]
+pub enum Placement {
+    /// The scheduler has its default configuration, which spreads the pods.
+    #[default]
+    Spread,
+    /// The scheduler puts the pods closer together than by default.
+    Close,
+    /// The scheduler puts the pods as close together as the manifests allow.
+    Packed,
+}
+
+impl Placement {
+    fn is_default(&self) -> bool {
+        *self == Placement::default()
     }
 }
 

@@ -16,6 +16,9 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+/// The API server allows 256 KiB. The margin is for what `kubectl` adds.
+const ANNOTATIONS_MAX: usize = 255 * 1_024;
+
 /// Says why nothing in this cluster acts on an object that the API server accepts.
 fn reason_for_no_effect(object: &Value) -> Option<&'static str> {
     match ObjectKind::of(object) {
@@ -51,6 +54,14 @@ struct Document {
 impl Document {
     fn is_secret(&self) -> bool {
         ObjectKind::of(&self.object) == ObjectKind::Secret
+    }
+
+    /// Whether the object may not fit into the annotation in which a client-side apply keeps a copy of it.
+    fn is_large(&self) -> bool {
+        let copy = self.object.to_string();
+        // Go writes each of these characters as six.
+        let escapes = 5 * copy.matches(['<', '>', '&']).count();
+        copy.len() + escapes + self.object["metadata"]["annotations"].to_string().len() > ANNOTATIONS_MAX
     }
 }
 
@@ -253,6 +264,16 @@ impl Manifests {
         self.replacements.extend(chosen.map(|(at, _)| (at, as_text(objects.iter().cloned()))));
     }
 
+    /// Returns the objects that need a server-side apply, after their namespaces.
+    pub(super) fn large_text(&self) -> Option<String> {
+        let with_namespace = |it: &Document| {
+            let name = self.namespace_of(&it.object);
+            let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name } });
+            as_text([namespace].into_iter()) + &it.text
+        };
+        self.documents.iter().filter(|it| it.is_large()).map(with_namespace).reduce(|all, next| all + &next)
+    }
+
     /// Returns the text for `kubectl apply`. It begins with the namespaces and classes that the manifests expect in a cluster.
     pub(super) fn applied_text(&self) -> String {
         let is_defined = |kind: ObjectKind, name: &str| {
@@ -286,7 +307,7 @@ impl Manifests {
             _ => 2,
         };
         for turn in 0..3 {
-            let own = self.documents.iter().enumerate().filter(|(_, it)| rank(it) == turn);
+            let own = self.documents.iter().enumerate().filter(|(_, it)| rank(it) == turn && !it.is_large());
             text.extend(own.map(|(at, it)| self.replacements.get(&at).unwrap_or(&it.text).as_str()));
         }
         text

@@ -20,7 +20,7 @@ mod services;
 mod standby;
 mod start;
 
-pub use description::{Config, Container};
+pub use description::{Config, Container, Placement};
 pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
 #[doc(hidden)]
 pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets, try_reason_to_skip};
