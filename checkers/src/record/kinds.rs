@@ -115,6 +115,14 @@ stored_kinds! {
         FailedProbe = "failed-probe",
         GracePeriod = "grace-period",
 
+        // Kubernetes.
+        OperatorAbsent = "operator-absent",
+        FailedLookups = "failed-lookups",
+        EarlyReadiness = "early-readiness",
+        EvictedTogether = "evicted-together",
+        SlowFence = "slow-fence",
+        SlowShutdown = "slow-shutdown",
+
         // The user's application.
         OldPrimary = "old-primary",
         DeadConnection = "dead-connection",

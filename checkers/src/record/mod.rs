@@ -14,6 +14,8 @@ pub mod backups;
 #[doc(hidden)]
 pub mod behaviour;
 #[doc(hidden)]
+pub mod cluster;
+#[doc(hidden)]
 pub mod data;
 pub mod impacts;
 mod kinds;

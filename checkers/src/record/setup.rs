@@ -18,6 +18,12 @@ pub struct Setup {
     pub without_restart: Vec<String>,
     /// Whether no program was recognised that would promote a replica.
     pub lacks_manager: bool,
+    /// The containers that run an operator.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub operators: Vec<String>,
+    /// Whether only an operator promotes a replica. It is false if the servers fail over by themselves, as with Patroni or Sentinel.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub operator_promotes: bool,
 }
 
 /// A setting that can be the reason for some kinds of clues.

@@ -1,6 +1,7 @@
 //! Defines what the simulation has seen inside real programs, and what can prove the story of a drill.
 
 use super::NodeIndex;
+use super::cluster::Cluster;
 use super::roll_calls::Growth;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -28,4 +29,7 @@ pub struct Witnessed {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub grown: Vec<Growth>,
+    /// Only runs in Kubernetes have this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<Cluster>,
 }
