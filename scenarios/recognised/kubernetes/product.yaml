@@ -11,18 +11,29 @@ advice:
     cost: A server that hangs in its first ten minutes is then restarted later. A `startupProbe` avoids that.
     rollout: *replaces_pods
     helps: [endless-start]
+    # A liveness probe may be the fence that ends an isolated primary.
+    never_for: &fence [loss, split-brain]
     edits: [{within: livenessProbe, option: initialDelaySeconds, to: 600, below: 600, default: 0}]
-  - change: Keep the pods apart with `podAntiAffinity`.
+  - change: Keep the pods apart with a required `podAntiAffinity`.
     cost: A pod then stays pending if no other node has room.
     rollout:
       steps: A changed template replaces every pod, and the update stops at a pod that stays pending. First check that each pod has a node of its own that can attach its volume. Only persistent volumes keep their data, so switch over before the primary's turn.
       source: Kubernetes's documentation of StatefulSets
     helps: [shared-machine]
-    edits: [{find: '\bpodAffinity:', to: "podAntiAffinity:"}]
+    edits: [{spread_pods: true}]
+  - change: "Give the pods a disruption budget with `maxUnavailable: 1`."
+    cost: A drain then waits until the previous pod is ready again, and stalls while one pod stays unready.
+    rollout:
+      steps: Apply the budget, which restarts no pod. No other budget may select the same pods, because an eviction fails for a pod that has two.
+      source: Kubernetes's documentation of API-initiated eviction
+    needs: replicas > 0
+    helps: [disruption-budget]
+    edits: [{limit_disruptions: true}]
   - change: Let the liveness probe fail 12 times before it restarts the container.
     cost: A server that hangs is then restarted later.
     rollout: *replaces_pods
     helps: [fails its livenessProbe]
+    never_for: *fence
     edits: [{within: livenessProbe, option: failureThreshold, to: 12, below: 12, default: 3}]
   - change: Let the startup probe fail 60 times before it restarts the container.
     cost: A start that hangs is then repeated later.

@@ -276,6 +276,9 @@ pub struct Advice {
     /// The symptoms that the change can lessen whatever their cause, such as `loss`. It is then measured, but never just proposed.
     #[doc(hidden)]
     pub bears_on: Vec<String>,
+    /// The symptoms that the change can worsen. It is not offered for a failure that has one of them.
+    #[doc(hidden)]
+    pub never_for: Vec<String>,
     /// The options whose values a cause states, beside those that `edits` would change.
     #[doc(hidden)]
     pub caused_by: Vec<String>,

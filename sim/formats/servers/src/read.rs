@@ -1,6 +1,6 @@
 //! Reads a `product.yaml`.
 
-use crate::edit::Edit;
+use crate::edit::{Edit, ObjectEdit};
 use crate::fields::{self, Fields, HELP, part};
 use crate::formula::Formula;
 use crate::product::{
@@ -397,6 +397,7 @@ fn advice(mapping: Cursor<'_>, folder: &Path) -> Result<Advice, Error> {
         when: fields.get("when").map(|condition| Formula(condition.peek_json())),
         helps: fields.texts("helps")?,
         bears_on: fields.texts("bears_on")?,
+        never_for: fields.texts("never_for")?,
         caused_by: fields.texts("caused_by")?,
         is_of_design: fields.switch("design")?,
         profile: folder.file_name().unwrap_or_default().to_string_lossy().into_owned(),
@@ -411,8 +412,10 @@ fn advice(mapping: Cursor<'_>, folder: &Path) -> Result<Advice, Error> {
         edits: fields.items("edits")?.into_iter().map(edit).collect::<Result<_, _>>()?,
     };
     fields.finish()?;
-    if advice.bears_on.iter().any(|word| !SYMPTOMS.contains(&word.as_str())) {
-        return Err(fields.error("bears_on", &format!("choose from {}", SYMPTOMS.join(", "))));
+    for (key, words) in [("bears_on", &advice.bears_on), ("never_for", &advice.never_for)] {
+        if words.iter().any(|word| !SYMPTOMS.contains(&word.as_str())) {
+            return Err(fields.error(key, &format!("choose from {}", SYMPTOMS.join(", "))));
+        }
     }
     if !advice.bears_on.is_empty() && advice.edits.is_empty() && advice.hints.is_none() {
         return Err(fields.error("bears_on", "only a change with `edits` or `hints` can be measured"));
@@ -448,6 +451,32 @@ fn rollout(mapping: Cursor<'_>) -> Result<Rollout, Error> {
     fields.finish().map(|()| rollout)
 }
 
+/// Reads a step that sets a `field` of each `object` of one kind.
+fn edit_of_field(fields: &mut Fields<'_>) -> Result<Edit, Error> {
+    let labels = fields.get("labels");
+    Fields::of(labels)?;
+    let label = |(name, value): (&str, Cursor<'_>)| Ok((name.to_owned(), fields::text(value)?));
+    let object = ObjectEdit::Field {
+        kind: fields.required("object")?,
+        labels: labels.into_iter().flat_map(Cursor::fields).map(label).collect::<Result<_, Error>>()?,
+        path: fields.required("field")?,
+    };
+    // The edit reads its value as JSON, so a text such as `"1"` needs its quotes.
+    let to = match fields.get("to").map(Cursor::peek_json) {
+        Some(Value::String(text)) if serde_json::from_str::<Value>(&text).is_err() => text,
+        Some(value) => value.to_string(),
+        None => fields.required("to")?,
+    };
+    Ok(Edit {
+        object: Some(object),
+        to,
+        unit: fields.text("unit")?,
+        keeps: fields.texts("keeps")?,
+        default: fields.text("default")?,
+        ..Edit::default()
+    })
+}
+
 /// Reads a step of a change, which replaces what `find` matches, runs a command `before_start`, or sets an `option`.
 fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
     let mut fields = Fields::of(Some(mapping))?;
@@ -478,6 +507,15 @@ fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
         (None, before_start @ Some(_)) => {
             Edit { except: fields.text("except")?, before_start, ..Edit::default() }
         }
+        (None, None) if fields.switch("spread_pods")? => {
+            Edit { object: Some(ObjectEdit::SpreadPods), ..Edit::default() }
+        }
+        (None, None) if fields.switch("limit_disruptions")? => {
+            Edit { object: Some(ObjectEdit::LimitDisruptions), ..Edit::default() }
+        }
+        (None, None) if fields.get("object").is_some() => {
+            Edit { above, below, ..edit_of_field(&mut fields)? }
+        }
         (None, None) if fields.switch("volume_for_tmpfs")? => {
             Edit { replaces_tmpfs: true, ..Edit::default() }
         }
@@ -500,7 +538,7 @@ fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
     fields.finish()?;
     match edit.mistake() {
         Some(why) => Err(fields.error("find", &why)),
-        None if edit.option.is_empty() && has_limit => {
+        None if edit.option.is_empty() && edit.object.is_none() && has_limit => {
             Err(fields.error("find", "`above` and `below` need an `option`"))
         }
         None => Ok(Edit { is_anywhere, ..edit }),

@@ -4,6 +4,7 @@ use super::Surroundings;
 use super::draft::{Region, Texts};
 use super::outline::{Node, documents};
 use crate::running::Settings;
+use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// A service may extend this many others in a row, which also ends a cycle.
@@ -69,6 +70,10 @@ pub(super) struct Scope {
     pub definition: Option<Definition>,
     pub pod: Option<Definition>,
     pub stateful_set: Option<Definition>,
+    /// The object that has its pod or the template of its pod.
+    pub workload: Option<Node>,
+    /// Whether the manifests do not define its pod, because an operator makes that.
+    pub is_of_operator: bool,
     /// Its commands, its variables and its mounted files.
     pub regions: Vec<Region>,
     /// Its whole service or pod.
@@ -80,9 +85,18 @@ pub(super) struct Scope {
     name: String,
 }
 
-/// Returns the scopes of the containers that a change concerns, and those of the bystanders.
-pub(super) fn scopes(texts: &Texts, context: &Surroundings<'_>) -> (Vec<Scope>, Vec<Scope>) {
-    let all = if context.containers.is_empty() { Vec::new() } else { Reader::new(texts, context).scopes() };
+pub(super) struct Scopes {
+    /// The scopes of the containers that a change concerns.
+    pub own: Vec<Scope>,
+    pub bystanders: Vec<Scope>,
+    /// The Kubernetes objects that a change may edit.
+    pub objects: Vec<Node>,
+}
+
+pub(super) fn scopes(texts: &Texts, context: &Surroundings<'_>) -> Scopes {
+    let reader = Reader::new(texts, context);
+    let objects = reader.documents.iter().filter(|it| is_object(it)).cloned().collect();
+    let all = if context.containers.is_empty() { Vec::new() } else { reader.scopes() };
     let scope_of = |container: &Container| {
         let fits = |it: &&Scope| {
             let rest = container.service.strip_prefix(&it.service);
@@ -94,14 +108,28 @@ pub(super) fn scopes(texts: &Texts, context: &Surroundings<'_>) -> (Vec<Scope>, 
     };
     let own = Vec::from_iter(context.containers.iter().filter_map(scope_of));
     if own.is_empty() {
-        // An operator's custom resource, or a description of programs, can still have the option.
-        let regions = Vec::from_iter((0..texts.full.len()).map(|file| texts.whole(file)));
-        let settings = context.containers.first().map(|it| it.settings.clone()).unwrap_or_default();
-        return (vec![Scope { whole: regions.clone(), regions, settings, ..Scope::default() }], Vec::new());
+        return Scopes { own: vec![reader.remainder(context.containers)], bystanders: Vec::new(), objects };
     }
     let is_other = |it: &Scope| own.iter().all(|own| (&own.service, &own.name) != (&it.service, &it.name));
     let bystanders = context.bystanders.iter().filter_map(scope_of).filter(is_other).collect();
-    (own, bystanders)
+    Scopes { own, bystanders, objects }
+}
+
+fn is_object(document: &Node) -> bool {
+    document.text_at("kind").is_some() && document.get("metadata").is_some()
+}
+
+/// A definition only has the schema of other objects, and a controller would undo the change of an object that it owns.
+fn is_editable(object: &Node, all: &[Node]) -> bool {
+    let is_listed = |owner: &Node| {
+        let is_owner = |it: &Node| {
+            it.text_at("kind") == owner.text_at("kind")
+                && it.text_at("metadata.name") == owner.text_at("name")
+        };
+        all.iter().any(is_owner)
+    };
+    let owners = object.at("metadata.ownerReferences").map_or(&[][..], Node::items);
+    object.text_at("kind") != Some("CustomResourceDefinition") && !owners.iter().any(is_listed)
 }
 
 struct Reader<'a> {
@@ -109,6 +137,8 @@ struct Reader<'a> {
     paths: &'a [&'a Path],
     /// The documents that are Compose files or objects of Kubernetes.
     documents: Vec<Node>,
+    /// The files that have objects of Kubernetes, even if none of them can be edited.
+    manifests: BTreeSet<usize>,
 }
 
 impl<'a> Reader<'a> {
@@ -119,8 +149,30 @@ impl<'a> Reader<'a> {
             (0..texts.full.len()).filter(may_define).filter_map(|file| documents(texts, file)).flatten();
         let unpacked =
             all.flat_map(|it| it.get("items").map_or_else(|| vec![it.clone()], |list| list.items().to_vec()));
-        let documents = unpacked.filter(|it| it.get("services").or(it.get("kind")).is_some()).collect();
-        Reader { texts, paths: context.paths, documents }
+        let all = Vec::from_iter(unpacked.filter(|it| it.get("services").or(it.get("kind")).is_some()));
+        let manifests = all.iter().filter(|it| is_object(it)).map(|it| it.region.file).collect();
+        let documents = all.iter().filter(|it| is_editable(it, &all)).cloned().collect();
+        Reader { texts, paths: context.paths, documents, manifests }
+    }
+
+    /// Returns the scope for containers that the files do not define. An operator's custom resource, or a description
+    /// of programs, can still have the option. The workloads run other containers then, such as the operator itself.
+    fn remainder(&self, containers: &[Container]) -> Scope {
+        let plain = (0..self.texts.full.len()).filter(|file| !self.manifests.contains(file));
+        let may_concern = |it: &&Node| {
+            let is_workload =
+                it.at("spec.template.spec.containers").is_some() || it.text_at("kind") == Some("Pod");
+            self.manifests.contains(&it.region.file) && (containers.is_empty() || !is_workload)
+        };
+        let objects = self.documents.iter().filter(may_concern).map(|it| it.region);
+        let regions = Vec::from_iter(plain.map(|file| self.texts.whole(file)).chain(objects));
+        Scope {
+            whole: regions.clone(),
+            regions,
+            settings: containers.first().map(|it| it.settings.clone()).unwrap_or_default(),
+            is_of_operator: !self.manifests.is_empty() && containers.iter().any(|it| !it.name.is_empty()),
+            ..Scope::default()
+        }
     }
 
     fn scopes(&self) -> Vec<Scope> {
@@ -223,6 +275,7 @@ impl<'a> Reader<'a> {
                 definition: Some(Definition(vec![container.clone()])),
                 pod: Some(Definition(vec![pod.clone()])),
                 stateful_set: of_stateful_set.map(|spec| Definition(vec![spec.clone()])),
+                workload: Some(object.clone()),
                 whole: pod.regions(),
                 service: object.text_at("metadata.name").unwrap_or_default().to_owned(),
                 name: container.text_at("name").unwrap_or_default().to_owned(),

@@ -5,6 +5,7 @@
 use super::Step;
 use super::containers::{Definition, Scope};
 use super::draft::{Region, Splice};
+use super::outline::as_json;
 use regex_lite::Regex;
 
 /// The key of a mapping with its colon, and its entries.
@@ -147,6 +148,7 @@ impl Step<'_> {
     fn add_entry(&self, mapping: &Mapping, keys: &[&str]) -> Splice {
         let entry = format!("{}: {}", self.edit.name(), self.edit.to);
         if mapping.is_flow {
+            let entry = if self.texts.code(&mapping.head).starts_with('"') { as_json(&entry) } else { entry };
             let nested = keys.iter().rev().fold(entry, |inner, key| format!("{key}: {{{inner}}}"));
             let glue = if self.texts.code(&mapping.body).trim().is_empty() { "" } else { ", " };
             return mapping.head.followed_by(nested + glue);

@@ -2,13 +2,16 @@
 //!
 //! `containers` finds the parts of the files from which each container takes its settings, so that a change leaves the other containers
 //! alone. Within those parts, options are found by patterns, so that one description serves configuration files, YAML, scripts and
-//! variables. `values` changes an option that a file sets, and `add` writes one that no file mentions.
+//! variables. `values` changes an option that a file sets, and `add` writes one that no file mentions. `objects` changes
+//! Kubernetes objects, whose `fields` it finds by their paths.
 
 mod add;
 mod command;
 mod containers;
 mod draft;
+mod fields;
 mod mappings;
+mod objects;
 mod outline;
 #[cfg(test)]
 mod tests;
@@ -16,10 +19,13 @@ mod values;
 mod volumes;
 
 pub use containers::Container;
+#[doc(hidden)]
+pub use fields::with_field;
+pub(crate) use objects::ObjectEdit;
 
 use crate::Syntax;
 use crate::running::{Settings, normalised};
-use containers::Scope;
+use containers::{Scope, Scopes};
 use draft::{Draft, Splice, Texts};
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -64,6 +70,8 @@ pub struct Edit {
     pub(crate) before_start: Option<String>,
     /// In the place of an option, the step gives a service volumes for its folders on a tmpfs.
     pub(crate) replaces_tmpfs: bool,
+    /// In the place of an option, a change of Kubernetes objects.
+    pub(crate) object: Option<ObjectEdit>,
 }
 
 /// One changed line. A new line has no text before, and stands below the line with this index.
@@ -132,10 +140,15 @@ pub fn locate_in(edits: &[Edit], texts: &[&str], context: &Surroundings<'_>) -> 
         // A later step sees the lines as the earlier ones have left them.
         let texts = draft.texts();
         let containers = if edit.is_anywhere { &[] } else { context.containers };
-        let (scopes, bystanders) = containers::scopes(&texts, &Surroundings { containers, ..*context });
+        let Scopes { own, bystanders, objects } =
+            containers::scopes(&texts, &Surroundings { containers, ..*context });
+        if own.iter().any(|it| it.is_of_operator) && context.syntax.is_none() && edit.object.is_none() {
+            return Located::Nowhere;
+        }
         let mut splices = Vec::new();
-        for scope in &scopes {
-            let step = Step { edit, texts: &texts, context, scope, bystanders: &bystanders };
+        for scope in &own {
+            let step =
+                Step { edit, texts: &texts, context, scope, bystanders: &bystanders, objects: &objects };
             let Some(found) = step.splices() else { return Located::Nowhere };
             splices.extend(found);
         }
@@ -175,11 +188,15 @@ struct Step<'a> {
     context: &'a Surroundings<'a>,
     scope: &'a Scope,
     bystanders: &'a [Scope],
+    objects: &'a [outline::Node],
 }
 
 impl Step<'_> {
     /// Returns `None` if the step is needed but cannot be made.
     fn splices(&self) -> Option<Vec<Splice>> {
+        if let Some(edit) = &self.edit.object {
+            return self.change_objects(edit);
+        }
         if let Some(find) = &self.edit.find {
             return self.unshared(self.replace_matches(&Regex::new(find).ok()?));
         }

@@ -1,6 +1,7 @@
 //! Parses YAML into a tree that knows where each node is written, and adds entries and items in the style of their neighbours.
 
 use super::draft::{Region, Splice, Texts};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use yaml_rust2::parser::{Event, Parser};
@@ -93,6 +94,19 @@ pub(super) fn documents(texts: &Texts, file: usize) -> Option<Vec<Node>> {
     }
 }
 
+/// Writes an entry such as `restart: always` so that a JSON file stays one.
+pub(super) fn as_json(entry: &str) -> String {
+    let Some((key, value)) = entry.split_once(": ").filter(|(key, _)| !key.starts_with('"')) else {
+        return entry.to_owned();
+    };
+    let is_word = serde_json::from_str::<Value>(value).is_err() && !value.starts_with(['[', '{']);
+    format!(
+        "{}: {}",
+        Value::from(key),
+        if is_word { Value::from(value).to_string() } else { value.to_owned() }
+    )
+}
+
 /// Returns the length of the scalar with which a text begins.
 fn length(text: &str, value: &str, style: TScalarStyle) -> usize {
     let quote = match style {
@@ -177,7 +191,24 @@ impl Node {
         [self.region].into_iter().chain(outside).collect()
     }
 
-    fn is_flow(&self, texts: &Texts) -> bool {
+    /// Returns its content. Only a scalar without quotes can be a number, a switch or null.
+    pub fn json(&self) -> Value {
+        match &*self.shape {
+            Shape::Scalar(text, TScalarStyle::Plain) if text.is_empty() || text == "~" => Value::Null,
+            Shape::Scalar(text, TScalarStyle::Plain) => {
+                serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into())
+            }
+            Shape::Scalar(text, _) => text.as_str().into(),
+            Shape::List(items) => items.iter().map(Node::json).collect(),
+            Shape::Map(_) => {
+                let entries = self.merged().iter().rev().chain([self]).flat_map(Node::own_entries);
+                let named = entries.filter_map(|(key, value)| Some((key.scalar()?, value)));
+                named.filter(|(key, _)| *key != MERGE).map(|(key, value)| (key, value.json())).collect()
+            }
+        }
+    }
+
+    pub fn is_flow(&self, texts: &Texts) -> bool {
         let first = self.items().first().map(|it| it.written.start);
         texts.text(&self.region).starts_with(['[', '{']) && first != Some(self.region.start)
     }
@@ -189,6 +220,8 @@ impl Node {
         };
         let last = self.own_entries().last()?.1;
         if self.is_flow(texts) {
+            let entry =
+                if texts.text(&first.written).starts_with('"') { as_json(entry) } else { entry.to_owned() };
             return Some(last.written.followed_by(format!(", {entry}")));
         }
         // A line below a block of text could become a part of it, or separate it from a comment that belongs to it.

@@ -69,8 +69,8 @@ fn fits(advice: &Advice, clue: &Clue) -> bool {
     })
 }
 
-fn bears_on(advice: &Advice, symptom: Symptom) -> bool {
-    advice.bears_on.iter().any(|word| serde_json::json!(symptom) == word.replace('-', "_"))
+fn names(words: &[String], symptom: Symptom) -> bool {
+    words.iter().any(|word| serde_json::json!(symptom) == word.replace('-', "_"))
 }
 
 /// Advice that names neither a clue nor a symptom may help with every failure.
@@ -137,6 +137,9 @@ impl<'a> Evidence<'a> {
     }
 
     fn match_of(&self, advice: &Advice, can_suffice: bool) -> Option<Match> {
+        if self.symptoms.iter().any(|it| names(&advice.never_for, *it)) {
+            return None;
+        }
         let of_cause = if can_suffice { Fit::Cause } else { Fit::CauseInPart };
         let fitting = self.clues.iter().enumerate().filter(|(_, clue)| fits(advice, clue));
         let by_clue = fitting.map(|(at, clue)| {
@@ -145,7 +148,7 @@ impl<'a> Evidence<'a> {
         });
         let without_clue = |fit| Match { fit, clue: self.clues.len(), member: String::new() };
         let by_symptom =
-            self.symptoms.iter().any(|it| bears_on(advice, *it)).then(|| without_clue(Fit::Symptom));
+            self.symptoms.iter().any(|it| names(&advice.bears_on, *it)).then(|| without_clue(Fit::Symptom));
         let general = (is_general(advice) && self.is_failure).then(|| without_clue(Fit::CauseInPart));
         let best = by_clue.chain(by_symptom).chain(general).min()?;
         Some(if self.is_failure { best } else { Match { fit: Fit::NoFailure, ..best } })
@@ -313,6 +316,17 @@ mod tests {
         assert_eq!(fit("appendfsync always", &[], Symptom::Loss, false), Some(Fit::Symptom));
         assert_eq!(fit("max-lag", &[], Symptom::SplitBrain, false), Some(Fit::Symptom));
         assert_eq!(fit("appendfsync always", &[], Symptom::Outage, false), None);
+    }
+
+    #[test]
+    fn a_probe_that_may_be_the_fence_is_not_loosened() {
+        let fit_for = |symptom| {
+            let mut probe = clue("probe", symptom);
+            probe.text = "db-0 fails its livenessProbe".to_owned();
+            fit("fail 12 times", &[probe], symptom, false)
+        };
+        assert_eq!(fit_for(Symptom::Outage), Some(Fit::Cause));
+        assert_eq!([Symptom::Loss, Symptom::SplitBrain].map(fit_for), [None, None]);
     }
 
     #[test]

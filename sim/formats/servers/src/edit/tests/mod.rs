@@ -1,6 +1,7 @@
 mod compose;
 mod lines;
 mod manifests;
+mod objects;
 
 use super::*;
 use crate::Catalog;
