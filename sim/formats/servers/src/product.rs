@@ -50,6 +50,8 @@ pub enum Purpose {
     /// Only hints can describe the server.
     #[default]
     Unknown,
+    /// The program makes the database's pods from a custom resource of Kubernetes.
+    Operator,
 }
 
 /// The facts about a server that hold in every deployment. The default is a server of which nothing is known.
@@ -68,6 +70,9 @@ pub struct Product {
     pub argument: Option<String>,
     /// The programs of other servers under whose names it is also installed.
     pub poses_as: Vec<String>,
+    /// The kinds of an operator's custom resources, each with its group, as in `Cluster.postgresql.cnpg.io`.
+    #[doc(hidden)]
+    pub resources: Vec<String>,
     /// Its usual port for clients, or 0.
     pub port: u16,
     pub(crate) is_typical: bool,

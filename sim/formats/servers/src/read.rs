@@ -16,12 +16,13 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-const ROLES: [(&str, Purpose); 9] = [
+const ROLES: [(&str, Purpose); 10] = [
     ("data", Purpose::Store(Protocol::Own)),
     ("sentinel", Purpose::Sentinel),
     ("cluster", Purpose::Cluster),
     ("group", Purpose::Group),
     ("manager", Purpose::Manager),
+    ("operator", Purpose::Operator),
     ("coordinator", Purpose::Coordinator),
     ("proxy", Purpose::Proxy),
     ("web-proxy", Purpose::WebProxy),
@@ -46,11 +47,12 @@ const STEPS: [&str; 6] = ["suspected", "declared", "elected", "promoting", "abor
 const ROLES_IN_LOG: [&str; 4] = ["primary", "replica", "candidate", "refuses_writes"];
 
 /// The fields of a `server.yaml` that are no formulas, and do not name the nodes of one deployment.
-const OF_DRILLS: [&str; 12] = [
+const OF_DRILLS: [&str; 13] = [
     "workload",
     "switchover",
     "usual_switchover",
     "manager",
+    "operator",
     "rejoin",
     "fills_disk",
     "long_outage",
@@ -207,6 +209,7 @@ fn recognition(fields: &mut Fields<'_>) -> Result<Product, Error> {
         purpose,
         programs: fields.texts("programs")?,
         argument: fields.text("argument")?,
+        resources: fields.texts("resources")?,
         poses_as: fields.texts("poses_as")?,
         port: fields.number("port")?.unwrap_or(0),
         is_typical: fields.switch("typical")?,
@@ -230,7 +233,7 @@ fn recognition(fields: &mut Fields<'_>) -> Result<Product, Error> {
 /// Refuses the fields that could have no effect, and the formulas that cannot be evaluated.
 fn check(product: &Product, fields: &Fields<'_>) -> Result<(), Error> {
     let is_found = match product.purpose {
-        Purpose::Unknown | Purpose::Cluster => true,
+        Purpose::Unknown | Purpose::Cluster | Purpose::Operator => true,
         Purpose::Group => !product.group_ports.is_empty(),
         _ => !product.programs.is_empty() || product.port != 0,
     };
@@ -268,6 +271,11 @@ fn check(product: &Product, fields: &Fields<'_>) -> Result<(), Error> {
             product.dialect.is_some() && !is_asked && product.purpose != Purpose::Store(Protocol::Redis),
             "dialect",
             "only the protocol `redis` and the roles `sentinel` and `cluster` have a dialect",
+        ),
+        (
+            (product.purpose == Purpose::Operator) == product.resources.is_empty(),
+            "resources",
+            "the role `operator`, and no other, needs `resources` such as `Cluster.postgresql.cnpg.io`",
         ),
         (!is_store && product.client.is_some(), "client", "only the role `data` has a client"),
         (!is_manager && product.witness.is_some(), "witness", "only the role `manager` has a witness"),

@@ -1,7 +1,7 @@
 //! Applies `--upgrade-to` to a deployment.
 
 use crate::draft::Draft;
-use crate::platform::{Setting, refused_upgrade_of_model};
+use crate::platform::{Setting, refused_upgrade, refused_upgrade_of_model};
 use crate::profile::Upgrade;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_input::Error;
@@ -11,6 +11,15 @@ impl Draft {
     pub(crate) fn upgrade_to(&mut self, to: &str) -> Result<(), Error> {
         if self.model.is_some() {
             return Err(refused_upgrade_of_model());
+        }
+        if let Some(pods) = self.topology.pods()
+            && pods.rolling_workloads.is_empty()
+            && pods.on_delete_workloads.is_empty()
+            && self.profile.operator.upgrade.is_none()
+        {
+            let why = "needs a StatefulSet of the data nodes, or the command with which their operator changes the image";
+            let help = "give the new manifests in its place, or the field `operator.upgrade` (`firedrill manual operators`)";
+            return Err(refused_upgrade(why, help));
         }
         let setting = Setting { topology: &self.topology, recovery: self.usual_recovery_ms() };
         let members = setting.platform().add_release(&mut self.system, to)?;

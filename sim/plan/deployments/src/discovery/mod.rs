@@ -13,6 +13,7 @@ pub(crate) mod hints;
 pub(crate) mod nodes;
 pub(crate) mod path;
 pub(super) mod products;
+pub(crate) mod resources;
 pub(crate) mod summary;
 pub(crate) mod watch;
 mod wording;
@@ -65,6 +66,7 @@ pub(crate) struct Subject {
     /// The name of each Service, by its cluster address.
     pub(crate) service_names: BTreeMap<std::net::IpAddr, String>,
     pub(crate) read_secrets: Option<ReadSecrets>,
+    pub(crate) resources: Vec<resources::CustomResource>,
 }
 
 /// Returns the Secrets that a cluster has at this moment.
@@ -129,6 +131,15 @@ impl Subject {
             certificates,
             ..self
         })
+    }
+
+    /// Returns the custom resource from which an operator has made this data node.
+    fn resource_of(&self, node: usize) -> Option<&resources::CustomResource> {
+        resources::CustomResource::of_pod(&self.resources, &self.instances[node].name, &self.catalog)
+    }
+
+    fn operators(&self) -> impl Iterator<Item = usize> {
+        self.watched().filter(|node| self.instances[*node].hints.role == Some(NodeRole::Operator))
     }
 
     fn wording(&self) -> Wording {

@@ -68,4 +68,6 @@ pub enum NodeRole {
     Service,
     /// The container does its work and ends before the run begins.
     Job,
+    /// The container makes and changes the pods of the database, and may decide on its failovers.
+    Operator,
 }

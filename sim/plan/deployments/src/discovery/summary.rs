@@ -153,6 +153,7 @@ fn roles_in_words(nodes: &[Node], formation: &Formation) -> Vec<String> {
             NodeRole::Service if !is_off_path => "further containers on the path",
             NodeRole::Service if formation.route == Route::Application => "other containers",
             NodeRole::Service => "other containers, which run but get no workload",
+            NodeRole::Operator => "operator",
             NodeRole::Job => "jobs, which end before a drill begins",
         };
         format!(
@@ -399,6 +400,9 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
         }
     }
     subject.hints.drills.iter().for_each(|(field, value)| profile[field] = value.clone());
+    if let Some(resource) = subject.resource_of(data[0].node) {
+        resource.fill_in(&mut profile);
+    }
     if !subject.hints.accept.is_empty() {
         let mut all = profile["accept"].as_object().cloned().unwrap_or_default();
         all.extend(subject.hints.accept.clone());

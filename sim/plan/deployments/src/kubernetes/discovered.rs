@@ -67,6 +67,10 @@ pub struct PodFacts {
     pub has_claims: bool,
     /// The workloads that `kubectl rollout restart` would roll.
     pub rolling_workloads: BTreeSet<String>,
+    /// The StatefulSets of the manifests that replace a pod only when it is deleted.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub on_delete_workloads: BTreeSet<String>,
     /// Whether any pod has used the DNS.
     pub uses_dns: bool,
     /// The names of the cluster's nodes.
@@ -212,6 +216,7 @@ fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFa
         ready_time: longest(|slot| slot.ready_time),
         has_claims: slots.iter().all(|slot| !slot.claims().is_empty()),
         rolling_workloads: slots.iter().filter_map(|slot| slot.workload()).collect(),
+        on_delete_workloads: BTreeSet::new(),
         uses_dns: cluster.pods_use_dns(),
         nodes: (1..=cluster.settings().nodes).map(|number| node_place(number, 1).0).collect(),
     }

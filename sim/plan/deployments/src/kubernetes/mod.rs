@@ -13,6 +13,7 @@ mod kind;
 mod manifests;
 mod namespace;
 mod node_labels;
+mod operators;
 mod programs;
 mod readiness;
 mod secrets;

@@ -4,7 +4,8 @@ use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use super::readiness::{await_pods, get};
 use super::{
-    Config, Container, DiscoveredCluster, hints, identity_of, namespace, programs, secrets, services, standby,
+    Config, Container, DiscoveredCluster, hints, identity_of, namespace, operators, programs, secrets,
+    services, standby,
 };
 use crate::Findings;
 use crate::RealPrograms;
@@ -44,6 +45,7 @@ fn subject_of(manifests: &Manifests, config: &Config) -> Result<Subject, String>
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
         is_in_pods: true,
         read_secrets: Some(secrets::read),
+        resources: operators::custom_resources(manifests),
         application: config.tested_application.clone(),
         managed: config.managed.clone(),
         services_of_pair: manifests.services_of_pair.clone(),
@@ -117,7 +119,7 @@ impl Start {
         let findings = &mut *self.findings.borrow_mut();
         let mut subject = Subject { nodes: Vec::new(), shards: Vec::new(), ..self.subject.clone() };
         let not_ready = await_pods(world, manifests, &config)?;
-        add_instances(&mut subject, cluster_of(world))?;
+        add_instances(&mut subject, cluster_of(world), manifests)?;
         let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
         let mut formation = discover(&mut watch, &config, not_ready.clone(), &mut findings.software)?;
         watch.compare_members(&mut formation, manifests.scripts())?;
@@ -143,7 +145,7 @@ impl Start {
         let agrees = findings.discovered_pods.as_ref().is_some_and(|it| config.agrees_with(&it.config));
         let not_ready = if agrees { None } else { await_pods(world, &self.manifests, config)? };
         let mut subject = self.subject.clone();
-        add_instances(&mut subject, cluster_of(world))?;
+        add_instances(&mut subject, cluster_of(world), &self.manifests)?;
         let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
         watch.memory = memory.unwrap_or_default();
         let formation = match formed {
@@ -199,7 +201,13 @@ fn complete(
     manifests: &Manifests,
     not_ready: Option<&str>,
 ) -> Result<(), String> {
-    discovered.pods.rolling_workloads.retain(|name| manifests.rolls(name));
+    let is_on_delete = |name: &&String| {
+        let is_named = |it: &&Value| name.strip_prefix("statefulset/") == Some(it.name());
+        manifests.workloads().filter(is_named).any(|it| it["spec"]["updateStrategy"]["type"] == "OnDelete")
+    };
+    let pods = &mut discovered.pods;
+    pods.on_delete_workloads = pods.rolling_workloads.iter().filter(is_on_delete).cloned().collect();
+    pods.rolling_workloads.retain(|name| manifests.rolls(name));
     discovered.pods.ready_time.0 += manifests
         .workloads()
         .filter_map(|it| it["spec"]["minReadySeconds"].seconds())
@@ -219,7 +227,7 @@ fn complete(
 }
 
 /// Describes the containers of all slots. Those that were not foreseen follow the other nodes of the layout, which are not looked at.
-fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String> {
+fn add_instances(subject: &mut Subject, cluster: &Cluster, manifests: &Manifests) -> Result<(), String> {
     let has_stored_roles = subject.has_stored_roles();
     subject.service_names = services::by_address(cluster);
     for slot in cluster.slots() {
@@ -230,9 +238,12 @@ fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String>
         if !is_live && subject.nodes[slot.first_node..end].iter().any(|node| node.role < NodeRole::Service) {
             return Err(format!("the pod {} no longer exists: {HOW_TO_UPDATE}", slot.names[0]));
         }
+        let of_operator = operators::is_operator(manifests, slot).then_some(NodeRole::Operator);
         for (at, container) in containers_of(&slot.pod).enumerate() {
             let node = slot.first_node + at;
-            subject.instances[node] = instance(cluster, slot, (at, container), is_live)?;
+            let mut instance = instance(cluster, slot, (at, container), is_live)?;
+            instance.hints.role = instance.hints.role.or(of_operator);
+            subject.instances[node] = instance;
             subject.pod_addresses.extend(
                 slot.pod["status"]["podIP"].text().parse::<std::net::Ipv4Addr>().map(|ip| (node, ip)),
             );

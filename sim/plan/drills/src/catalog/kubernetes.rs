@@ -3,10 +3,10 @@
 use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
-use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
+use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin, RunbookSucceeds};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
-use crate::fit::Fit;
+use crate::fit::{Fit, Plan};
 use crate::platform::kubernetes::DELETE;
 use crate::platform::{Injection, Reason};
 use crate::standard::in_words;
@@ -122,19 +122,25 @@ const ZONE_LOST: Drill = Drill {
     }),
 };
 
+fn restart_without_rollout(fit: &Fit<'_>) -> Result<Plan, Reason> {
+    let replacement = fit.restart_of_pods(&fit.cluster()?)?;
+    let expect = [Recovery, fit.lost(Loss::None), RunbookSucceeds];
+    Ok(fit.with_final_failover(fit.sequence(replacement.description, replacement.steps, &expect)))
+}
+
 const ROLLING_UPDATE: Drill = Drill {
     name: "rolling-update",
     title: "A rolling update replaces the pods",
     topic: Topic::Operations,
     failure_rank: None,
     about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive. \
-            A [failover](whole.md#the-final-failover) follows.",
+            [Operators and `OnDelete`](operators.md#restarts-and-upgrades) have their own ways. A [failover](whole.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
     pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
-        let workloads = fit.cluster()?.workloads()?;
+        let Ok(workloads) = fit.cluster()?.workloads() else { return restart_without_rollout(fit) };
         let lasts = fit.cluster()?.rollout();
         let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
         let faults = vec![

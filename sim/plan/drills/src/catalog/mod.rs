@@ -14,6 +14,7 @@ mod manual;
 mod members;
 mod models;
 mod needs;
+mod operators;
 mod primary;
 mod restores;
 mod sequences;
@@ -33,7 +34,7 @@ use needs::Need;
 use serde::{Deserialize, Serialize};
 
 /// The drills of real programs, in the order of the manual.
-const GROUPS: [Group; 13] = [
+const GROUPS: [Group; 14] = [
     primary::GROUP,
     members::GROUP,
     dependencies::GROUP,
@@ -41,6 +42,7 @@ const GROUPS: [Group; 13] = [
     clocks::GROUP,
     sequences::GROUP,
     kubernetes::GROUP,
+    operators::GROUP,
     application::OF_ANY_DATABASE,
     application::OF_MANAGED_DATABASE,
     restores::GROUP,

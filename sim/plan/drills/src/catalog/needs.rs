@@ -15,6 +15,7 @@ pub(super) enum Need {
     Peer,
     UnattendedRejoin,
     Manager,
+    Operator,
     Syncs,
     Arbiter,
     Coordinator,
@@ -62,12 +63,13 @@ impl Need {
             Need::Peer => "a second data node",
             Need::UnattendedRejoin => "data nodes that rejoin by themselves or with `rejoin`",
             Need::Manager => "`manager`",
+            Need::Operator => "an operator",
             Need::Syncs => "`slow-disk`",
             Need::Arbiter => "an arbiter",
             Need::Coordinator => "an arbiter, or `coordinator`",
             Need::Proxy => "a proxy",
             Need::Dependency => "such a container",
-            Need::Switchover => "Sentinel, Patroni or `switchover`",
+            Need::Switchover => "Sentinel, Patroni, a known operator or `switchover`",
             Need::GrowingFiles => "`fills_disk`",
             Need::LongOutage => "`long_outage`",
             Need::Renewal => "`renew`",
@@ -112,7 +114,7 @@ impl Need {
             Need::Kubernetes => form == Form::Manifests,
             Need::NoKubernetes => form != Form::Manifests,
             Need::NoContainers => form == Form::Description,
-            Need::Renewal | Need::Standby | Need::Dependency => form != Form::Description,
+            Need::Renewal | Need::Standby | Need::Dependency | Need::Operator => form != Form::Description,
             Need::ManagedDatabase | Need::DockerNames => form == Form::Compose,
             _ => true,
         }
@@ -141,6 +143,7 @@ impl Need {
                 "a data node rejoins only with one of the `repairs`, and these faults do not say which node needs it (`rejoin` runs on all)",
             ),
             Need::Manager => fit.manager().map(drop),
+            Need::Operator => fit.operators().map(drop),
             Need::Syncs => require(!profile.without.contains_key("slow-disk"), "`slow-disk` is left out"),
             Need::Switchover if profile.usual_switchover.is_some() && profile.switchover.is_none() => {
                 Need::Failover.check(fit)
@@ -200,6 +203,14 @@ impl Fit<'_> {
             .manager
             .as_deref()
             .ok_or("no program is known that manages the database beside it (`manager`)")
+    }
+
+    /// Returns the containers of each of the operator's pods.
+    pub(super) fn operators(&self) -> Result<Vec<Vec<&str>>, Reason> {
+        let all = Vec::from_iter(self.topology.members.iter().filter(|it| it.role == NodeRole::Operator));
+        require(!all.is_empty(), "there is no operator")?;
+        let pods = all.chunk_by(|one, next| self.topology.pods().is_some() && one.place == next.place);
+        Ok(pods.map(|pod| pod.iter().map(|it| it.name.as_str()).collect()).collect())
     }
 
     pub(super) fn first_proxy(&self) -> Result<&str, Reason> {

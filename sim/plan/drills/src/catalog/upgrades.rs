@@ -25,6 +25,11 @@ fn operator(fit: &Fit<'_>, commands: impl Into<Fault>) -> SequenceStep {
 /// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
 fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<SequenceStep>, Reason> {
     let upgrade = fit.upgrade()?;
+    if let Ok(cluster) = fit.cluster()
+        && cluster.workloads().is_err()
+    {
+        return fit.upgrade_of_pods(&cluster, &upgrade.to, rollout);
+    }
     let data = fit.names(NodeRole::Data);
     let injections = fit.platform.upgrade(upgrade, rollout)?.into_iter();
     let mut steps: Vec<SequenceStep> = injections

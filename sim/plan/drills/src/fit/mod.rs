@@ -6,6 +6,7 @@ pub mod model_on_programs;
 mod model_scenario;
 mod network;
 mod plan;
+mod replacement;
 mod scenario;
 
 pub(crate) use model_scenario::LOAD_OF_MODELS;

@@ -69,7 +69,8 @@ impl<'a> Fit<'a> {
         let services = topology
             .members
             .iter()
-            .filter(|it| is_direct && it.role == NodeRole::Service && !is_entry(it) && !is_tested(it));
+            .filter(|it| is_direct && it.role == NodeRole::Service && !is_entry(it) && !is_tested(it))
+            .chain(topology.members.iter().filter(|it| it.role == NodeRole::Operator));
         let others = Target::Several(
             [self.servers()].into_iter().chain(services.map(|it| Target::named(&it.name))).collect(),
         );

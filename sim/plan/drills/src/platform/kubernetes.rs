@@ -19,6 +19,16 @@ const GRACE_MAX_MS: u64 = 120_000;
 /// With this patch, a StatefulSet replaces only the pods that an operator deletes.
 const ON_DELETE: &str = r#"{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}"#;
 pub const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
+pub const POD: &str = "--namespace $NAMESPACE pod/$POD";
+
+/// Returns the commands that wait until a deleted pod has a ready successor of the same name.
+pub fn await_successor(timeout: &str) -> String {
+    // The successor may not exist at once, which `kubectl wait` takes for an error.
+    format!(
+        "for pause in 1 2 4 8 16 32; do kubectl get {POD} && break; sleep $pause; done; \
+         kubectl wait --for condition=Ready {POD} --timeout {timeout}"
+    )
+}
 
 pub(crate) struct Kubernetes<'a> {
     pub setting: Setting<'a>,
@@ -37,7 +47,7 @@ impl Kubernetes<'_> {
     }
 
     /// The time from the deletion of a pod until its successor is ready.
-    fn replacement(&self) -> u64 {
+    pub fn replacement(&self) -> u64 {
         self.stopping() + millis(self.pods.ready_time)
     }
 
@@ -63,19 +73,28 @@ impl Kubernetes<'_> {
         if !self.pods.seen.iter().filter(|pod| pod.data_container.is_some()).all(rolls) {
             return Err("a data node belongs to no StatefulSet that rolls");
         }
-        if self.outage() > TOLERATED_MS {
-            return Err("within this RTO, Kubernetes would replace the old primary with the new release");
-        }
+        self.check_primary_stays()?;
         let shards = 0..self.setting.topology.shards.max(1);
         let replicas = Vec::from_iter(shards.map(|shard| format!("replicas:{shard}"))).join("+");
-        let pod = "--namespace $NAMESPACE pod/$POD";
         let timeout = ms(self.rollout());
-        // The successor has the same name. It may not exist at once, which `kubectl wait` takes for an error.
-        Ok(format!(
-            "{replicas} kubectl delete {pod} --timeout {timeout}; \
-             for pause in 1 2 4 8 16 32; do kubectl get {pod} && break; sleep $pause; done; \
-             kubectl wait --for condition=Ready {pod} --timeout {timeout}"
-        ))
+        Ok(format!("{replicas} kubectl delete {POD} --timeout {timeout}; {}", await_successor(&timeout)))
+    }
+
+    /// Fails if the pod on a lost node would be evicted before that node is back.
+    pub fn check_primary_stays(&self) -> Result<(), Reason> {
+        match self.outage() > TOLERATED_MS {
+            true => Err("within this RTO, Kubernetes would replace the old primary with the new release"),
+            false => Ok(()),
+        }
+    }
+
+    /// The name that a data node's container has in its pod.
+    pub fn data_container(&self) -> &str {
+        self.pods
+            .seen
+            .iter()
+            .find_map(|pod| Some(&*pod.containers[pod.data_container?].0))
+            .unwrap_or_default()
     }
 
     /// Returns the command that deletes a pod at once, with its volumes.
@@ -154,10 +173,6 @@ impl Platform for Kubernetes<'_> {
 
     /// The StatefulSet chooses the order, so no member is named.
     fn add_release(&self, _: &mut Value, image: &str) -> Result<Vec<String>, Error> {
-        if self.workloads().is_err() {
-            let help = "write a `command` that changes your operator's resource";
-            return Err(refused_upgrade("needs a StatefulSet that rolls the data nodes", help));
-        }
         if !image.chars().all(|letter| letter.is_ascii_alphanumeric() || "./:@_-".contains(letter)) {
             return Err(refused_upgrade("needs the name of an image", "write it as in redis:8"));
         }
@@ -167,11 +182,10 @@ impl Platform for Kubernetes<'_> {
     fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<(Target, Injection)>, Reason> {
         let workloads = self.workloads()?;
         let timeout = ms(self.rollout());
-        let container = self.pods.seen.iter().find_map(|pod| Some(&*pod.containers[pod.data_container?].0));
         // A command runs once for each of its targets, and any data node gives it the namespace.
         let first = self.setting.topology.names(NodeRole::Data)[0];
         let kubectl = format!("{first} kubectl --namespace $NAMESPACE");
-        let set = format!("{kubectl} set image {workloads} {}={}", container.unwrap_or_default(), upgrade.to);
+        let set = format!("{kubectl} set image {workloads} {}={}", self.data_container(), upgrade.to);
         let wait =
             format!("data kubectl rollout status --namespace $NAMESPACE {workloads} --timeout {timeout}");
         let commands = match rollout {

@@ -104,7 +104,7 @@ pub(crate) trait Platform {
         let topology = self.setting().topology;
         let mut all = vec![Target::Data];
         all.extend((!topology.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters));
-        for role in [NodeRole::Proxy, NodeRole::Service] {
+        for role in [NodeRole::Proxy, NodeRole::Service, NodeRole::Operator] {
             all.extend(topology.names(role).into_iter().map(Target::named));
         }
         let description = format!(

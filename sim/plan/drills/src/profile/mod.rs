@@ -59,6 +59,7 @@ pub struct Profile {
     pub(crate) usual_switchover: Option<Switchover>,
     /// The program that runs beside the database, and fails it over.
     pub(crate) manager: Option<String>,
+    pub(crate) operator: OperatorCommands,
     /// The time for which a drill waits until the deployment has recovered. The default follows from the other times.
     pub whole_within: Option<Span>,
     /// Whether the rolling drills and the upgrades end with the fault of `machine-lost`.
@@ -121,6 +122,18 @@ pub(crate) enum Switchover {
     Arbiter(String),
 }
 
+/// The commands that let an operator replace the data nodes. Each begins with `kubectl`, and `$RESOURCE` stands for the custom resource.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct OperatorCommands {
+    /// The command for a rolling restart.
+    pub restart: Option<String>,
+    /// The command that changes the image to `$IMAGE`.
+    pub upgrade: Option<String>,
+    /// The `kubectl wait` that ends when the operator has finished. Without it, every pod must be replaced.
+    pub finished: Option<String>,
+}
+
 /// The comparison of the containers beside the database with their behaviour before the fault.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -178,6 +191,7 @@ impl Default for Profile {
             switchover: None,
             usual_switchover: None,
             manager: None,
+            operator: OperatorCommands::default(),
             whole_within: None,
             final_failover: true,
             lag: None,

@@ -12,10 +12,11 @@ use firedrill_reports::text::plural;
 use std::collections::BTreeMap;
 
 /// Each role with its noun for one container and for several.
-const ROLES: [(NodeRole, [&str; 2]); 5] = [
+const ROLES: [(NodeRole, [&str; 2]); 6] = [
     (NodeRole::Data, ["data node", "data nodes"]),
     (NodeRole::Arbiter, ["arbiter of failovers", "arbiters of failovers"]),
     (NodeRole::Proxy, ["proxy", "proxies"]),
+    (NodeRole::Operator, ["pod of the operator", "pods of the operator"]),
     (NodeRole::Service, ["other container", "other containers"]),
     (NodeRole::Job, ["job that runs once", "jobs that run once"]),
 ];
@@ -73,8 +74,12 @@ pub(super) fn describe_pods(config: &kubernetes::Config) -> Description {
         node.name.clone_from(&container.pod);
         node
     };
-    let nodes: Vec<Node> =
-        config.containers.iter().filter(|it| it.role < NodeRole::Service).map(in_pod).collect();
+    let nodes: Vec<Node> = config
+        .containers
+        .iter()
+        .filter(|it| it.role < NodeRole::Service || it.role == NodeRole::Operator)
+        .map(in_pod)
+        .collect();
     let groups: Vec<String> = ROLES.iter().filter_map(|(role, nouns)| group(&nodes, *role, nouns)).collect();
     let machines = plural(config.nodes.into(), "node");
     let zones = plural(config.zones.min(config.nodes).into(), "zone");

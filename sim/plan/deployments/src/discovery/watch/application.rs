@@ -40,7 +40,7 @@ impl Watch<'_> {
 
     /// The running containers that are no part of the database. An exporter only reads its statistics.
     fn other_containers(&self, formation: &Formation) -> Vec<usize> {
-        let database = Self::database_nodes(formation);
+        let database = [Self::database_nodes(formation), formation.operators.clone()].concat();
         let instances = &self.subject.instances;
         let is_other =
             |node: &usize| !database.contains(node) && !instances[*node].image.contains("exporter");

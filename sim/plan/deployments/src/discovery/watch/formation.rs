@@ -49,6 +49,7 @@ pub(crate) struct Formation {
     /// A data node has not told the settings that limit its loss.
     pub(crate) hides_settings: bool,
     pub(crate) jobs: Vec<usize>,
+    pub(crate) operators: Vec<usize>,
     /// The containers that run without listening, and may still start a server.
     pub(crate) silent: Vec<usize>,
     /// The log or the status of a data node has shown that it is the primary.
@@ -123,7 +124,15 @@ impl Watch<'_> {
             }
         }
         let (jobs, silent) = self.jobs_and_silent(&servers);
-        Ok(Formation { timing: self.timing(&servers)?, servers, jobs, silent, ..Formation::default() })
+        let operators = self.subject.operators().collect();
+        Ok(Formation {
+            timing: self.timing(&servers)?,
+            servers,
+            jobs,
+            operators,
+            silent,
+            ..Formation::default()
+        })
     }
 
     /// Whether the built-in client learns a server's role. Otherwise its log or its status must show it.

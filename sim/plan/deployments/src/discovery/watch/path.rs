@@ -39,14 +39,17 @@ impl Watch<'_> {
     }
 
     fn kind_of(&mut self, node: usize, formation: &Formation) -> Kind {
-        if self.subject.instances[node].presence == Presence::Absent || formation.jobs.contains(&node) {
+        if self.subject.instances[node].presence == Presence::Absent
+            || formation.jobs.contains(&node)
+            || formation.operators.contains(&node)
+        {
             return Kind::Excluded;
         }
         let own = Vec::from_iter(formation.servers.iter().filter(|it| it.node == node));
         match own.iter().map(|it| it.role).min().into_iter().chain(self.given_role(node)).min() {
             Some(NodeRole::Data) => return Kind::Data,
             Some(NodeRole::Proxy) => return Kind::Front,
-            Some(NodeRole::Arbiter | NodeRole::Job) => return Kind::Excluded,
+            Some(NodeRole::Arbiter | NodeRole::Job | NodeRole::Operator) => return Kind::Excluded,
             Some(NodeRole::Service) | None => {}
         }
         // A sidecar may listen only on loopback, and is then no server of the formation.

@@ -148,7 +148,9 @@ impl Watch<'_> {
         let purpose = server.product.purpose;
         let is_meant = hints.port.is_none_or(|port| server.port == port);
         match (self.given_role(server.node), purpose) {
-            (Some(NodeRole::Service | NodeRole::Job), _) | (_, Purpose::Manager) => NodeRole::Service,
+            (Some(NodeRole::Service | NodeRole::Job | NodeRole::Operator), _) | (_, Purpose::Manager) => {
+                NodeRole::Service
+            }
             (None, Purpose::Unknown) => NodeRole::Service,
             (None | Some(NodeRole::Data), _) if is_same_database(&server.product, tested) && is_meant => {
                 NodeRole::Data

@@ -6,7 +6,7 @@ use crate::discovery::audit::{normalised, options_in};
 use firedrill_checkers::record::ClueKind;
 use firedrill_checkers::record::setup::{Setting, Setup};
 use firedrill_secrets::is_secret_name;
-use firedrill_servers::{Protocol, Purpose};
+use firedrill_servers::{Catalog, Protocol, Purpose};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -34,6 +34,22 @@ fn settings_of_cluster(formation: &Formation) -> Vec<Setting> {
 }
 
 impl Formation {
+    /// Whether the servers elect no primary themselves, and neither a manager nor an arbiter does it for them.
+    fn needs_promotion(&self, catalog: &Catalog) -> bool {
+        let is_group = self
+            .timing
+            .folders
+            .iter()
+            .filter_map(|id| catalog.by_id(id))
+            .any(|it| it.purpose == Purpose::Group);
+        let decides = |server: &Server| {
+            server.role == NodeRole::Arbiter
+                || server.product.purpose == Purpose::Manager
+                || server.role == NodeRole::Data && server.product.needs_majority
+        };
+        self.shards.is_empty() && !is_group && !self.servers.iter().any(decides)
+    }
+
     /// Whether the data nodes only replicate, and no known program runs beside them that could decide on a failover.
     pub(crate) fn lacks_manager(&self) -> bool {
         let only_stores = |server: &Server| {
@@ -44,6 +60,7 @@ impl Formation {
         self.timing.folders.len() == 1
             && self.timing.fields["asynchronous"] == true
             && self.silent.is_empty()
+            && self.operators.is_empty()
             && self.servers.iter().all(only_stores)
     }
 }
@@ -67,6 +84,10 @@ impl Watch<'_> {
                 setup.settings.extend(self.data_in_memory(server));
             }
         }
+        setup.operators = formation.operators.iter().map(|node| self.name(*node).to_owned()).collect();
+        setup.operator_promotes =
+            !setup.operators.is_empty() && formation.needs_promotion(&self.subject.catalog);
+        setup.settings.extend(self.settings_of_resource(formation));
         if !self.subject.is_in_pods {
             let without_restart = self.subject.instances.iter().filter(|it| it.may_end);
             setup.without_restart = without_restart.map(|it| it.name.clone()).collect();
@@ -90,6 +111,23 @@ impl Watch<'_> {
                     let setting = |kind: &String| Setting::new(self.name(server.node), name, value, kind);
                     settings.extend(advice.helps.iter().map(setting));
                 }
+            }
+        }
+        settings
+    }
+
+    /// Returns the fields of the custom resource that its operator's profile names as causes.
+    fn settings_of_resource(&self, formation: &Formation) -> Vec<Setting> {
+        let Some(resource) = self.subject.resource_of(formation.first_target()) else { return Vec::new() };
+        let Some(product) = resource.profile(&self.subject.catalog) else { return Vec::new() };
+        let mut settings = Vec::new();
+        for advice in &product.advice {
+            for name in &advice.caused_by {
+                let Some(value) = resource.settings.get(name).or(product.settings.get(name)) else {
+                    continue;
+                };
+                let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+                settings.extend(advice.helps.iter().map(|kind| Setting::new("", name, &value, kind)));
             }
         }
         settings

@@ -44,8 +44,8 @@ impl Watch<'_> {
         self.world.get_json(server.node, server.port, path)
     }
 
-    /// Returns the timeouts of the database, of the group that it forms, and of its manager. Each of these overrides
-    /// the one before. Servers that publish their settings over HTTP are asked for them.
+    /// Returns the timeouts of the database, of the group that it forms, of its manager and of its operator. Each of these
+    /// overrides the one before. Servers that publish their settings over HTTP are asked for them.
     pub(super) fn timing(&mut self, servers: &[Server]) -> Result<Timing, Obstacle> {
         let store = servers.iter().find(|server| server.role == NodeRole::Data).expect("one holds data");
         let is_for_members = |port: &u16| *port != store.port && store.ports.contains(port);
@@ -67,6 +67,11 @@ impl Watch<'_> {
             let told = told.unwrap_or_default();
             timing.add(product, &told).map_err(Obstacle::new_final)?;
             self.remember_settings(servers, product, &told);
+        }
+        if let Some(resource) = self.subject.resource_of(store.node)
+            && let Some(product) = resource.profile(&self.subject.catalog)
+        {
+            timing.add(product, &resource.settings).map_err(Obstacle::new_final)?;
         }
         Ok(timing)
     }
@@ -117,6 +122,15 @@ impl Watch<'_> {
         }
     }
 
+    /// Names an operator that has a profile. The tag of its image stands for its release.
+    fn operator_and_release(&self, formation: &Formation) -> Option<Named> {
+        let product = self.subject.resource_of(formation.first_target())?.profile(&self.subject.catalog)?;
+        let image = &self.subject.instances[*formation.operators.first()?].image;
+        let release = image.rsplit_once(':').and_then(|(_, tag)| release_in(tag));
+        let name = [Some(product.name.as_str()), release].into_iter().flatten().collect::<Vec<_>>().join(" ");
+        Some(Named { name, image: None })
+    }
+
     /// Names the servers with their releases, as `PostgreSQL 15.4 with Patroni 3.0.2 and etcd 3.4.23`.
     pub(crate) fn software(&mut self, formation: &Formation) -> String {
         let managers = managers(&formation.servers).cloned().collect();
@@ -129,6 +143,7 @@ impl Watch<'_> {
                 names.push(self.product_and_release(&server));
             }
         }
+        names.extend(self.operator_and_release(formation));
         let names = distinct(names);
         match &names[..] {
             [first, others @ ..] if !others.is_empty() => format!("{first} with {}", listed(others)),

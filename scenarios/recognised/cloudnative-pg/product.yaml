@@ -1,0 +1,75 @@
+name: CloudNativePG
+role: operator
+resources: [Cluster.postgresql.cnpg.io]
+settings:
+  failoverDelay: 0
+  smartShutdownTimeout: 180
+  minSyncReplicas: 0
+  postgresql_synchronous_number: 0
+  postgresql_synchronous_dataDurability: required
+  probes_liveness_isolationCheck_enabled: true
+detection: 10s
+# Kubernetes marks a lost node after up to 55 s, and the successor then waits 15 s for the primary's lease.
+recovery: 90 + failoverDelay
+pause: 30s
+rejoins: 60s
+asynchronous: minSyncReplicas == 0 and (postgresql_synchronous_number == 0 or postgresql_synchronous_dataDurability == 'preferred')
+# The liveness probe stops an isolated primary within 40 s. That is a fence only if the sessions end before a successor is promoted.
+fencing: 40 + smartShutdownTimeout if probes_liveness_isolationCheck_enabled and smartShutdownTimeout <= 10 else 0
+# The commands make the same changes as `kubectl cnpg promote` and `kubectl cnpg restart`.
+switchover: >-
+  kubectl get $RESOURCE --output jsonpath='{range .status.instancesStatus.healthy[*]}{@}{"\n"}{end}' | grep -vxm 1 $POD > successor;
+  kubectl patch $RESOURCE --subresource status --type merge --patch "{\"status\": {\"phase\": \"Switchover in progress\",
+  \"targetPrimary\": \"$(cat successor)\", \"targetPrimaryTimestamp\": \"$(date -u +%Y-%m-%dT%H:%M:%S.000000Z)\"}}"
+operator:
+  restart: kubectl annotate --overwrite $RESOURCE kubectl.kubernetes.io/restartedAt=$(date -u +%Y-%m-%dT%H:%M:%SZ)
+  upgrade: >-
+    kubectl patch $RESOURCE --type merge --patch '{"spec": {"imageName": "$IMAGE"}}'
+  finished: kubectl wait $RESOURCE --for jsonpath='{.status.phase}=Cluster in healthy state'
+advice:
+  - change: Run two pods of the operator on different nodes, so that one is left to promote a replica.
+    cost: The second pod only waits for the lease of the first.
+    rollout:
+      steps: Scale the operator's Deployment, or set `replicaCount` in its chart. The databases are not restarted.
+      source: CloudNativePG's documentation of its installation
+    helps: [operator-absent]
+    edits:
+      - {object: Deployment.apps, labels: &operator {app.kubernetes.io/name: cloudnative-pg}, field: spec.replicas, to: 2, below: 2}
+      - object: Deployment.apps
+        labels: *operator
+        field: spec.template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution
+        to: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: *operator}}]
+  - change: "Set `smartShutdownTimeout: 0`, so that a primary that is stopped ends its sessions at once."
+    cost: The open transactions of a deleted or isolated primary are then aborted.
+    rollout:
+      steps: Change the Cluster. The instances read this field when they stop, so none is restarted.
+      source: CloudNativePG's documentation of its instance manager
+    helps: [slow-fence, slow-shutdown]
+    caused_by: [smartShutdownTimeout]
+    edits: [{object: &cluster Cluster.postgresql.cnpg.io, field: spec.smartShutdownTimeout, to: 0, above: 0, default: 180}]
+  - change: "Set `postgresql.synchronous: {method: any, number: 1}`, so that each commit waits for a replica."
+    cost: Each commit then takes longer, and all writes block while no replica is available.
+    rollout:
+      steps: Change the Cluster while a replica is streaming. The operator reloads the configuration.
+      source: CloudNativePG's documentation of replication
+    needs: replicas > 1
+    helps: [stale-primary, not-replicated, old-primary-returned, two-primaries]
+    bears_on: [loss, split-brain]
+    edits:
+      - {object: *cluster, field: spec.postgresql.synchronous.method, to: any, keeps: [first]}
+      - {object: *cluster, field: spec.postgresql.synchronous.number, to: 1, below: 1}
+  - change: "Set `primaryUpdateMethod: switchover`, so that an update promotes a replica and does not wait for the primary's restart."
+    cost: The image and the parameters of PostgreSQL can then not be changed in one step.
+    rollout:
+      steps: Change the Cluster before the next update. No instance is restarted.
+      source: CloudNativePG's documentation of rolling updates
+    needs: replicas > 0
+    helps: [slow-shutdown]
+    edits: [{object: *cluster, field: spec.primaryUpdateMethod, to: switchover, default: restart}]
+  - change: "Set `affinity.podAntiAffinityType: required`, so that no two instances share a node."
+    cost: An instance then stays pending if no other node has room.
+    rollout:
+      steps: The operator replaces the pods one by one. An instance whose volume lies on a shared node must be destroyed and copied again.
+      source: CloudNativePG's documentation of scheduling
+    helps: [shared-machine]
+    edits: [{object: *cluster, field: spec.affinity.podAntiAffinityType, to: required, default: preferred}]

@@ -1,0 +1,109 @@
+//! Finds the operators among the pods. An operator is a workload of the manifests that may watch one of their custom resources.
+
+use super::kind::ObjectKind;
+use super::manifests::Manifests;
+use crate::discovery::resources::CustomResource;
+use firedrill_kubelet::Slot;
+use firedrill_kubelet::object::Object;
+use serde_json::Value;
+
+fn group_of(object: &Value) -> &str {
+    object["apiVersion"].text().split_once('/').map_or("", |(group, _)| group)
+}
+
+fn has_any(list: &Value, wanted: &[&str]) -> bool {
+    list.items().iter().any(|item| wanted.contains(&item.text()))
+}
+
+/// The objects of the manifests, with the namespace of each.
+struct Objects<'a>(Vec<(&'a str, &'a Value)>);
+
+impl<'a> Objects<'a> {
+    fn of(manifests: &'a Manifests) -> Objects<'a> {
+        Objects(manifests.objects().map(|it| (manifests.namespace_of(it), it)).collect())
+    }
+
+    /// Returns the objects whose kinds the manifests define.
+    fn custom(&self) -> impl Iterator<Item = (&'a str, &'a Value)> {
+        let is_defined = |object: &Value| {
+            self.0.iter().any(|(_, it)| {
+                ObjectKind::of(it) == ObjectKind::CustomResourceDefinition
+                    && it["spec"]["group"] == group_of(object)
+                    && it["spec"]["names"]["kind"] == object["kind"]
+            })
+        };
+        self.0.iter().copied().filter(move |(_, object)| is_defined(object))
+    }
+
+    /// Whether the role of a binding allows to watch this group of resources.
+    fn grants(&self, role: &Value, group: &str) -> bool {
+        let allows = |rule: &Value| {
+            has_any(&rule["apiGroups"], &[group, "*"]) && has_any(&rule["verbs"], &["list", "watch", "*"])
+        };
+        let has_rule = |object: &Value| object["rules"].items().iter().any(allows);
+        let is_meant = |it: &Value| it["kind"] == role["kind"] && it.name() == role["name"].text();
+        // The control plane fills an aggregated role with the rules of others.
+        let collects_rule =
+            |it: &Value| it["aggregationRule"].is_object() && self.0.iter().any(|(_, other)| has_rule(other));
+        role["name"] == "cluster-admin"
+            || self.0.iter().any(|(_, it)| is_meant(it) && (has_rule(it) || collects_rule(it)))
+    }
+
+    /// Whether the service account of a pod may watch one of the custom resources.
+    fn may_watch(&self, pod: &Value) -> bool {
+        let account = pod["spec"]["serviceAccountName"].as_str().unwrap_or("default");
+        let binds_pod = |(namespace, binding): &&(&str, &Value)| {
+            binding["subjects"].items().iter().any(|subject| {
+                subject["kind"] == "ServiceAccount"
+                    && subject["name"] == account
+                    && subject["namespace"].as_str().unwrap_or(namespace) == pod.namespace()
+            })
+        };
+        let mut roles = self.0.iter().filter(binds_pod).map(|(_, binding)| &binding["roleRef"]);
+        roles.any(|role| self.custom().any(|(_, resource)| self.grants(role, group_of(resource))))
+    }
+}
+
+pub(super) fn custom_resources(manifests: &Manifests) -> Vec<CustomResource> {
+    let resource = |(namespace, object): (&str, &Value)| {
+        let kind = format!("{}.{}", object["kind"].text(), group_of(object));
+        CustomResource::new(kind, namespace, object.name(), &object["spec"])
+    };
+    Objects::of(manifests).custom().map(resource).collect()
+}
+
+/// The pods that an operator has made may read its resources too, but the manifests do not have their workloads.
+pub(super) fn is_operator(manifests: &Manifests, slot: &Slot) -> bool {
+    let name = |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
+    manifests.workloads().any(|it| Some(name(it)) == slot.workload())
+        && slot.claims().is_empty()
+        && Objects::of(manifests).may_watch(&slot.pod)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_an_account_that_may_watch_a_resource_of_the_manifests_is_an_operator() {
+        let role = |name: &str, group: &str| json!({ "kind": "Role", "metadata": { "name": name }, "rules": [{ "apiGroups": [group], "verbs": ["watch"] }] });
+        let binding = |name: &str| json!({ "roleRef": { "kind": "Role", "name": name }, "subjects": [{ "kind": "ServiceAccount", "name": name }] });
+        let all = [
+            json!({ "kind": "CustomResourceDefinition", "spec": { "group": "db.test", "names": { "kind": "Store" } } }),
+            role("operator", "db.test"),
+            binding("operator"),
+            role("labeller", ""),
+            binding("labeller"),
+            json!({ "apiVersion": "db.test/v1", "kind": "Store" }),
+        ];
+        let may_watch = |objects: &[Value], namespace: &str, account: &str| {
+            let pod =
+                json!({ "metadata": { "namespace": namespace }, "spec": { "serviceAccountName": account } });
+            Objects(objects.iter().map(|it| ("shop", it)).collect()).may_watch(&pod)
+        };
+        assert!(may_watch(&all, "shop", "operator"));
+        assert!(!may_watch(&all, "shop", "labeller") && !may_watch(&all, "other", "operator"));
+        assert!(!may_watch(&all[..5], "shop", "operator"), "without a resource, it operates nothing");
+    }
+}
