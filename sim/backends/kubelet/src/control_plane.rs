@@ -16,9 +16,6 @@ pub const PROCESSES: [&str; 5] = [ETCD, API_SERVER, CONTROLLER_MANAGER, SCHEDULE
 pub const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 /// The node `kubectl` applies this file.
 pub const MANIFESTS: &str = "/data/manifests.yaml";
-/// If this file exists, it is applied first, and on the server side.
-#[doc(hidden)]
-pub const LARGE_MANIFESTS: &str = "/data/large-manifests.yaml";
 
 /// Our parts reach the API server through `kubectl proxy`, which saves them a handshake of TLS for each request.
 pub const GATEWAY: SocketAddrV4 = SocketAddrV4::new(ADDRESS, 8001);

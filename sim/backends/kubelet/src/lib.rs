@@ -1,7 +1,7 @@
 //! The parts of Kubernetes that cannot run in the simulation as they are. The API server, the controller manager, the scheduler and
 //! etcd are real, and [`control_plane`] has their command lines.
 //!
-//! - `installation` starts the control plane and applies the manifests, and `api` is the client of the API server.
+//! - `installation` starts the control plane and has `release` install the manifests. `api` is the client of the API server.
 //! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`. `server` answers `exec` and `logs`, over `tls`.
 //! - `services` does the work of kube-proxy, `dns` that of CoreDNS, `policies` that of a network plug-in, and `storage` that of a
 //!   volume provisioner.
@@ -22,6 +22,8 @@ mod node;
 pub mod object;
 mod pod;
 mod policies;
+#[doc(hidden)]
+pub mod release;
 pub mod selector;
 mod server;
 mod services;
@@ -82,6 +84,10 @@ pub struct Settings {
     pub reserved_names: Vec<String>,
     /// The omissions that the discovery has reported. It is `None` in the discovery itself, which also adds all slots.
     pub known_omissions: Option<Vec<String>>,
+    #[doc(hidden)]
+    pub installation: Vec<release::Step>,
+    #[doc(hidden)]
+    pub upgrade: Option<release::Upgrade>,
 }
 
 impl Settings {
@@ -102,6 +108,11 @@ impl Settings {
             attach_time,
             reserved_names,
             known_omissions,
+            installation: vec![release::Step::Kubectl(
+                release::Action::Apply,
+                control_plane::MANIFESTS.to_owned(),
+            )],
+            upgrade: None,
         }
     }
 

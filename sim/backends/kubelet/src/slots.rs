@@ -39,8 +39,10 @@ pub struct Slot {
     is_spare: bool,
     /// The workload of its first pod, once a pod of another name has inherited the slot.
     first_workload: Option<String>,
-    /// The nodes of the init containers that such a pod has beyond those of the first.
+    /// The nodes of the containers that a later pod has beyond those of the first.
     further_nodes: Vec<usize>,
+    /// The node of each container of its pod.
+    nodes: Vec<usize>,
     /// The addresses of its pod and of that pod's node, while the pod has a network.
     pub(crate) addresses: Option<(Ipv4Addr, Ipv4Addr)>,
 }
@@ -66,7 +68,37 @@ impl Slot {
 
     /// Returns the node of the container with this index.
     pub(crate) fn node(&self, index: usize) -> usize {
-        index.checked_sub(self.names.len()).map_or(self.first_node + index, |at| self.further_nodes[at])
+        self.nodes[index]
+    }
+
+    /// Whether a pod of another release still has the containers that faults and checks know. It may have further ones.
+    fn is_continued_by(&self, pod: &Value) -> bool {
+        let [old, new] = [&*self.pod, pod].map(|it| node_names(&self.names[0], it));
+        let mut lasting = old.iter().take(view::Pod(&self.pod).main_containers().len());
+        let first = |pod| containers_of(pod).next().map(|it| &it["name"]);
+        first(&self.pod) == first(pod) && lasting.all(|name| new.contains(name) || !self.names.contains(name))
+    }
+
+    /// Gives each container of its pod a node. A pod that has inherited the slot may have other names for its containers.
+    fn assign_nodes(&mut self, runtime: &mut dyn Runtime) {
+        self.nodes.clear();
+        let mut further = 0;
+        for (index, name) in node_names(&self.names[0], &self.pod).iter().enumerate() {
+            let own = match self.first_workload {
+                Some(_) => (index < self.names.len()).then_some(index),
+                None => self.names.iter().position(|it| it == name),
+            };
+            if let Some(at) = own {
+                self.nodes.push(self.first_node + at);
+                continue;
+            }
+            if further == self.further_nodes.len() {
+                let node = runtime.extend_slot(self.first_node, name);
+                self.further_nodes.push(node.expect("the world of pods can add nodes"));
+            }
+            self.nodes.push(self.further_nodes[further]);
+            further += 1;
+        }
     }
 
     /// The variables by which an operator's command refers to its pod.
@@ -147,9 +179,10 @@ pub(crate) fn take(
     let (stem, is_generated) = stem(pod);
     let group = group_of(pod);
     inherit(slots, runtime, pod, &group);
+    let may_change = settings.upgrade.is_some() && runtime.has_begun();
     let has_shape = |slot: &Slot| match slot.first_workload {
         Some(_) => view::Pod(&slot.pod).main_containers().len() == view::Pod(pod).main_containers().len(),
-        None => slot.names == node_names(&slot.names[0], pod),
+        None => slot.names == node_names(&slot.names[0], pod) || may_change && slot.is_continued_by(pod),
     };
     let fits = |slot: &Slot| !slot.is_spare && slot.group == group && has_shape(slot);
     // After a reboot, a pod returns to its own slot.
@@ -180,10 +213,7 @@ pub(crate) fn take(
     slot.pod = pod.clone();
     slot.start_time = None;
     slot.ready_time = None;
-    for container in view::Pod(pod).containers().skip(slot.names.len() + slot.further_nodes.len()) {
-        let node = runtime.extend_slot(slot.first_node, &format!("{}.{}", slot.names[0], container.name()));
-        slot.further_nodes.push(node.expect("the world of pods can add nodes"));
-    }
+    slot.assign_nodes(runtime);
     Ok(at)
 }
 
@@ -301,6 +331,18 @@ mod tests {
         let fits =
             others.map(|(kind, image, port)| is_alike(&pod("StatefulSet", "db", 1), &pod(kind, image, port)));
         assert_eq!(fits, [true, false, false, false, false]);
+    }
+
+    #[test]
+    fn a_new_release_may_add_containers_and_drop_only_init_containers() {
+        let pod = |main: &[&str], init: &[&str]| {
+            let list = |names: &[&str]| Vec::from_iter(names.iter().map(|name| json!({ "name": name })));
+            json!({ "spec": { "containers": list(main), "initContainers": list(init) } })
+        };
+        let old = pod(&["db", "sentinel"], &["setup"]);
+        let slot = Slot { names: node_names("db-0", &old), pod: old.into(), ..Slot::default() };
+        let new = [&["db", "metrics", "sentinel"][..], &["db"], &["metrics", "db", "sentinel"]];
+        assert_eq!(new.map(|main| slot.is_continued_by(&pod(main, &[]))), [true, false, false]);
     }
 
     #[test]

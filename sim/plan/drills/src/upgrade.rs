@@ -12,6 +12,11 @@ impl Draft {
         if self.model.is_some() {
             return Err(refused_upgrade_of_model());
         }
+        if self.system["upgrade_files"].is_array() {
+            self.profile.upgrade =
+                Some(Upgrade { to: to.to_owned(), members: Vec::new(), has_manifests: true });
+            return Ok(());
+        }
         if let Some(pods) = self.topology.pods()
             && pods.rolling_workloads.is_empty()
             && pods.on_delete_workloads.is_empty()
@@ -36,7 +41,7 @@ impl Draft {
         self.assumed.extend(self.profile.checkpoint.is_none().then(|| {
             "a rollback meets only the files that the new release has written in its first seconds (`checkpoint` lets it write all)".to_owned()
         }));
-        self.profile.upgrade = Some(Upgrade { to: to.to_owned(), members });
+        self.profile.upgrade = Some(Upgrade { to: to.to_owned(), members, has_manifests: false });
         Ok(())
     }
 }

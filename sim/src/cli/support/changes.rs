@@ -57,7 +57,9 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
 pub(crate) fn find_moved_files(loaded: &mut Loaded) -> Result<(), Failure> {
     let paths = match &mut loaded.scenario.system {
         SystemConfig::Compose(config) => Vec::from_iter(config.files.iter_mut().chain(&mut config.env_files)),
-        SystemConfig::Kubernetes(config) => Vec::from_iter(&mut config.files),
+        SystemConfig::Kubernetes(config) => {
+            Vec::from_iter(config.files.iter_mut().chain(&mut config.upgrade_files))
+        }
         _ => Vec::new(),
     };
     for path in paths.into_iter().filter(|it| !Path::new(it).exists()) {

@@ -5,7 +5,7 @@ use super::manifests::Manifests;
 use crate::installed::Installed;
 use firedrill_binary::{Command, PATH, Program};
 use firedrill_images::{Image, Kind};
-use firedrill_kubelet::control_plane::{self, KUBECTL, LARGE_MANIFESTS, MANIFESTS, PROCESSES};
+use firedrill_kubelet::control_plane::{self, KUBECTL, PROCESSES};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -67,19 +67,20 @@ fn program(name: &str, arguments: Vec<String>, of_image: Option<PathBuf>) -> Res
     Ok(program)
 }
 
-/// Returns the programs in the order of the layout.
-pub(super) fn programs(config: &Config, manifests: &Manifests) -> Result<Vec<Program>, String> {
-    let kinds = manifests.objects().filter_map(|object| object["kind"].as_str()).collect();
+/// Returns the programs in the order of the layout. `kubectl` gets the `texts`, each at its path.
+pub(super) fn programs(
+    config: &Config,
+    manifests: &Manifests,
+    mut texts: Vec<(String, String)>,
+) -> Result<Vec<Program>, String> {
+    let kinds = manifests.objects_ever().filter_map(|object| object["kind"].as_str()).collect();
     let mut files = files_in_images(config)?;
     let of_process = |process| {
         let name = control_plane::program(process);
         let mut program = program(name, control_plane::arguments(process, &kinds), files.remove(name))?;
         program.files.splice(0..0, control_plane::files_in(config.namespace.as_deref()));
         if process == KUBECTL {
-            program.files.push((MANIFESTS.to_owned(), manifests.applied_text().into()));
-            program
-                .files
-                .extend(manifests.large_text().map(|text| (LARGE_MANIFESTS.to_owned(), text.into())));
+            program.files.extend(texts.drain(..).map(|(path, text)| (path, text.into())));
         }
         Ok(program)
     };

@@ -46,6 +46,11 @@ impl ObjectKind {
     }
 }
 
+/// Returns the API group of an object, which is empty for the core kinds.
+pub(super) fn group_of(object: &Value) -> &str {
+    object["apiVersion"].text().split_once('/').map_or("", |(group, _)| group)
+}
+
 /// Returns the template of a workload's pods, or a pod itself.
 pub(super) fn pod_template(object: &Value) -> &Value {
     if ObjectKind::of(object) == ObjectKind::Pod { object } else { &object["spec"]["template"] }

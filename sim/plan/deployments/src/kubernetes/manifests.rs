@@ -1,23 +1,23 @@
 //! Reads manifests. The API server gets each document as it is written, and this module only chooses the documents.
 
 use super::Config;
+use super::helm;
 use super::hints::{self, Hints};
-use super::kind::ObjectKind;
+use super::kind::{ObjectKind, pod_template};
+use super::release::{Item, Planner, Release};
 use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
 use crate::error::InputError;
 use firedrill_input::secrets::Passwords;
 use firedrill_input::{Ledger, Place, text, yaml};
-use firedrill_kubelet::object::{Object, data_of};
+use firedrill_kubelet::object::{Object, containers_of, data_of};
+use firedrill_kubelet::release::{Step, Upgrade};
 use firedrill_kubelet::storage_class;
 use firedrill_servers::Catalog;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-
-/// The API server allows 256 KiB. The margin is for what `kubectl` adds.
-const ANNOTATIONS_MAX: usize = 255 * 1_024;
 
 /// Says why nothing in this cluster acts on an object that the API server accepts.
 fn reason_for_no_effect(object: &Value) -> Option<&'static str> {
@@ -32,6 +32,10 @@ fn reason_for_no_effect(object: &Value) -> Option<&'static str> {
 pub(super) struct Manifests {
     /// The documents that are applied.
     documents: Vec<Document>,
+    /// The hooks that only an upgrade or a rollback runs.
+    later_hooks: Vec<Document>,
+    /// The manifests of an upgrade.
+    pub(super) new: Option<Box<Manifests>>,
     /// The namespace of the objects that name none.
     namespace: String,
     pub(super) hints: Hints,
@@ -45,8 +49,17 @@ pub(super) struct Manifests {
     replacements: BTreeMap<usize, String>,
 }
 
+/// The steps of the installation and of an upgrade, with the path and the text of each file that they name.
+pub(super) struct Plans {
+    pub(super) installation: Vec<Step>,
+    pub(super) upgrade: Option<Upgrade>,
+    pub(super) files: Vec<(String, String)>,
+}
+
 struct Document {
     text: String,
+    /// The position of its file among the manifests.
+    file: usize,
     line: usize,
     object: Value,
 }
@@ -54,14 +67,6 @@ struct Document {
 impl Document {
     fn is_secret(&self) -> bool {
         ObjectKind::of(&self.object) == ObjectKind::Secret
-    }
-
-    /// Whether the object may not fit into the annotation in which a client-side apply keeps a copy of it.
-    fn is_large(&self) -> bool {
-        let copy = self.object.to_string();
-        // Go writes each of these characters as six.
-        let escapes = 5 * copy.matches(['<', '>', '&']).count();
-        copy.len() + escapes + self.object["metadata"]["annotations"].to_string().len() > ANNOTATIONS_MAX
     }
 }
 
@@ -84,6 +89,7 @@ fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Docume
         if let Some(items) = object["items"].as_array() {
             documents.extend(items.iter().map(|item| Document {
                 text: as_text([item.clone()].into_iter()),
+                file: 0,
                 line,
                 object: item.clone(),
             }));
@@ -92,7 +98,12 @@ fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Docume
         let at = line.clamp(1, lines.len());
         let first = lines[..at].iter().rposition(is_separator).map_or(0, |before| before + 1);
         let end = lines[at..].iter().position(is_separator).map_or(lines.len(), |after| at + after);
-        documents.push(Document { text: format!("---\n{}\n", lines[first..end].join("\n")), line, object });
+        documents.push(Document {
+            text: format!("---\n{}\n", lines[first..end].join("\n")),
+            file: 0,
+            line,
+            object,
+        });
     }
     documents.iter().for_each(|document| learn_secrets(ledger, &document.object));
     Ok(documents)
@@ -123,10 +134,9 @@ pub fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
 
 /// Does the same as [`reason_to_skip`], with a typed error.
 pub fn try_reason_to_skip(object: &Value) -> Result<Option<&'static str>, InputError> {
-    let hook = object["metadata"]["annotations"]["helm.sh/hook"].as_str();
     Ok(match object["apiVersion"].text().split('/').next() {
         _ if hints::is_ignored(object).map_err(InputError::Hints)? => Some("it has the hint `ignore`"),
-        _ if hook.is_some_and(|events| !events.contains("install")) => {
+        _ if helm::is_hook(object) && !helm::runs_at(object, &helm::INSTALL) => {
             Some("`helm install` does not apply this hook")
         }
         Some("monitoring.coreos.com") => Some("the cluster has no Prometheus"),
@@ -144,6 +154,16 @@ fn find<'a>(value: &'a Value, name: &str, found: &mut BTreeSet<&'a str>) {
         .for_each(|inner| find(inner, name, found));
 }
 
+/// Returns the images with a tag that a custom resource names.
+fn tagged_images<'a>(resource: Option<&Item<'a>>) -> BTreeSet<&'a str> {
+    let mut images = BTreeSet::new();
+    for field in ["image", "imageName", "dockerImage"] {
+        resource.iter().for_each(|it| find(&it.object["spec"], field, &mut images));
+    }
+    images.retain(|name| name.contains(':'));
+    images
+}
+
 impl Manifests {
     pub(super) fn largest_volume(&self) -> Option<u64> {
         let claims =
@@ -158,7 +178,12 @@ impl Manifests {
         let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };
         let (files, settings) = firedrill_compose::settings::separate(&config.files)
             .map_err(|why| InputError::Files(why.to_string()))?;
-        let mut result = files.iter().try_for_each(|file| manifests.add_file(&ledger, file));
+        let later: &[&str] = if config.upgrade_files.is_empty() { &[] } else { &helm::ROLLBACK };
+        let mut result = files
+            .iter()
+            .enumerate()
+            .try_for_each(|(at, path)| manifests.add_file(&ledger, (at, path), later))
+            .and_then(|()| manifests.add_new(&ledger, &config.upgrade_files));
         if let Some(settings) = settings {
             settings.passwords.iter().for_each(|password| ledger.secrets().learn(password));
             result = result
@@ -176,7 +201,34 @@ impl Manifests {
         Ok(manifests)
     }
 
-    fn add_file(&mut self, ledger: &Ledger, path: &Path) -> Result<(), String> {
+    /// Reads the manifests of an upgrade.
+    fn add_new(&mut self, ledger: &Ledger, files: &[String]) -> Result<(), String> {
+        if files.is_empty() {
+            return Ok(());
+        }
+        let mut new = Manifests { namespace: self.namespace.clone(), ..Manifests::default() };
+        for (file, path) in files.iter().enumerate() {
+            new.add_file(ledger, (file, Path::new(path)), &helm::UPGRADE)?;
+        }
+        let frozen = new.release().frozen_definitions(&self.release());
+        let sentences = Vec::from_iter(frozen.iter().map(|it| {
+            format!(
+                "the new definition {} has no effect, because Helm does not upgrade `crds/`",
+                it.object.name()
+            )
+        }));
+        self.left_out.extend(sentences);
+        self.new = Some(new.into());
+        Ok(())
+    }
+
+    /// Keeps the hooks of the installation, and those of the `later` events.
+    fn add_file(
+        &mut self,
+        ledger: &Ledger,
+        (file, path): (usize, &Path),
+        later: &[&str],
+    ) -> Result<(), String> {
         let text = text::read(ledger, path).map_err(|error| {
             format!("{error}. If the manifests came through a pipe, pipe them into `firedrill new --update --real --from - --out FOLDER`")
         })?;
@@ -189,8 +241,13 @@ impl Manifests {
                 file: path.file_name().unwrap_or_default().display().to_string(),
                 line: document.line,
             };
+            let document = Document { file, ..document };
             let object = &document.object;
-            let skipped = try_reason_to_skip(&document.object)?;
+            let skipped = try_reason_to_skip(object)?;
+            if skipped.is_some() && helm::runs_at(object, later) && !hints::is_ignored(object)? {
+                self.later_hooks.push(document);
+                continue;
+            }
             self.left_out.extend(skipped.or(reason_for_no_effect(object)).map(|why| {
                 format!("the {} {} has no effect, because {why}", object["kind"].text(), object.name())
             }));
@@ -255,7 +312,17 @@ impl Manifests {
     }
 
     pub(super) fn has_hooks(&self) -> bool {
-        self.objects().any(|it| it["metadata"]["annotations"]["helm.sh/hook"].is_string())
+        self.objects().any(helm::is_hook)
+    }
+
+    pub(super) fn has_operator(&self) -> bool {
+        self.objects_ever().any(|it| ObjectKind::of(it) == ObjectKind::CustomResourceDefinition)
+    }
+
+    /// Returns the objects of the installation, and then those of an upgrade and its rollback.
+    pub(super) fn objects_ever(&self) -> impl Iterator<Item = &Value> {
+        let of_new = self.new.iter().flat_map(|it| it.documents.iter().chain(&it.later_hooks));
+        self.documents.iter().chain(&self.later_hooks).chain(of_new).map(|it| &it.object)
     }
 
     /// Lets these objects take the place of each chosen one. The digest stays that of the user's files.
@@ -264,18 +331,8 @@ impl Manifests {
         self.replacements.extend(chosen.map(|(at, _)| (at, as_text(objects.iter().cloned()))));
     }
 
-    /// Returns the objects that need a server-side apply, after their namespaces.
-    pub(super) fn large_text(&self) -> Option<String> {
-        let with_namespace = |it: &Document| {
-            let name = self.namespace_of(&it.object);
-            let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name } });
-            as_text([namespace].into_iter()) + &it.text
-        };
-        self.documents.iter().filter(|it| it.is_large()).map(with_namespace).reduce(|all, next| all + &next)
-    }
-
-    /// Returns the text for `kubectl apply`. It begins with the namespaces and classes that the manifests expect in a cluster.
-    pub(super) fn applied_text(&self) -> String {
+    /// Returns the namespaces and classes that the manifests expect in a cluster.
+    fn surroundings(&self) -> String {
         let is_defined = |kind: ObjectKind, name: &str| {
             self.objects().any(|it| ObjectKind::of(it) == kind && it.name() == name)
         };
@@ -288,8 +345,13 @@ impl Manifests {
         };
         let namespaces: BTreeSet<&str> =
             self.objects().map(|it| self.namespace_of(it)).filter(|name| *name != "default").collect();
+        // The creation of a hook fails if its object exists.
+        let is_hook = |name: &str| {
+            self.objects().any(|it| it["kind"] == "Namespace" && it.name() == name && helm::is_hook(it))
+        };
         let namespaces = namespaces
             .into_iter()
+            .filter(|name| !is_hook(name))
             .map(|name| json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name } }));
         let priority = |name| json!({ "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": { "name": name }, "value": 0 });
         let classes = ["storageClassName", "storageClass"]
@@ -297,25 +359,86 @@ impl Manifests {
             .flat_map(|field| missing(field, ObjectKind::StorageClass))
             .map(|name| storage_class(name, false));
         let priorities = missing("priorityClassName", ObjectKind::PriorityClass).into_iter().map(priority);
-        let mut text =
-            as_text(namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities));
-        // The order must not depend on whether the Secrets have a file of their own.
-        // As with Helm, the policies exist before any pod, whose first connections would otherwise escape them.
-        let rank = |it: &Document| match ObjectKind::of(&it.object) {
-            ObjectKind::Secret => 0,
-            ObjectKind::NetworkPolicy => 1,
-            _ => 2,
-        };
-        for turn in 0..3 {
-            let own = self.documents.iter().enumerate().filter(|(_, it)| rank(it) == turn && !it.is_large());
-            text.extend(own.map(|(at, it)| self.replacements.get(&at).unwrap_or(&it.text).as_str()));
+        as_text(namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities))
+    }
+
+    fn release(&self) -> Release<'_> {
+        let items = self.documents.iter().chain(&self.later_hooks).enumerate().map(|(at, it)| Item {
+            object: &it.object,
+            text: self.replacements.get(&at).unwrap_or(&it.text),
+            namespace: self.namespace_of(&it.object),
+            file: it.file,
+            is_from_template: helm::is_from_template(&it.text),
+        });
+        let (hooks, objects) = items.partition(|it| helm::is_hook(it.object));
+        Release { surroundings: self.surroundings(), objects, hooks }
+    }
+
+    pub(super) fn plans(&self) -> Plans {
+        let mut planner = Planner::default();
+        let old = self.release();
+        let installation = planner.install(&old);
+        let upgrade = self.new.as_deref().map(Manifests::release).map(|new| Upgrade {
+            forward: planner.upgrade(&old, &new),
+            back: planner.roll_back(&old, &new),
+            has_operator: self.has_operator(),
+        });
+        Plans { installation, upgrade, files: planner.files }
+    }
+
+    /// Fails if the manifests of an upgrade change nothing.
+    pub(super) fn check_upgrade(&self) -> Result<(), InputError> {
+        match &self.new {
+            Some(new) if !self.release().is_changed_by(&new.release()) => Err(InputError::Files(
+                "the manifests of `--upgrade-to` change no object: give those of another release".to_owned(),
+            )),
+            _ => Ok(()),
         }
-        text
+    }
+
+    /// Returns the images that an upgrade or its rollback may start, and that the installation need not.
+    pub(super) fn images_of_upgrade(&self) -> BTreeSet<&str> {
+        let mut images = BTreeSet::new();
+        let Some(new) = &self.new else { return images };
+        let old = self.release();
+        let new = new.release();
+        let changed = new.objects.iter().filter(|it| !old.has_unchanged(it));
+        let hooks = new.hooks.iter().filter(|it| helm::runs_at(it.object, &helm::UPGRADE));
+        let hooks = hooks.chain(old.hooks.iter().filter(|it| helm::runs_at(it.object, &helm::ROLLBACK)));
+        for item in changed.chain(hooks) {
+            if old.is_custom(item) || new.is_custom(item) {
+                // An operator may complete a name that has no tag, and may never use one that it has had before.
+                let [before, after] = [old.counterpart(item), Some(item)].map(|it| tagged_images(it));
+                images.extend(after.difference(&before));
+            } else if item.object["spec"]["replicas"] != 0 {
+                images.extend(containers_of(pod_template(item.object)).filter_map(|it| it["image"].as_str()));
+            }
+        }
+        images
+    }
+
+    /// Returns what the results must say about the way in which the manifests are installed and upgraded.
+    pub(super) fn assumed(&self) -> Vec<String> {
+        let mut all = Vec::from_iter(self.has_hooks().then(|| {
+            "the hooks run as in `helm install` without `--wait`, and each may take 5 minutes".to_owned()
+        }));
+        if let Some(new) = &self.new {
+            let dropped = self.release().dropped_by(&new.release());
+            let names =
+                dropped.iter().map(|it| format!("the {} {}", it.object["kind"].text(), it.object.name()));
+            let names = names.reduce(|all, next| format!("{all}, {next}"));
+            all.push(format!(
+                "the upgrade works as `helm upgrade --wait` does, and deletes {}",
+                names.as_deref().unwrap_or("no object")
+            ));
+        }
+        all
     }
 
     /// A password could be guessed from a digest that included the Secrets.
     pub(super) fn digest(&self) -> String {
-        let text: String = self.public_texts().collect();
+        let hooks = self.later_hooks.iter().filter(|it| !it.is_secret()).map(|it| &*it.text);
+        let text: String = self.public_texts().chain(hooks).collect();
         format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
     }
 }
@@ -362,7 +485,7 @@ mod tests {
             manifests.left_out,
             ["the Pod t has no effect, because `helm install` does not apply this hook"]
         );
-        let text = manifests.applied_text();
+        let text = manifests.plans().files.remove(0).1;
         assert!(
             text.contains(r#""kind":"Namespace","metadata":{"name":"shop"}"#) && !text.contains("Pod"),
             "{text}"

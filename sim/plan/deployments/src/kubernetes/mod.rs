@@ -8,6 +8,7 @@ mod control_plane;
 mod description;
 mod discovered;
 mod foresight;
+mod helm;
 mod hints;
 mod kind;
 mod manifests;
@@ -16,6 +17,7 @@ mod node_labels;
 mod operators;
 mod programs;
 mod readiness;
+mod release;
 mod secrets;
 mod services;
 mod standby;
@@ -23,6 +25,8 @@ mod start;
 
 pub use description::{Config, Container, Placement};
 pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
+#[doc(hidden)]
+pub use firedrill_kubelet::release::{Direction, HOOK_TIMEOUT, OPERATOR_QUIET};
 #[doc(hidden)]
 pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets, try_reason_to_skip};
 #[doc(hidden)]
@@ -87,6 +91,7 @@ impl Config {
     /// Returns the system with the containers that can be foreseen, and with the size of the cluster that the hints ask for.
     fn before_discovery(&self) -> Result<Config, InputError> {
         let manifests = Manifests::read(self)?;
+        manifests.check_upgrade()?;
         let mut config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;
         config.check_size().map_err(InputError::Hints)?;
         config.node_labels = node_labels::chosen(&config, manifests.objects()).map_err(InputError::Files)?;

@@ -68,7 +68,9 @@ mod tests {
     #[test]
     fn the_namespace_is_created_if_its_name_is_valid() {
         assert!(
-            manifests(Some("prod"), "").applied_text().contains(r#""Namespace","metadata":{"name":"prod"}"#)
+            manifests(Some("prod"), "").plans().files[0]
+                .1
+                .contains(r#""Namespace","metadata":{"name":"prod"}"#)
         );
         assert_eq!(
             ["a-1", "", "Prod", "a.b"].map(|name| check_namespace(name).is_ok()),

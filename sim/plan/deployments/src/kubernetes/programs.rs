@@ -2,7 +2,7 @@
 
 use super::Config;
 use super::kind::ObjectKind;
-use super::manifests::Manifests;
+use super::manifests::{Manifests, Plans};
 use crate::RealPrograms;
 use crate::redis_text::with_notes;
 use firedrill_binary::orchestration::Orchestration;
@@ -48,7 +48,7 @@ pub(super) fn check_images(config: &Config, manifests: &Manifests) -> Result<(),
     let has_run =
         |image: &&str| !config.has_stored_roles() || config.containers.iter().any(|it| it.image == *image);
     let others = others.flat_map(containers_of).filter_map(|it| it["image"].as_str()).filter(has_run);
-    let names = images_of_workloads(manifests).chain(others);
+    let names = images_of_workloads(manifests).chain(others).chain(manifests.images_of_upgrade());
     let names: BTreeSet<&str> =
         names.chain(config.control_plane.iter().map(String::as_str)).map(|it| replaced(config, it)).collect();
     let (missing, errors): (Vec<&str>, Vec<_>) = names
@@ -67,7 +67,7 @@ pub(super) fn check_images(config: &Config, manifests: &Manifests) -> Result<(),
 /// Fails if the image of a workload is missing.
 pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap<String, String>, String> {
     let written = images_of_workloads(manifests).chain(config.control_plane.iter().map(String::as_str));
-    let written: BTreeSet<&str> = written.collect();
+    let written: BTreeSet<&str> = written.chain(manifests.images_of_upgrade()).collect();
     let find = images(config);
     // An operator chooses its images itself. If the manifests have changed, those of the first start may be gone.
     let seen: BTreeSet<&str> = config.containers.iter().map(|it| &*it.image).collect();
@@ -83,6 +83,7 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
         .map(|name| Ok((format!("image {}", replaced(config, name)), find(name)?.digest.clone())));
     of_images
         .chain([Ok(("a manifest".to_owned(), manifests.digest()))])
+        .chain(manifests.new.iter().map(|new| Ok(("a manifest of the upgrade".to_owned(), new.digest()))))
         .chain(manifests.hints.project.settings.as_ref().and_then(crate::settings_hints::digest).map(Ok))
         .chain(manifests.hints.project.digests_of_scripts().map(Ok))
         .chain(manifests.catalog.digests().map(Ok))
@@ -117,11 +118,14 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
         ..Program::new(Command::default())
     };
     let mut programs: Vec<Program> = config.containers.iter().map(|_| in_pod()).collect();
-    programs.extend(super::control_plane::programs(config, manifests)?);
+    let Plans { installation, upgrade, files } = manifests.plans();
+    programs.extend(super::control_plane::programs(config, manifests, files)?);
     let mut settings = settings(config);
+    settings.installation = installation;
+    settings.upgrade = upgrade;
     settings.dns_pods = manifests.hints.dns_pods();
     // An operator may create objects of any kind.
-    settings.has_policies = manifests.objects().any(|it| {
+    settings.has_policies = manifests.objects_ever().any(|it| {
         matches!(ObjectKind::of(it), ObjectKind::NetworkPolicy | ObjectKind::CustomResourceDefinition)
     });
     let name_server = settings.process(API_SERVER);

@@ -42,6 +42,10 @@ struct Obstacle {
 /// Returns what the start still waits for: the control plane, else a pod that is not ready, else a workload that lacks
 /// pods.
 fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
+    if !cluster.has_applied_manifests() && manifests.has_hooks() && cluster.pods().next().is_some() {
+        let why = "have not ended".to_owned();
+        return Some(Obstacle { what: "Helm's hooks".to_owned(), why, ..Obstacle::default() });
+    }
     if !cluster.has_applied_manifests() {
         return Some(Obstacle {
             what: "the control plane".to_owned(),
@@ -84,6 +88,7 @@ pub(super) fn await_pods(
 ) -> Result<Option<String>, String> {
     let has_operator =
         manifests.objects().any(|it| ObjectKind::of(it) == ObjectKind::CustomResourceDefinition);
+    let has_hooks = manifests.has_hooks();
     let settled_after = if has_operator { SETTLED_WITH_OPERATOR_AFTER } else { SETTLED_AFTER };
     let mut seen = BTreeSet::new();
     let mut progress_at = Duration::ZERO;
@@ -101,7 +106,9 @@ pub(super) fn await_pods(
         activity::enter(Phase::Starting(vec![what.clone()]));
         // The output of a probe may differ each time.
         let is_new = seen.insert(format!("{what} {}", why.split('(').next().unwrap_or_default()));
-        progress_at = if is_new { now } else { progress_at };
+        // Each hook has a timeout of its own, which ends the start with a better explanation.
+        let runs_hooks = has_hooks && !cluster_of(world).has_applied_manifests();
+        progress_at = if is_new || runs_hooks { now } else { progress_at };
         waited_at = now;
         if now > START_WITHIN.min(progress_at + STALLED_AFTER) {
             let details =

@@ -208,7 +208,12 @@ impl Entry {
             if self.needs(Need::UnattendedRejoin) {
                 fit.repair_last(&mut plan, &name);
             }
-            let is_possible = |it: &Evidence| *it != Evidence::Writer || !plan.lacks_writer;
+            let is_possible = |it: &Evidence| match it {
+                Evidence::Writer => !plan.lacks_writer,
+                // New manifests may keep the images. The cluster itself checks that they have replaced a pod.
+                Evidence::OtherRelease => !fit.upgrade().is_ok_and(|it| it.has_manifests),
+                _ => true,
+            };
             plan.evidence = self.drill.evidence.iter().copied().filter(is_possible).collect();
             plan.can_fail_late = self.drill.pitfalls.contains(&Pitfall::LateFailure);
             plan.patches.extend(fit.profile.drills.get(&name).cloned());

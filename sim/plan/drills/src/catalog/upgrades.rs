@@ -8,7 +8,9 @@ use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Plan, SequenceStep};
 use crate::platform::{Reason, Rollout, Victim};
 use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::kubernetes::{Direction, HOOK_TIMEOUT, OPERATOR_QUIET};
 use firedrill_scenario::faults::Runbook;
+use std::time::Duration;
 
 pub(super) const GROUP: Group = Group {
     title: "Upgrades",
@@ -22,9 +24,30 @@ fn operator(fit: &Fit<'_>, commands: impl Into<Fault>) -> SequenceStep {
     SequenceStep { faults: vec![commands.starting(fit.start())], lasts: fit.recovery }
 }
 
+/// Returns the step that changes to the new manifests, or back to the old ones.
+fn change_of_manifests(fit: &Fit<'_>, rollout: Rollout) -> Result<SequenceStep, Reason> {
+    let direction = match rollout {
+        Rollout::All => Direction::Forward,
+        Rollout::Back => Direction::Back,
+        Rollout::AllButPrimary => {
+            return Err(
+                "new manifests are applied at once, so the primary cannot be left with the old release",
+            );
+        }
+    };
+    // Pods without data may be replaced too, and Helm itself waits for five minutes.
+    let timeout = HOOK_TIMEOUT.max(Duration::from_millis(fit.cluster()?.rollout()));
+    let command = format!("{} {}", fit.names(NodeRole::Data)[0], direction.command(timeout));
+    let lasts = (timeout + OPERATOR_QUIET + HOOK_TIMEOUT).as_millis() as u64;
+    Ok(SequenceStep { lasts, ..operator(fit, Runbook::new(vec![command])) })
+}
+
 /// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
 fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<SequenceStep>, Reason> {
     let upgrade = fit.upgrade()?;
+    if upgrade.has_manifests {
+        return Ok(vec![change_of_manifests(fit, rollout)?]);
+    }
     if let Ok(cluster) = fit.cluster()
         && cluster.workloads().is_err()
     {
@@ -53,7 +76,10 @@ fn plan(fit: &Fit<'_>, then: &str, steps: Vec<SequenceStep>, loss: Loss) -> Resu
     if steps.iter().any(|step| matches!(step.faults[0], Fault::Runbook(_))) {
         expect.push(RunbookSucceeds);
     }
-    let description = format!("An operator upgrades the members to the new {release} one by one{then}.");
+    let description = match fit.upgrade()?.has_manifests {
+        true => format!("An operator applies the manifests of {release} as `helm upgrade` does{then}."),
+        false => format!("An operator upgrades the members to the new {release} one by one{then}."),
+    };
     Ok(fit.sequence(&description, steps, &expect))
 }
 

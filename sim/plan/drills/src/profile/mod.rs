@@ -166,6 +166,8 @@ pub(crate) struct UnsafeSettings {
 pub(crate) struct Upgrade {
     pub to: String,
     pub members: Vec<String>,
+    /// Whether the system has new manifests, which say themselves what changes.
+    pub has_manifests: bool,
 }
 
 impl Default for Profile {

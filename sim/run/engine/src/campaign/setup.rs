@@ -21,8 +21,9 @@ pub struct Setup {
 pub(super) fn without_paths(scenario: &Scenario) -> Option<String> {
     let mut drill = scenario.system.containers().map(|_| scenario.to_value())?;
     if let Some(fields) = drill["system"][scenario.system.name()].as_object_mut() {
-        fields
-            .retain(|name, _| !["files", "env_files", "images", "digests", "shell"].contains(&name.as_str()));
+        fields.retain(|name, _| {
+            !["files", "upgrade_files", "env_files", "images", "digests", "shell"].contains(&name.as_str())
+        });
     }
     Some(drill.to_string())
 }

@@ -13,10 +13,11 @@ const NAMED_MAX: usize = 5;
 const WORDS: [&str; 7] = ["$schema", "version", "name", "story", "tags", "seeds", "expect"];
 
 /// What Firedrill has recorded about a Compose project. Only the images among it are the user's settings.
-const SURVEYED: [&str; 6] = [
+const SURVEYED: [&str; 7] = [
     "system.kubernetes.digests",
     "system.kubernetes.containers",
     "system.kubernetes.files",
+    "system.kubernetes.upgrade_files",
     "system.compose.digests",
     "system.compose.containers",
     "system.compose.files",
