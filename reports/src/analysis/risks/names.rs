@@ -28,7 +28,7 @@ impl NamedCause {
 fn deciding_clue(seed: Seed, clues: &[Clue], symptom: Symptom) -> Option<Clue> {
     let best = Cause::of(seed, clues, &[symptom]).clues.into_iter().next()?;
     // A primary that goes on after its replacement shows both as a loss and as a second primary.
-    match clues.iter().find(|clue| clue.clue_kind() == ClueKind::StalePrimary) {
+    match clues.iter().find(|clue| matches!(clue.clue_kind(), ClueKind::StalePrimary | ClueKind::SlowFence)) {
         Some(stale) if best.clue_kind() == ClueKind::TwoPrimaries => Some(stale.clone()),
         _ => Some(best),
     }

@@ -3,16 +3,19 @@
 //! Every clue states only what the records show. `loss`, `outage` and `roles` read the roles and the history, `members` reads the exits and the
 //! state at the end, `logs` reads the lines of real programs, and `application` and `restore` the results of those drills.
 //! `setup` adds the settings that belong to a clue, and `healthy` keeps ordinary log lines out of the quotes.
-//! `dependency` names a killed container that is no part of the database.
+//! `dependency` names a killed container that is no part of the database. `kubernetes` reads the facts about pods and lookups, and `pods` says
+//! where a member ran.
 
 mod application;
 mod data_size;
 mod dependency;
 mod healthy;
+mod kubernetes;
 mod logs;
 mod loss;
 mod members;
 mod outage;
+mod pods;
 mod restore;
 mod roles;
 mod setup;
@@ -38,7 +41,9 @@ const CLUES_MAX: usize = 8;
 /// that are the first to explain a symptom.
 pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Vec<Clue> {
     let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min().unwrap_or_default();
-    let scene = Scene { records, measured, known, lanes: lanes(records), first_fault };
+    let mut lanes = lanes(records);
+    pods::add_isolated_neighbours(records, &mut lanes);
+    let scene = Scene { records, measured, known, lanes, first_fault };
     let log = logs::Log::of(&scene);
     let (loss, outage) = loss_clue_and_outage(&scene);
     let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
@@ -52,14 +57,18 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let compared =
         measured.steady_state.iter().flat_map(|it| &it.containers).filter(|it| !it.changes.is_empty());
     let with_known_errors = Vec::from_iter(explained.iter().chain(compared.map(|it| &it.name)).cloned());
+    let lost = kubernetes::lost(&scene);
     // A cause states the first clue for each symptom, so the more specific sources come first.
     let all = [
+        kubernetes::rollout::clues(&scene, outage.as_ref(), &lost),
         data_size::clues(&scene, outage.as_ref()),
         restore::clues(&scene, &log),
         application::clues(&scene, &log),
         loss.map(|loss| loss::with_exchanged_addresses(&scene, &log, loss)).unwrap_or_default(),
         of_outage(outage::Outage::missing_copy_or_majority),
         of_outage(outage::Outage::missing_proxy),
+        Vec::from_iter(outage.as_ref().and_then(|it| kubernetes::operator::absence(&scene, it))),
+        Vec::from_iter(outage.as_ref().and_then(|it| kubernetes::shutdown::slow_shutdown(&scene, &log, it))),
         signs,
         exits,
         Vec::from_iter(roles::two_primaries(&scene)),
@@ -73,6 +82,10 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         roles::clues(&scene),
     ];
     let mut all = Vec::from_iter(all.into_iter().flatten());
+    kubernetes::shutdown::add_slow_fence(&scene, &log, &lost, &mut all);
+    if let Some(outage) = &outage {
+        kubernetes::lookups::add_failures(&scene, outage, &mut all);
+    }
     dependency::name_killed_containers(&scene, outage.map(|it| it.from), &mut all);
     // The name of a cause lists all changed containers, so none of them may be cut off.
     [keep_first_clues(&scene, all.into_iter()), changed].concat()

@@ -1,6 +1,7 @@
 //! Explains the longest outage by the members that were away, by the course of the failover, and by the errors that clients got.
 
 use super::logs::Log;
+use super::pods::Place;
 use super::setup::lack_of_restart;
 use super::{Scene, clue, time};
 use crate::analysis::clients::{because, waited_for_the_heal};
@@ -83,12 +84,26 @@ impl Outage {
         (self.from.0.saturating_sub(BEFORE_US)..=self.until.0).contains(&at.0)
     }
 
+    fn overlap(&self, from: SimTime, until: SimTime) -> u64 {
+        until.min(self.until).0.saturating_sub(from.max(self.from).0)
+    }
+
+    /// Whether a period covers more than a third of the outage.
+    pub fn is_filled_by(&self, from: SimTime, until: SimTime) -> bool {
+        3 * self.overlap(from, until) > self.length()
+    }
+
     /// Returns the time at which a member went away, and how, if it was away for a third of the outage.
-    fn absence(&self, lane: &Lane) -> Option<(SimTime, Absence)> {
-        let overlap =
-            |from: SimTime, until: SimTime| until.min(self.until).0.saturating_sub(from.max(self.from).0);
-        let longest = lane.absences.iter().max_by_key(|it| overlap(it.from, it.until))?;
-        (3 * overlap(longest.from, longest.until) > self.length()).then_some((longest.from, longest.what))
+    pub fn absence(&self, lane: &Lane) -> Option<(SimTime, Absence)> {
+        let longest = lane.absences.iter().max_by_key(|it| self.overlap(it.from, it.until))?;
+        self.is_filled_by(longest.from, longest.until).then_some((longest.from, longest.what))
+    }
+
+    /// Returns the primary if it went away when the outage began, or was away for a third of it.
+    pub fn absent_primary<'a>(&self, scene: &'a Scene) -> Option<&'a Lane> {
+        let lane = scene.primary(self.shard, self.from)?;
+        let is_absent = self.lost_primary(scene).is_some() || self.absence(lane).is_some();
+        (is_absent && !scene.has_no_single_primary(self.shard)).then_some(lane)
     }
 
     fn end(&self) -> String {
@@ -237,8 +252,19 @@ impl Outage {
             [only] => (format!("The proxy {names} was {}", how.word()), only.name.as_str()),
             _ => (format!("The proxies {names} were unavailable"), ""),
         };
-        let text = format!("{state} from {} on, and clients could not write until {}", time(at), self.end());
+        let mut text =
+            format!("{state} from {} on, and clients could not write until {}", time(at), self.end());
+        if let Some(place) = self.shared_place(scene, &away) {
+            text +=
+                &format!(". {} {}", if away.len() == 1 { "It" } else { "They" }, scene.whereabouts(&place));
+        }
         vec![clue(ClueKind::ProxyDown, member, at, text, ABOUT)]
+    }
+
+    /// Returns the node or the zone of Kubernetes with which all these members went away.
+    fn shared_place<'a>(&self, scene: &Scene<'a>, away: &[&Lane]) -> Option<Place<'a>> {
+        let members = away.iter().filter_map(|lane| Some((lane.name.as_str(), self.absence(lane)?.0)));
+        scene.place_of_members(&Vec::from_iter(members))
     }
 
     /// Begins a clue if at least so many of these members were away. It has the given kind, unless they shared a machine.
@@ -258,6 +284,18 @@ impl Outage {
             && scene.known.strikes_single_machines
             && away.iter().all(|(lane, _)| lost_power(lane));
         let names = listed(&Vec::from_iter(away.iter().map(|(lane, _)| &lane.name)));
+        if away.len() > 1
+            && let Some(place) = self.shared_place(scene, group)
+        {
+            let text = format!("{names} shared {} when it {}", place.name, place.event());
+            return Some(clue(
+                if place.is_node { ClueKind::SharedMachine } else { kind },
+                "",
+                at,
+                text,
+                ABOUT,
+            ));
+        }
         let text = match (is_shared, away.len()) {
             (true, _) => format!("{names} shared the machine that lost power at {}", time(at)),
             (false, 1) => format!("{names} was {} from {} on", how.word(), time(at)),
@@ -334,7 +372,7 @@ impl Outage {
         }))
     }
 
-    fn is_in_second_half(&self, at: SimTime) -> bool {
+    pub fn is_in_second_half(&self, at: SimTime) -> bool {
         2 * at.0.saturating_sub(self.from.0) > self.length()
     }
 

@@ -13,19 +13,19 @@ use firedrill_checkers::record::{
 const NAMES: [&str; 6] = ["db-1", "db-2", "vote-1", "vote-2", "vote-3", "client"];
 
 /// A run of 100 s in which db-1 is the primary, and loses power from 10 s to 60 s.
-struct Run {
-    records: Records,
-    measured: Measurement,
+pub(super) struct Run {
+    pub records: Records,
+    pub measured: Measurement,
     known: Knowledge,
 }
 
-fn at(second: u64) -> Instant {
+pub(super) fn at(second: u64) -> Instant {
     Instant { at: SimTime(second * 1_000_000), seq: second }
 }
 
 impl Run {
     /// `down` has the nodes that lose power. No write succeeds from 10 s until `served`.
-    fn new(down: &[u16], served: u64) -> Run {
+    pub fn new(down: &[u16], served: u64) -> Run {
         let mut records =
             Records { end: at(100).at, programs: Some(Programs::default()), ..Records::default() };
         for (name, class) in NAMES.into_iter().zip([0, 0, 1, 1, 1, 2]) {
@@ -75,7 +75,7 @@ impl Run {
         Run { records, measured: Measurement::default(), known }.with(0, 0, Fact::Role(Role::Primary))
     }
 
-    fn with(mut self, second: u64, node: u16, fact: Fact) -> Run {
+    pub fn with(mut self, second: u64, node: u16, fact: Fact) -> Run {
         self.records.observations.push(Observation {
             instant: at(second),
             node: NodeIndex(node),
@@ -86,7 +86,7 @@ impl Run {
         self
     }
 
-    fn logs(self, seconds: impl IntoIterator<Item = u64>, node: u16, text: &str) -> Run {
+    pub fn logs(self, seconds: impl IntoIterator<Item = u64>, node: u16, text: &str) -> Run {
         seconds.into_iter().fold(self, |run, second| run.with(second, node, Fact::Note(text.to_owned())))
     }
 
@@ -97,7 +97,7 @@ impl Run {
         self
     }
 
-    fn setup(&mut self) -> &mut Setup {
+    pub fn setup(&mut self) -> &mut Setup {
         self.records.programs.as_mut().unwrap().setup.get_or_insert_default()
     }
 
@@ -111,7 +111,7 @@ impl Run {
         self
     }
 
-    fn with_exit(mut self, second: u64, node: u16) -> Run {
+    pub fn with_exit(mut self, second: u64, node: u16) -> Run {
         let mut crash = Crash::default();
         crash.node = NAMES[usize::from(node)].to_owned();
         crash.at = at(second).at;
@@ -120,11 +120,11 @@ impl Run {
         self
     }
 
-    fn clues(&self) -> Vec<Clue> {
+    pub fn clues(&self) -> Vec<Clue> {
         clues(&self.records, &self.measured, &self.known)
     }
 
-    fn cause(&self, symptom: Symptom) -> String {
+    pub fn cause(&self, symptom: Symptom) -> String {
         Cause::of(Seed(1), &self.clues(), &[symptom]).sentences().remove(0)
     }
 }
@@ -387,5 +387,14 @@ fn a_member_that_stays_down_is_explained_by_its_restart_policy() {
     run.setup().without_restart = vec!["db-2".to_owned()];
     assert!(
         run.cause(Symptom::Redundancy).contains("nothing restarted it, because it lacks the restart policy")
+    );
+}
+
+#[test]
+fn an_exit_is_quoted_by_its_own_error_and_not_by_a_refused_client() {
+    let run = Run::new(&[0], 12).unhealthy("db-1").logs([61], 0, "FATAL: the database system is starting up");
+    let run = run.logs([61], 0, "FATAL: lock file \"postmaster.pid\" already exists").with_exit(61, 0);
+    assert!(
+        run.cause(Symptom::Redundancy).ends_with("“FATAL: lock file \"postmaster.pid\" already exists”.")
     );
 }
