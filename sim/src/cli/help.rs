@@ -50,7 +50,20 @@ const RUN_OPTIONS: [(&str, &[&str]); 6] = [
     ),
     (
         "Where it runs",
-        &["run", "with", "backend", "images", "profile", "env_file", "namespace", "version", "chart"],
+        &[
+            "run",
+            "with",
+            "backend",
+            "images",
+            "profile",
+            "env_file",
+            "namespace",
+            "values",
+            "set",
+            "release",
+            "version",
+            "chart",
+        ],
     ),
     (
         "Which runs it makes",
@@ -106,7 +119,7 @@ Examples:
   firedrill test --rto 30s --rpo 1s                   test against your objectives
   firedrill test --check http://web:8000/orders       test your application with this request
   firedrill test --accept-remaining 'It is a cache'   accept the findings that remain
-  helm template . | firedrill test -                  test a chart";
+  firedrill test ./chart -f prod.yaml                 test a chart";
 
 fn with_groups(mut command: Command) -> Command {
     for (order, (heading, id)) in

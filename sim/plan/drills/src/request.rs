@@ -1,8 +1,10 @@
 //! Defines what the user asks for, and completes it with the options that a folder of drills remembers.
 
+use crate::folder::COPIES;
+use crate::folder::helm::HelmOptions;
 use crate::folder::record::{RECORD, Record, SettingsRecord, WrittenBy, seen_from};
 use crate::servers;
-use crate::settings::{CheckedSettings, RTO_RANGE};
+use crate::settings::{CheckedSettings, RTO_RANGE, Renderer, dot_if_empty};
 use firedrill_deployments::compose::TestedApplication;
 use firedrill_deployments::kubernetes::validate_namespace;
 use firedrill_deployments::size::{ByteRate, Size};
@@ -44,6 +46,8 @@ pub struct Request {
     pub upgrade_to: Option<String>,
     pub data_size: Option<u64>,
     pub write_rate: Option<u64>,
+    #[doc(hidden)]
+    pub helm: HelmOptions,
     /// Only a command that writes drills for its own run sets this, to the detection time of its baseline or else to 0.
     #[doc(hidden)]
     pub least_detection_ms: Option<u64>,
@@ -59,6 +63,16 @@ impl Request {
             Some(_) => WrittenBy::Run,
             None => WrittenBy::User,
         }
+    }
+
+    /// Returns the request that repeats the import of a folder of drills.
+    ///
+    /// # Errors
+    /// The folder has no valid record, or an input came through a pipe.
+    #[doc(hidden)]
+    pub fn remembered(out: &Path) -> Result<Request, Error> {
+        Request { out: out.to_owned(), real: true, ..Request::default() }
+            .completed(Record::read(out)?.as_ref())
     }
 
     /// Returns the input files without `firedrill.yaml`.
@@ -93,6 +107,11 @@ impl Request {
         Ok(())
     }
 
+    /// Converts a path of the record. A chart can be the working folder itself, whose normal form is empty.
+    fn recorded_path(&self, path: &Path) -> PathBuf {
+        dot_if_empty(normalized(&self.out.join(path)))
+    }
+
     /// Returns the error for a remembered option that is invalid.
     pub fn damaged(&self, why: &str) -> Error {
         Error::BadInput(format!("{}: {why}", self.out.join(RECORD).display()))
@@ -112,8 +131,7 @@ impl Request {
         }
         if all.from.is_empty() && all.system.is_none() && !record.from.iter().any(|path| is_pipe(path)) {
             let skipped = if taken.gave_files { record.from.len().saturating_sub(1) } else { 0 };
-            all.from =
-                record.from.iter().skip(skipped).map(|path| normalized(&self.out.join(path))).collect();
+            all.from = record.from.iter().skip(skipped).map(|path| self.recorded_path(path)).collect();
         }
         all.is_for_test |= record.is_for_test;
         all.version = all.version.or_else(|| record.version.clone());
@@ -159,13 +177,23 @@ impl Request {
             ));
         }
         all.add_settings()?;
+        if let Some(record) = record
+            && all.deployment_files().any(|path| Renderer::of(path) == Some(Renderer::Helm))
+        {
+            all.helm.complete(&record.helm, |path| self.recorded_path(path), &self.out.join(COPIES))?;
+        }
+        if all.system.is_some() && !all.helm.is_empty() {
+            return Err(Error::Usage(
+                "--values, --set and --release need a chart\n  help: leave them out".to_owned(),
+            ));
+        }
         all.check_namespace()?;
         all.application()?;
         // The drills may run from another folder.
         let program = all
             .upgrade_to
             .as_ref()
-            .filter(|it| Path::new(it).is_file())
+            .filter(|it| Path::new(it).is_file() || Renderer::of(Path::new(it)).is_some())
             .and_then(|it| std::path::absolute(it).ok());
         all.upgrade_to = program.map(|it| it.display().to_string()).or(all.upgrade_to);
         if all.from.is_empty() && all.system.is_none() {
@@ -186,8 +214,16 @@ impl Request {
 
     /// Returns the application that `--check` and `--test` test, if they are given.
     pub(crate) fn application(&self) -> Result<Option<TestedApplication>, Error> {
+        self.application_beside(self.from.first())
+    }
+
+    /// Does the same as [`application`](Self::application) for a deployment whose runs read this file first.
+    pub(crate) fn application_beside(
+        &self,
+        first: Option<&PathBuf>,
+    ) -> Result<Option<TestedApplication>, Error> {
         let is_yaml = |path: &&PathBuf| path.extension().is_some_and(|it| it == "yaml" || it == "yml");
-        let folder = self.from.first().filter(is_yaml).map(|first| first.with_file_name("."));
+        let folder = first.filter(is_yaml).map(|first| first.with_file_name("."));
         let stored = |path: &Path| Some(seen_from(folder.as_ref()?, path));
         let given = TestedApplication::from_options([&self.check, &self.test, &self.invariant], &stored)
             .map_err(|why| Error::Usage(why.to_string()))?;
@@ -255,6 +291,7 @@ impl Request {
             invariant: moved_files(&self.invariant, |path| seen_from(&self.out, path)),
             test: self.test.clone(),
             upgrade_to: self.upgrade_to.clone(),
+            helm: self.helm.recorded(|path| seen_from(&self.out, path)),
             data_size: self.data_size,
             write_rate: self.write_rate,
             is_for_test: self.is_for_test,

@@ -2,7 +2,7 @@
 
 use crate::folder::record::{RECORD, Record, seen_from};
 use crate::request::is_pipe;
-use crate::settings::CheckedSettings;
+use crate::settings::{CheckedSettings, dot_if_empty};
 use crate::{Draft, Reader, Request};
 use firedrill_checkers::text::listed;
 use firedrill_checkers::text::shell_word;
@@ -68,7 +68,7 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
 /// Compares the keys of `firedrill.yaml` that no run reads with those from which the drills were written. Other
 /// objectives or files are an error. Other accepted risks change no run, so they give only a warning.
 fn check_settings(folder: &Path, record: &Record) -> Result<Option<String>, Error> {
-    let paths = Vec::from_iter(record.from.iter().map(|path| normalized(&folder.join(path))));
+    let paths = Vec::from_iter(record.from.iter().map(|path| dot_if_empty(normalized(&folder.join(path)))));
     let (Some(taken), Some((path, files))) = (&record.settings, paths.split_last()) else { return Ok(None) };
     if !path.is_file() {
         return Ok(None);

@@ -4,7 +4,7 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::text::shell_word;
 use firedrill_compose::default_files::{DEFAULT_NAMES, named_by_variable};
 use firedrill_compose::settings::RESULTS;
-use firedrill_drills::settings::files_in;
+use firedrill_drills::settings::{KUSTOMIZATIONS, dot_if_empty, files_in};
 use firedrill_input::{Error, Ledger, text};
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -17,7 +17,6 @@ const FOREIGN_FOLDERS: [&str; 4] = ["node_modules", "target", "vendor", RESULTS]
 /// Firedrill has written a folder that has one of these files.
 const MARKS_OF_OUTPUT: [&str; 2] = ["campaign.json", "import.lock"];
 const SERVER_FILES: [&str; 5] = ["sentinel.conf", "redis.conf", "valkey.conf", "pika.conf", "patroni.yml"];
-const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /// The search for a deployment to suggest goes this many levels down, and into this many folders.
 const DEPTH_MAX: usize = 3;
@@ -32,8 +31,8 @@ enum Candidate {
         folder: PathBuf,
         files: Vec<PathBuf>,
     },
-    Chart(PathBuf),
-    Kustomization(PathBuf),
+    /// The main file of a chart or a kustomization.
+    Rendered(PathBuf),
     /// The configuration files of servers, which run without containers.
     Servers(Vec<PathBuf>),
 }
@@ -49,15 +48,12 @@ impl Candidate {
                 format!("firedrill test {}", words(files))
             }
             Candidate::Manifests { folder, .. } => format!("firedrill test {}", word(folder)),
-            Candidate::Chart(folder) => {
-                // Helm takes a relative path with a slash for a chart of a repository.
+            Candidate::Rendered(file) => {
+                let folder = file.parent().unwrap_or(file).to_owned();
                 format!(
-                    "helm template {} | firedrill test -",
-                    word(&Path::new(".").join(folder).components().collect())
+                    "firedrill test {}",
+                    word(if candidates_in(&folder).len() > 1 { file } else { &folder })
                 )
-            }
-            Candidate::Kustomization(folder) => {
-                format!("kubectl kustomize {} | firedrill test -", word(folder))
             }
             Candidate::Servers(files) => format!("firedrill test {}", words(files)),
         }
@@ -72,7 +68,7 @@ fn shown(path: &Path) -> String {
 /// folder. The override file of a Compose project is left to its loader.
 ///
 /// # Errors
-/// There are several deployments or none, or one that another tool must render. The message has the commands to choose from.
+/// There are several deployments or none. The message has the commands to choose from.
 pub fn find_deployment(folder: &Path, shell: &BTreeMap<String, String>) -> Result<Vec<PathBuf>, Error> {
     let named = named_by_variable(folder, shell)?;
     if let Some(missing) = named.iter().find(|path| !path.is_file()) {
@@ -93,8 +89,9 @@ pub fn find_deployment(folder: &Path, shell: &BTreeMap<String, String>) -> Resul
         [Candidate::Compose(file)] => return Ok(vec![file.clone()]),
         [Candidate::Manifests { files, .. }] => return Ok(files.clone()),
         [] => return Err(nothing_found(folder, &place)),
-        [Candidate::Chart(_)] => format!("{place} has a Helm chart, which Helm must render with your values"),
-        [Candidate::Kustomization(_)] => format!("{place} has a kustomization, which kubectl must render"),
+        [Candidate::Rendered(file)] => {
+            return Ok(vec![dot_if_empty(file.parent().unwrap_or(file).to_owned())]);
+        }
         [Candidate::Servers(_)] => format!("{place} has configuration files of servers, but no containers"),
         _ => {
             let help = "or name the files once in firedrill.yaml, as in `files: [compose.yaml]`";
@@ -148,7 +145,7 @@ fn nothing_found(folder: &Path, place: &str) -> Error {
     ))
 }
 
-fn is_output(folder: &Path) -> bool {
+pub(crate) fn is_output(folder: &Path) -> bool {
     MARKS_OF_OUTPUT.iter().any(|name| folder.join(name).exists())
 }
 
@@ -180,13 +177,8 @@ fn candidates_in(folder: &Path) -> Vec<Candidate> {
     };
     let mut found = Vec::from_iter(existing(&DEFAULT_NAMES).into_iter().map(Candidate::Compose));
     // The other YAML files of a chart or a kustomization are its parts.
-    if folder.join("Chart.yaml").is_file() {
-        found.push(Candidate::Chart(folder.to_owned()));
-    } else if !existing(&KUSTOMIZATIONS).is_empty() {
-        found.push(Candidate::Kustomization(folder.to_owned()));
-    } else {
-        found.extend(manifests_in(folder));
-    }
+    let rendered = existing(&["Chart.yaml"]).into_iter().chain(existing(&KUSTOMIZATIONS)).next();
+    found.extend(rendered.map(Candidate::Rendered).or_else(|| manifests_in(folder)));
     let servers = existing(&SERVER_FILES);
     if found.is_empty() && !servers.is_empty() {
         found.push(Candidate::Servers(servers));
@@ -262,16 +254,21 @@ mod tests {
     }
 
     #[test]
+    fn a_chart_or_a_kustomization_is_found_as_a_whole() {
+        assert_eq!(found(&[("deploy/Chart.yaml", "")], &[]), "deploy");
+        assert_eq!(found(&[("k8s/kustomization.yaml", ""), ("k8s/db.yaml", WORKLOAD)], &[]), "k8s");
+    }
+
+    #[test]
     fn each_refusal_names_the_next_command() {
         let several = found(&[("compose.yaml", ""), ("db.yaml", WORKLOAD)], &[]);
         assert!(
             several.contains("`firedrill test compose.yaml`") && several.contains("`firedrill test db.yaml`")
         );
         assert!(
-            found(&[("deploy/Chart.yaml", "")], &[]).contains("`helm template deploy | firedrill test -`")
+            found(&[("compose.yaml", ""), ("Chart.yaml", "")], &[]).contains("`firedrill test Chart.yaml`")
         );
-        let patched = [("k8s/kustomization.yaml", ""), ("k8s/db.yaml", WORKLOAD)];
-        assert!(found(&patched, &[]).contains("`kubectl kustomize k8s | firedrill test -`"));
+        assert!(found(&[("charts/db/Chart.yaml", "")], &[]).contains("`firedrill test charts/db`"));
         assert!(found(&[("ops/prod.yaml", "services:\n")], &[]).contains("`firedrill test ops/prod.yaml`"));
     }
 

@@ -1,23 +1,29 @@
 //! Turns the files of a deployment into Firedrill's drills. This is the library behind `firedrill new`.
 //!
 //! [`import`] is the only entry point. It has the files `sorted` by their `kind`. Compose files and manifests that are to run as they
-//! are go straight to [`firedrill_drills`], which writes all drills. Other files first go through the frozen `translation`.
+//! are go straight to [`firedrill_drills`], which writes all drills. Charts, kustomizations and exports get there
+//! through `rendering`. Other files first go through the frozen `translation`.
 
 mod find;
 mod kind;
 mod options;
+mod rendering;
 mod sorted;
 mod translation;
 
 #[doc(hidden)]
 pub use find::{command_for_working_folder, find_deployment};
 #[doc(hidden)]
-pub use firedrill_drills::settings::{CheckedSettings, schema as settings_schema};
+pub use firedrill_drills::kubernetes::HelmOptions;
+#[doc(hidden)]
+pub use firedrill_drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
 #[doc(hidden)]
 pub use firedrill_drills::{ByteRate, SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
 pub use firedrill_input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};
+#[doc(hidden)]
+pub use rendering::{Origin, Untraced};
 
 use firedrill_drills::{Draft, Request};
 use firedrill_input::{Ledger, yaml};
@@ -42,15 +48,18 @@ pub fn import_in_detail(options: &Options) -> Result<Report, Error> {
 /// A file has changed.
 #[doc(hidden)]
 pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
-    firedrill_drills::check_sources(&options.request(), draft_deployment).map_err(Error::documented)
+    let warning =
+        firedrill_drills::check_sources(&options.request(), draft_deployment).map_err(Error::documented)?;
+    Ok(rendering::check(&options.out)?.or(warning))
 }
 
 /// Drafts the deployment of a request's files. A Compose project that is to run as it is, and manifests with `--real`,
 /// are booted once to discover their servers. All other input goes through `translation`. `--namespace` is an error
 /// except for such manifests.
 fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
-    let sorted = sorted::sort(ledger, request)?;
-    let documents = &sorted.documents;
+    let rendering::Rendering { sources, texts, mut derived } = rendering::render(ledger, request)?;
+    let mut sorted = sorted::sort(ledger, request, &texts)?;
+    let documents = &mut sorted.documents;
     let compose_files = documents.files_to_run(request)?;
     if request.namespace.is_some()
         && (compose_files.is_some() || !request.real || documents.resources.is_empty())
@@ -61,7 +70,11 @@ fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> 
         return firedrill_drills::compose::draft(ledger, files, sorted.env_files, request);
     }
     if request.real && !documents.resources.is_empty() {
-        let mut draft = firedrill_drills::kubernetes::draft(ledger, &documents.manifests, request)?;
+        let resources = documents.resources.iter().map(yaml::Node::cursor);
+        rendering::clean_exports(resources, &mut documents.manifests, &mut derived)?;
+        rendering::next_release(ledger, request, &sources, &documents.manifests, &mut derived)?;
+        let mut draft =
+            firedrill_drills::kubernetes::draft_with(ledger, &documents.manifests, &derived, request)?;
         // The API server has read these.
         documents.resources.iter().for_each(|document| mark_all_used(document.cursor()));
         translation::sources::add_experiments(ledger, &documents.experiments, &mut draft)?;

@@ -2,6 +2,7 @@
 
 use crate::translation::{redis::release, sources::chart};
 use firedrill_drills::Request;
+use firedrill_drills::kubernetes::HelmOptions;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -92,6 +93,9 @@ pub struct Options {
     /// sees the results.
     #[doc(hidden)]
     pub is_for_test: bool,
+    /// With `real`: the options for a chart among the files.
+    #[doc(hidden)]
+    pub helm: HelmOptions,
 }
 
 impl Options {
@@ -122,7 +126,9 @@ impl Options {
             write_rate,
             least_detection_ms,
             is_for_test,
+            helm,
         } = self.clone();
+        request.helm = helm;
         request.is_for_test = is_for_test;
         request.least_detection_ms = least_detection_ms;
         request.from = from;

@@ -6,15 +6,21 @@ use crate::translation::sources::{other_software, session};
 use firedrill_drills::Request;
 use firedrill_input::yaml::{self, Node};
 use firedrill_input::{Error, Ledger, Place, text};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-pub(crate) fn sort(ledger: &Ledger, inputs: &Request) -> Result<Sorted, Error> {
+/// `rendered` has the texts that stand for some of the inputs.
+pub(crate) fn sort(
+    ledger: &Ledger,
+    inputs: &Request,
+    rendered: &BTreeMap<PathBuf, String>,
+) -> Result<Sorted, Error> {
     let mut documents = Documents::default();
     let mut texts = Vec::new();
     let mut env_files = inputs.env_files.clone();
     let mut stray_variables = None;
     for path in inputs.deployment_files() {
-        let text = text::read(ledger, path)?;
+        let text = rendered.get(path).cloned().map_or_else(|| text::read(ledger, path), Ok)?;
         let place = Place::of(path);
         let text = session::without_noise(ledger, &text, &place)?;
         match kind::of_text(path, &text, &place)? {
@@ -70,8 +76,8 @@ impl Documents {
             && files.is_empty()
         {
             return Err(Error::Usage(format!(
-                "{}: --real runs Compose files and manifests, and these look like the values of a chart\n  help: render the chart: \
-                 `helm template NAME CHART -f VALUES | firedrill new --from - --real --out drills`",
+                "{}: --real runs Compose files and manifests, and these look like the values of a chart\n  help: name the chart's \
+                 folder or archive before them, as in `firedrill test CHART VALUES`",
                 document.entry.place().file
             )));
         }

@@ -11,7 +11,8 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Files of one deployment: redis.conf, sentinel.conf, pika.conf or patroni.yml; what `redis-cli` prints; a Compose file; the values of a Helm
-    /// chart; or Kubernetes manifests, such as the output of `helm template`. Add the haproxy.cfg of a proxy, for Patroni also its keepalived.conf, and experiments
+    /// chart; or Kubernetes manifests, such as the output of `helm template`. With --real, also a chart's folder or archive with files of values, a
+    /// kustomization, or the output of `kubectl get`. Add the haproxy.cfg of a proxy, for Patroni also its keepalived.conf, and experiments
     /// of Chaos Mesh that should become scenarios. `-` is the standard input.
     #[arg(long, required_unless_present_any = ["update", "system"], num_args = 1.., value_name = "FILE")]
     from: Vec<PathBuf>,

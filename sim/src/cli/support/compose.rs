@@ -7,7 +7,7 @@ use crate::backends::{Backend, binary};
 use crate::cli::Failure;
 use crate::scenario::Span;
 use crate::units::Bytes;
-use firedrill_import::{ByteRate, ChartVersion, Error, Options, Report, ServerVersion};
+use firedrill_import::{ByteRate, ChartVersion, Error, Options, Renderer, Report, ServerVersion};
 use firedrill_reports::result::RunLine;
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::BTreeMap;
@@ -37,6 +37,15 @@ pub(crate) struct ImportArgs {
     /// Namespace of the objects of manifests that name none, as in `helm install --namespace`. Default: default.
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
+    /// File with values for a chart, as in `helm install`. Repeat it for more.
+    #[arg(short = 'f', long, value_name = "FILE")]
+    values: Vec<PathBuf>,
+    /// Value for a chart, as in `helm install`. Repeat it for more.
+    #[arg(long, value_name = "NAME=VALUE")]
+    set: Vec<String>,
+    /// Name of a chart's release. Default: the name of the chart.
+    #[arg(long, value_name = "NAME")]
+    release: Option<String>,
     /// Test your application with this request, which must use the database: a URL, 'POST URL BODY', 'curl ...' or FILE.hurl.
     #[arg(long, value_name = "URL")]
     check: Vec<String>,
@@ -46,8 +55,8 @@ pub(crate) struct ImportArgs {
     /// A rule of your application that must always hold, written as a check or a test. A wrong answer, or the exit code 99, breaks safety.
     #[arg(long, value_name = "CHECK|TEST")]
     invariant: Vec<String>,
-    /// Add drills that upgrade the members to this image or program, fail over while the releases are mixed, and roll back.
-    #[arg(long, value_name = "IMAGE|PROGRAM")]
+    /// Add drills that upgrade the members to this image or program, or a release to these manifests, chart or values, fail over while the releases are mixed, and roll back.
+    #[arg(long, value_name = "IMAGE|PROGRAM|FILE")]
     upgrade_to: Option<String>,
     /// Data that each data node holds in production, such as 100GiB. Restarts, copies and restores then take as long as they would with it.
     #[arg(long, value_name = "SIZE")]
@@ -84,6 +93,9 @@ impl ImportArgs {
         options.profiles.clone_from(&self.profile);
         options.env_files.clone_from(&self.env_file);
         options.namespace.clone_from(&self.namespace);
+        options.helm.values.clone_from(&self.values);
+        options.helm.set.clone_from(&self.set);
+        options.helm.release.clone_from(&self.release);
         options.check = self.check.clone();
         options.test = self.test.clone();
         options.invariant.clone_from(&self.invariant);
@@ -234,7 +246,7 @@ impl ComposeArgs {
     fn choose_among_written_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
         match names {
             _ if self.import != ImportArgs::default() => Err(Failure::Usage(
-                "--rto, --rpo, --data-size, --write-rate, --check, --test, --invariant, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
+                "--rto, --rpo, --data-size, --write-rate, --check, --test, --invariant, --upgrade-to, --version, --chart, --profile, --env-file, --values, --set, --release and --namespace need a Compose file or other files of a deployment\n  \
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
@@ -273,6 +285,9 @@ impl ComposeArgs {
             profile,
             env_file,
             namespace,
+            values,
+            set,
+            release,
             check,
             test,
             invariant,
@@ -288,6 +303,9 @@ impl ComposeArgs {
         all.extend(profile.iter().map(|name| format!("--profile={name}")));
         all.extend(env_file.iter().map(|path| format!("--env-file={}", path.display())));
         all.extend(namespace.iter().map(|name| format!("--namespace={name}")));
+        all.extend(values.iter().map(|path| format!("--values={}", path.display())));
+        all.extend(set.iter().map(|value| format!("--set={value}")));
+        all.extend(release.iter().map(|name| format!("--release={name}")));
         all.extend(check.iter().map(|url| format!("--check={url}")));
         all.extend(test.iter().map(|line| format!("--test={line}")));
         all.extend(invariant.iter().map(|line| format!("--invariant={line}")));
@@ -338,6 +356,11 @@ pub(crate) fn is_pipe(name: &str) -> bool {
 /// unless it loads as a scenario, even if it does not exist. Any other file is judged by its first bytes.
 pub(crate) fn is_deployment_file(name: &str) -> bool {
     let path = Path::new(name);
+    if Renderer::of(path).is_some() {
+        // A folder with scenarios stands for those, even if it is also a chart.
+        return !path.is_dir()
+            || crate::gallery::scenarios(path).iter().all(|it| crate::scenario::load(it).is_err());
+    }
     if has_extension(path, &["yaml", "yml", "conf", "cfg"]) {
         return is_pipe(name) || (!path.is_dir() && crate::scenario::load(path).is_err());
     }

@@ -1,6 +1,7 @@
 //! Writes the deployment and its scenarios into a folder, or updates an earlier import there.
 
 mod copies;
+pub(crate) mod helm;
 mod merge;
 pub(crate) mod record;
 

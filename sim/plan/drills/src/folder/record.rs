@@ -2,6 +2,7 @@
 //! repeat the import and to distinguish the user's edits from generated text.
 
 use crate::folder::COPIES;
+use crate::folder::helm::HelmOptions;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::Error;
 use firedrill_input::text::normalized;
@@ -44,6 +45,8 @@ pub(crate) struct Record {
     pub images: Vec<PathBuf>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
+    #[serde(skip_serializing_if = "HelmOptions::is_empty")]
+    pub helm: HelmOptions,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub check: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -2,11 +2,13 @@
 //!
 //! The hints are left to `firedrill-deployments`, because every run reads them again.
 
+mod renderer;
 mod schema;
 mod spelling;
 #[cfg(test)]
 mod tests;
 
+pub use renderer::{KUSTOMIZATIONS, Renderer, dot_if_empty};
 pub use schema::schema;
 
 use crate::Draft;
@@ -82,7 +84,8 @@ impl CheckedSettings {
         !self.entries.is_empty()
     }
 
-    /// Returns the files of the deployment. A folder stands for its YAML and JSON files, as in `kubectl apply -f`.
+    /// Returns the files of the deployment. A folder stands for its YAML and JSON files, as in `kubectl apply -f`,
+    /// unless it is a chart or a kustomization.
     ///
     /// # Errors
     /// The settings name no file, or one that is missing.
@@ -95,7 +98,9 @@ impl CheckedSettings {
         }
         let mut all = Vec::new();
         for (index, entry) in self.entries.iter().enumerate() {
-            let found = if entry.is_file() { vec![entry.clone()] } else { files_in(entry) };
+            let entry = &dot_if_empty(entry.clone());
+            let is_whole = entry.is_file() || entry.is_dir() && Renderer::of(entry).is_some();
+            let found = if is_whole { vec![entry.clone()] } else { files_in(entry) };
             if found.is_empty() {
                 let place = self.file.place_of(&["files", &index.to_string()]);
                 let what = if entry.is_dir() { "has no YAML or JSON file" } else { "does not exist" };

@@ -52,7 +52,9 @@ impl Args {
         let (_, named) = firedrill_compose::settings::separate(&self.names)?;
         let beside = match folder {
             Some(folder) => Some(folder.join(FILE_NAME)),
-            None => paths().next().map(|first| first.with_file_name(FILE_NAME)),
+            None => paths()
+                .next()
+                .map(|it| if it.is_dir() { it.join(FILE_NAME) } else { it.with_file_name(FILE_NAME) }),
         };
         let usual = || [Some(PathBuf::from(FILE_NAME)), beside.clone()].into_iter().flatten();
         let Some(path) = named.map(|it| it.path).or_else(|| usual().find(|path| path.exists())) else {

@@ -1,0 +1,131 @@
+//! Turns charts, kustomizations and the export of a namespace into plain manifests, which the drills then keep.
+//!
+//! A [`Source`] is a `chart` or a `kustomization`, which a `tool` renders from a `tree` of files. `generated` keeps the
+//! passwords and certificates that each rendering makes anew. `export` removes what a cluster has added, and `references`
+//! finds what an export lacks. `upgrade` renders the next release. `origin` carries a fix of the manifests back to the sources.
+
+mod chart;
+mod export;
+mod generated;
+mod kustomization;
+mod objects;
+mod origin;
+mod references;
+mod source;
+#[cfg(test)]
+mod tests;
+mod tool;
+mod tree;
+mod upgrade;
+
+pub(crate) use export::clean_exports;
+pub use origin::{Origin, Untraced};
+pub(crate) use upgrade::next_release;
+
+use firedrill_checkers::text::{listed, shell_word};
+use firedrill_drills::Request;
+use firedrill_drills::kubernetes::{Derived, stored_manifests};
+use firedrill_drills::settings::Renderer;
+use firedrill_input::{Error, Ledger, text};
+use objects::{DIGEST_MARK, digest_line};
+use source::Source;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// The manifests of the sources among the files of a request.
+#[derive(Default)]
+pub(crate) struct Rendering {
+    pub sources: Vec<Source>,
+    /// The text that stands for each input of a source. It is empty for a file of values.
+    pub texts: BTreeMap<PathBuf, String>,
+    pub derived: Derived,
+}
+
+/// Renders each chart and kustomization. If one is unchanged since the drills in the request's folder were written, it
+/// keeps the values that were generated then, so the same seeds give the same runs.
+pub(crate) fn render(ledger: &Ledger, request: &Request) -> Result<Rendering, Error> {
+    if !request.real {
+        return refuse_without_real(request).map(|()| Rendering::default());
+    }
+    let mut rendering = Rendering { sources: Source::all(ledger, request)?, ..Rendering::default() };
+    let stored = if rendering.sources.is_empty() { String::new() } else { stored_manifests(&request.out) };
+    for source in &rendering.sources {
+        let mut text = source.render()?;
+        if text.lines().all(|line| !line.contains("kind")) {
+            return Err(Error::BadInput(format!(
+                "{} gives no Kubernetes objects\n  help: check that its values or its `resources` enable a workload",
+                source.path().display()
+            )));
+        }
+        let digest = source.digest(Some(&text))?;
+        if stored.contains(&digest_line(&digest)) {
+            text = generated::as_before(&text, &stored, || source.render())?;
+        }
+        rendering.derived.header += &digest_line(&digest);
+        rendering.derived.notes.extend(source.notes());
+        rendering.texts.extend(source.further_inputs().map(|path| (path.to_owned(), String::new())));
+        rendering.texts.insert(source.path().to_owned(), text);
+    }
+    rendering.derived.inputs.extend(rendering.texts.keys().cloned());
+    Ok(rendering)
+}
+
+fn refuse_without_real(request: &Request) -> Result<(), Error> {
+    let is_unreadable = |path: &&PathBuf| path.is_dir() || path.extension().is_some_and(|it| it == "tgz");
+    match request.deployment_files().filter(is_unreadable).find(|path| Renderer::of(path).is_some()) {
+        Some(path) => Err(Error::Usage(format!(
+            "{} must be rendered, and its manifests run on the real control plane\n  help: add --real, or use `firedrill test`",
+            path.display()
+        ))),
+        None if request.helm.is_empty() => Ok(()),
+        None => Err(Error::Usage(source::NEEDS_CHART.to_owned())),
+    }
+}
+
+/// Compares the sources of a folder of drills with the manifests that it keeps. It returns a warning if that cannot be
+/// told, and if the drills belong to results, which must stay as they are.
+///
+/// # Errors
+/// A source has changed.
+pub(crate) fn check(folder: &Path) -> Result<Option<String>, Error> {
+    let stored = stored_manifests(folder);
+    let Some(request) = stored.starts_with(DIGEST_MARK).then(|| Request::remembered(folder)) else {
+        return Ok(None);
+    };
+    let ledger = Ledger::default();
+    let shown = folder.display().to_string();
+    let changed = match request.and_then(|request| changed_sources(&ledger, &request, &stored)) {
+        Ok(changed) if changed.is_empty() => return Ok(None),
+        Ok(changed) => listed(&changed),
+        Err(why) => {
+            let why = ledger.secrets().hide(why.to_string().lines().next().unwrap_or_default());
+            return Ok(Some(format!("the drills in {shown} may be out of date: {why}")));
+        }
+    };
+    let what = format!(
+        "the drills in {shown} were written before a change of {changed}, so they test the old manifests"
+    );
+    if firedrill_drills::detection_of_run(folder).is_some() {
+        return Ok(Some(what));
+    }
+    Err(Error::BadInput(format!(
+        "{what}\n  help: run `firedrill new --update --real --out {}`, which keeps your edits",
+        shell_word(&shown)
+    )))
+}
+
+fn changed_sources(ledger: &Ledger, request: &Request, stored: &str) -> Result<Vec<String>, Error> {
+    let mut digests = Vec::new();
+    let sources = Source::all(ledger, request)?;
+    for source in &sources {
+        digests.push((source.description(), source.digest(None)?));
+    }
+    for path in request.deployment_files().filter(|path| Renderer::of(path).is_none()) {
+        let objects = objects::parse(&text::read(ledger, path)?, path)?;
+        if objects.iter().any(|it| export::is_live(&it.value)) {
+            digests.push((path.display().to_string(), objects::public_digest(&objects)));
+        }
+    }
+    digests.retain(|(_, digest)| !stored.contains(&digest_line(digest)));
+    Ok(digests.into_iter().map(|(name, _)| name).collect())
+}

@@ -1,0 +1,127 @@
+//! Renders the release that `--upgrade-to` names.
+
+use super::chart::{Chart, ValuesFile};
+use super::export::{clean_exports, is_live};
+use super::generated::as_installed;
+use super::kustomization::Kustomization;
+use super::objects::{kind, name, parse};
+use super::source::{Source, has_values};
+use super::tree::Changes;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use firedrill_drills::Request;
+use firedrill_drills::kubernetes::Derived;
+use firedrill_drills::settings::Renderer;
+use firedrill_input::{Error, Ledger, Place, text, yaml};
+use regex_lite::Regex;
+use std::path::{Path, PathBuf};
+
+/// Sets the manifests of the next release, unless `--upgrade-to` names an image or plain manifests. `installed` has the
+/// manifests of the present release.
+pub(crate) fn next_release(
+    ledger: &Ledger,
+    request: &Request,
+    sources: &[Source],
+    installed: &[(PathBuf, String)],
+    derived: &mut Derived,
+) -> Result<(), Error> {
+    let Some(path) = request.upgrade_to.as_deref().map(Path::new).filter(|it| it.exists()) else {
+        return Ok(());
+    };
+    let installed = &String::from_iter(installed.iter().flat_map(|(_, text)| [text, "\n---\n"]));
+    let charts = Vec::from_iter(
+        sources.iter().filter_map(|it| if let Source::Chart(it) = it { Some(it) } else { None }),
+    );
+    let chart = match Renderer::of(path) {
+        Some(Renderer::Helm) => successor(path, &charts, request)?,
+        Some(Renderer::Kustomize) => {
+            derived.upgrade = Some(Kustomization::at(path)?.render(&Changes::new())?);
+            return Ok(());
+        }
+        None if has_values(path) => {
+            let [chart] = charts[..] else {
+                return Err(Error::Usage(format!(
+                    "--upgrade-to: {} has no Kubernetes objects, and as values it needs exactly one chart\n  help: name the chart \
+                     among the files, or give the rendered manifests of the new release",
+                    path.display()
+                )));
+            };
+            Chart {
+                values: [chart.values.clone(), vec![ValuesFile::read(ledger, path)?]].concat(),
+                ..chart.clone()
+            }
+        }
+        None => return cleaned_export(path, installed, derived),
+    };
+    derived.upgrade = Some(upgraded(chart, installed, derived)?);
+    Ok(())
+}
+
+/// Another chart gets the release and the values of the one that it replaces.
+fn successor(path: &Path, charts: &[&Chart], request: &Request) -> Result<Chart, Error> {
+    let new = Chart::at(path, request.namespace.as_deref().unwrap_or("default"))?;
+    let only = if let [only] = charts { Some(only) } else { None };
+    let old = charts.iter().find(|old| old.release == new.release).or(only).ok_or_else(|| {
+        Error::Usage(format!(
+            "--upgrade-to: {} is a chart, but the release that it replaces is unknown\n  help: name the present chart among the \
+             files, or give the output of `helm template --is-upgrade` for the new one",
+            path.display()
+        ))
+    })?;
+    Ok(Chart { given: new.given, path: new.path, files: new.files, ..(*old).clone() })
+}
+
+fn cleaned_export(path: &Path, installed: &str, derived: &mut Derived) -> Result<(), Error> {
+    let Ok(text) = text::read(&Ledger::default(), path) else { return Ok(()) };
+    if !parse(&text, path).is_ok_and(|all| all.iter().any(|it| is_live(&it.value))) {
+        return Ok(());
+    }
+    let documents = yaml::documents(&Ledger::default(), &text, &Place::of(path))?;
+    // The new release may use the Secrets of the present one.
+    let mut files = [(path.to_owned(), text), (Default::default(), installed.to_owned())];
+    let mut own = Derived::default();
+    clean_exports(documents.iter().map(yaml::Node::cursor), &mut files, &mut own)?;
+    derived.warnings.extend(own.warnings);
+    derived.notes.extend(own.notes.iter().map(|note| format!("in the upgrade, {note}")));
+    derived.upgrade = Some(std::mem::take(&mut files[0].1));
+    Ok(())
+}
+
+/// Without a cluster, `lookup` finds nothing. Some charts then refuse an upgrade and ask for their passwords.
+fn upgraded(mut chart: Chart, installed: &str, derived: &mut Derived) -> Result<String, Error> {
+    let render = |chart: &Chart, is_upgrade| chart.render(&Changes::new(), is_upgrade);
+    let mut first = render(&chart, true);
+    while let Err(error) = &first
+        && let Some(value) =
+            requested_passwords(&error.to_string(), installed).into_iter().find(|it| !chart.set.contains(it))
+    {
+        chart.set.push(value);
+        first = render(&chart, true);
+    }
+    let is_upgrade = first.is_ok();
+    let first = first.or_else(|error| render(&chart, false).map_err(|_| error))?;
+    if !is_upgrade {
+        derived.warnings.push(format!(
+            "{} refuses an upgrade without a cluster, so the new release is rendered as an installation",
+            chart.given.display()
+        ));
+    }
+    as_installed(&first, &render(&chart, is_upgrade)?, installed)
+}
+
+/// Returns a value for `--set` for each password that an error asks for, with a command that reads it from a Secret.
+pub(super) fn requested_passwords(message: &str, installed: &str) -> Vec<String> {
+    let request = r#"--set ([\w.-]+)=\$[\s\S]*?kubectl get secret (?:--namespace \S+ )?(\S+) -o jsonpath="\{\.data\.([\w.-]+)\}""#;
+    let request = Regex::new(request).expect("the pattern is a constant");
+    let objects = parse(installed, Path::new("")).unwrap_or_default();
+    let value = |found: regex_lite::Captures<'_>| {
+        let secret = objects.iter().find(|it| kind(&it.value) == "Secret" && name(&it.value) == &found[2])?;
+        let bytes = STANDARD.decode(secret.value["data"][&found[3]].as_str()?).ok()?;
+        Some(format!(
+            "{}={}",
+            &found[1],
+            String::from_utf8(bytes).ok()?.replace('\\', r"\\").replace(',', r"\,")
+        ))
+    };
+    request.captures_iter(message).filter_map(value).collect()
+}
