@@ -27,7 +27,7 @@ advice:
       steps: Apply the budget, which restarts no pod. No other budget may select the same pods, because an eviction fails for a pod that has two.
       source: Kubernetes's documentation of API-initiated eviction
     needs: replicas > 0
-    helps: [disruption-budget]
+    helps: [evicted-together]
     edits: [{limit_disruptions: true}]
   - change: Let the liveness probe fail 12 times before it restarts the container.
     cost: A server that hangs is then restarted later.

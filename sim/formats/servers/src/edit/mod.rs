@@ -84,6 +84,14 @@ pub struct Changed {
     pub after: String,
 }
 
+impl Changed {
+    /// Returns a changed line of the first file.
+    #[doc(hidden)]
+    pub fn new(index: usize, before: &str, after: &str) -> Changed {
+        Changed { file: 0, index, before: before.to_owned(), after: after.to_owned() }
+    }
+}
+
 /// The result of all steps of a change.
 #[derive(Debug, PartialEq, Eq)]
 #[non_exhaustive]

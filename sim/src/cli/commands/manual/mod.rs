@@ -71,6 +71,7 @@ const PAGES: &[(&str, Text)] = &[
     ("tls", text_of!("manual/tls.md")),
     ("docker", text_of!("manual/docker.md")),
     (KUBERNETES_GUIDE, text_of!("manual/kubernetes.md")),
+    ("charts", text_of!("manual/charts.md")),
     ("images", text_of!("manual/images.md")),
     ("speed", text_of!("manual/speed.md")),
     ("clients", text_of!("manual/clients.md")),

@@ -1,13 +1,13 @@
 //! Finds the user's files behind a folder of drills, and writes drills for changed copies of them. It never writes to the originals.
 
-use super::Candidate;
+use super::{Candidate, sources};
 use crate::campaign::Job;
 use crate::cli::support::compose::environment;
 use crate::gallery::{BUILT_IN, DEPLOYMENT};
 use crate::systems::SystemConfig;
 use crate::systems::servers::Advisor;
 use firedrill_checkers::CompactSort;
-use firedrill_import::Options;
+use firedrill_import::{Options, Renderer, Untraced};
 use firedrill_reports::result::cover::ChangedLine;
 use firedrill_secrets::Passwords;
 use firedrill_servers::OWN_FOLDERS;
@@ -57,6 +57,9 @@ const SHOWN_MAX: usize = 90;
 /// The file that gives the copies their additional hints.
 const HINTS_FILE: &str = "advised-hints.yaml";
 
+/// The file in which the drills keep rendered manifests.
+const STORED_MANIFESTS: &str = "real/manifests.yaml";
+
 /// All paths are absolute.
 #[derive(Clone)]
 pub(super) struct Files {
@@ -72,6 +75,8 @@ pub(super) struct Files {
     advisor: Arc<Advisor>,
     /// The hints that the copies get in addition to those in the user's files.
     hints: Option<Value>,
+    /// The file in which the drills keep the manifests of a chart or a kustomization, with its original text.
+    rendered: Option<Arc<(PathBuf, String)>>,
 }
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
@@ -108,7 +113,7 @@ impl Files {
         let own = |it: &PathBuf| it.is_file() || it.ends_with("real");
         let mut needed: Vec<PathBuf> = entries(&drills).into_iter().filter(own).collect();
         let system = &job.loaded.scenario.system;
-        let import = import_of(&drills, system);
+        let (import, is_rendered) = import_of(&drills, system).unzip();
         let mut variables = environment();
         let editable: Vec<PathBuf> = match (system, &import) {
             (SystemConfig::Compose(config), _) => {
@@ -138,7 +143,9 @@ impl Files {
             let bytes = fs::read(&path).ok().filter(|bytes| bytes.len() as u64 <= TEXT_MAX)?;
             Some((path, crate::scenario::decode(&bytes, "").ok()?))
         };
+        let stored = drills.join(STORED_MANIFESTS);
         Some(Files {
+            rendered: if is_rendered == Some(true) { text(stored).map(Arc::new) } else { None },
             drills,
             import,
             needed,
@@ -191,21 +198,62 @@ impl Files {
         changed.map(|(path, text)| (path.as_path(), text.as_str())).collect()
     }
 
-    /// Returns the changes as a report shows them.
+    /// Does the same as [`changed_since`](Self::changed_since), with the sources of rendered manifests in their place.
+    pub fn to_patch(&self, original: &Files) -> Result<Vec<(PathBuf, String)>, Untraced> {
+        let own = self.changed_since(original).into_iter();
+        let mut changed = Vec::from_iter(own.map(|(path, text)| (path.to_owned(), text.to_owned())));
+        if let Some(sources) = self.changed_sources().transpose()? {
+            changed.retain(|(path, _)| !self.is_rendered(path));
+            changed.extend(sources);
+        }
+        Ok(changed)
+    }
+
+    fn is_rendered(&self, path: &Path) -> bool {
+        self.rendered.as_ref().is_some_and(|it| it.0 == path)
+    }
+
+    /// Returns the new texts of the files from which the manifests were rendered, if those manifests have changed.
+    fn changed_sources(&self) -> Option<Result<BTreeMap<PathBuf, String>, Untraced>> {
+        let (path, old) = self.rendered.as_deref()?;
+        let (_, new) = self.texts.iter().find(|(own, new)| own == path && new != old)?;
+        sources::trace(&self.drills, old, new)
+    }
+
+    /// Returns the changes as a report shows them. For rendered manifests, these are the lines of their sources if they can be found.
     pub fn shown(&self, changes: &[Changed]) -> Vec<ChangedLine> {
         let mut passwords = Passwords::default();
         self.texts.iter().for_each(|(_, text)| passwords.learn_text(text));
-        let first = self.import.as_ref().and_then(|import| import.from.first()?.parent());
-        let shown = |Changed { file, index, before, after, .. }: &Changed| {
-            let path = &self.texts[*file].0;
+        let mut all = Vec::from_iter(changes.iter().map(|it| (self.texts[it.file].0.clone(), it.clone())));
+        if let Some(Ok(new)) = self.with(changes).changed_sources() {
+            let earlier = self.changed_sources().and_then(Result::ok).unwrap_or_default();
+            all.retain(|(path, _)| !self.is_rendered(path));
+            for (path, text) in new {
+                passwords.learn_text(&text);
+                let old = earlier
+                    .get(&path)
+                    .cloned()
+                    .or_else(|| fs::read_to_string(&path).ok())
+                    .unwrap_or_default();
+                all.extend(sources::changed_lines(&old, &text).into_iter().map(|line| (path.clone(), line)));
+            }
+        }
+        let base = match &self.rendered {
+            Some(_) => absolute("."),
+            None => self.import.as_ref().and_then(|import| Some(import.from.first()?.parent()?.to_owned())),
+        };
+        let shown = |(path, Changed { index, before, after, .. }): &(PathBuf, Changed)| {
             let mut line = ChangedLine::default();
-            line.file =
-                path.strip_prefix(first.unwrap_or(&self.drills)).unwrap_or(path).display().to_string();
+            line.file = path
+                .strip_prefix(base.as_ref().unwrap_or(&self.drills))
+                .unwrap_or(path)
+                .display()
+                .to_string();
             line.line = *index as u64 + 1;
             [line.before, line.after] = excerpts([before, after].map(|text| passwords.hide(text.trim())));
             line
         };
-        changes.iter().map(shown).collect()
+        all.iter().map(shown).collect()
     }
 
     /// Copies the files into a temporary folder, and returns the same jobs for those copies.
@@ -276,7 +324,9 @@ fn with_hints(system: &SystemConfig, hints: &Value) -> Value {
 }
 
 /// Returns the options that repeat the import of a folder, unless its drills come from a description or from a pipe that was not kept.
-fn import_of(drills: &Path, system: &SystemConfig) -> Option<Options> {
+/// It also returns whether they have a chart or a kustomization. The copies then get the stored manifests, because
+/// another rendering would have other passwords, and so give other runs.
+fn import_of(drills: &Path, system: &SystemConfig) -> Option<(Options, bool)> {
     let lock: serde_json::Value =
         serde_json::from_str(&crate::scenario::decode(&fs::read(drills.join("import.lock")).ok()?, "").ok()?)
             .ok()?;
@@ -289,15 +339,22 @@ fn import_of(drills: &Path, system: &SystemConfig) -> Option<Options> {
         .collect()
     };
     let mut options = Options::default();
-    options.from = match (paths("from"), system) {
-        (None, SystemConfig::Kubernetes(config)) => config.files.iter().filter_map(absolute).collect(),
+    let from = paths("from");
+    let is_rendered = from.iter().flatten().any(|path| Renderer::of(path).is_some());
+    options.from = match (from, system) {
+        (from, SystemConfig::Kubernetes(config)) if from.is_none() || is_rendered => {
+            config.files.iter().filter_map(absolute).collect()
+        }
         (from, _) => from.filter(|from| !from.is_empty())?,
     };
+    if let SystemConfig::Kubernetes(config) = system {
+        options.namespace.clone_from(&config.namespace);
+    }
     options.env_files = paths("env_files")?;
     options.images = paths("images").unwrap_or_default();
     options.update = true;
     options.real = system.runs_containers();
-    Some(options)
+    Some((options, is_rendered))
 }
 
 /// Copies files and folders with their modes. Links are followed, except to folders, and special files are left out.

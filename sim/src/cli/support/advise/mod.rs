@@ -2,7 +2,7 @@
 //!
 //! The folders of the servers describe the changes, and the clues of the failed runs select among them. `files` finds their lines in
 //! the user's files. `real` measures them on the real programs, with copies of those files, and `model` measures them on a model.
-//! `rehearsal` tries their rollout, and `patch` writes them as a diff.
+//! `sources` carries a change of rendered manifests back to a chart or a kustomization. `rehearsal` tries their rollout, and `patch` writes them as a diff.
 
 mod candidates;
 mod changes;
@@ -11,6 +11,7 @@ mod model;
 mod patch;
 mod real;
 mod rehearsal;
+mod sources;
 
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, Runs, Store};

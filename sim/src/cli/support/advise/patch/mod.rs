@@ -24,6 +24,8 @@ pub(super) enum PatchError {
     Outside(PathBuf),
     #[error("the changed files are only copies of the command's input")]
     OfCopies,
+    #[error("no value or line was found that gives the change. Edit the chart or the kustomization to {}", .0.join(", and "))]
+    Untraced(Vec<String>),
     #[error("it cannot be written: {0}")]
     Unwritable(String),
 }

@@ -136,11 +136,14 @@ fn rehearse_patch(lab: &mut Copies<'_>, patch: &[Change], interrupt: &Interrupt)
 /// The results of the drills matter more than the patch, so a patch that cannot be written is only reported.
 fn write_patch(search: &Search<'_, Copies<'_>>, store: &Store, advice: &mut Advice) {
     let Some(files) = search.lab.files(&search.patch()) else { return };
-    let changed = files.changed_since(&search.lab.original);
-    if changed.is_empty() {
-        return;
-    }
-    match patch::write(&changed, store) {
+    let written = match files.to_patch(&search.lab.original) {
+        Ok(changed) if changed.is_empty() => return,
+        Ok(changed) => {
+            patch::write(&Vec::from_iter(changed.iter().map(|(path, text)| (&**path, &**text))), store)
+        }
+        Err(untraced) => Err(patch::PatchError::Untraced(untraced.fields)),
+    };
+    match written {
         Ok(path) => advice.patch = Some(path.display().to_string()),
         Err(error) => advice.no_patch = Some(error.to_string()),
     }
