@@ -1,0 +1,4 @@
+storage: 1Gi
+liveness:
+  periodSeconds: 2
+  initialDelaySeconds: 600

@@ -1,0 +1,4 @@
+# The probe ends a server that is still loading its data.
+storage: 10Gi
+liveness:
+  initialDelaySeconds: 1
