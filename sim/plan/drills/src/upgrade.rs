@@ -12,7 +12,7 @@ impl Draft {
         if self.model.is_some() {
             return Err(refused_upgrade_of_model());
         }
-        if self.system["upgrade_files"].is_array() {
+        if self.system["kubernetes"]["upgrade_files"].is_array() {
             self.profile.upgrade =
                 Some(Upgrade { to: to.to_owned(), members: Vec::new(), has_manifests: true });
             return Ok(());
