@@ -6,7 +6,7 @@
 use crate::{Command, Exit, Sandbox};
 pub use firedrill_checkers::record::KUBERNETES_STEP;
 #[doc(hidden)]
-pub use firedrill_checkers::record::Sentence;
+pub use firedrill_checkers::record::{Sentence, SimTime, cluster as facts};
 pub use firedrill_simulator::shared::net::{Dropped, Filter, Permit, Protocol, Translations};
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -76,6 +76,12 @@ pub trait Orchestrator: Any {
     #[doc(hidden)]
     fn learn_roles(&mut self, _of_run: &dyn Orchestrator) {}
 
+    /// Returns the lives of all pods so far. Their times are those of [`Runtime::now`].
+    #[doc(hidden)]
+    fn history(&self) -> Vec<facts::Pod> {
+        Vec::new()
+    }
+
     /// Returns the pods that are meant to keep running.
     fn attendance(&self) -> Vec<Attendance> {
         Vec::new()
@@ -135,6 +141,12 @@ pub struct NodeState {
     #[doc(hidden)]
     pub is_oom_killed: bool,
     pub power_losses: u32,
+    /// The container has got its stop signal since its last start.
+    #[doc(hidden)]
+    pub is_stopping: bool,
+    /// A fault drops the traffic between the node and the control plane, in at least one direction.
+    #[doc(hidden)]
+    pub is_cut_off: bool,
 }
 
 /// The lines that one life of a container has printed, each with its time.

@@ -8,11 +8,12 @@ use crate::node::Kubelet;
 use crate::object::{Object, has_ended};
 use crate::policies::Policies;
 use crate::services::Services;
+use crate::steps::History;
 use crate::storage::Storage;
 use crate::unready::{Unready, UnreadyKind};
 use crate::{ServicePort, Settings, Slot, node_place, steps, view};
 use firedrill_binary::Command;
-use firedrill_binary::orchestration::{Attendance, KUBERNETES_STEP, Orchestrator, Record, Runtime};
+use firedrill_binary::orchestration::{Attendance, KUBERNETES_STEP, Orchestrator, Record, Runtime, facts};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -29,6 +30,7 @@ pub struct Cluster {
     policies: Policies,
     /// The pods and the nodes as the timeline has shown them last.
     shown: [Objects; 2],
+    history: History,
     /// The power losses of the control plane's machine, after each of which the watches begin again.
     power_losses: u32,
 }
@@ -67,6 +69,7 @@ impl Cluster {
             pods: Mirror::new(from, "/api/v1/pods", ""),
             policies: Policies::new(from),
             shown: Default::default(),
+            history: History::new(from),
             power_losses: 0,
             common: Common {
                 settings: settings.into(),
@@ -149,7 +152,7 @@ impl Cluster {
     }
 
     fn follow_api_server(&mut self, runtime: &mut dyn Runtime) {
-        let Common { settings, nodes, services, storage, .. } = &mut self.common;
+        let Common { settings, slots, nodes, services, storage, .. } = &mut self.common;
         let api_server = settings.process(API_SERVER);
         let mut all = Vec::new();
         let power_losses = runtime.state(api_server).power_losses;
@@ -157,6 +160,7 @@ impl Cluster {
             [&mut self.pods, &mut *nodes, &mut services.services, &mut services.slices, &mut storage.claims]
                 .into_iter()
                 .chain([&mut self.policies.policies, &mut self.policies.namespaces])
+                .chain(self.history.mirrors())
                 .for_each(|it| it.close(runtime));
         }
         if !runtime.state(settings.process(KUBECTL)).is_running {
@@ -164,6 +168,7 @@ impl Cluster {
         }
         let [shown_pods, shown_nodes] = &mut self.shown;
         if nodes.step(runtime) {
+            self.history.see_nodes(nodes);
             all.extend(steps::of_nodes(
                 &std::mem::replace(shown_nodes, nodes.objects.clone()),
                 &nodes.objects,
@@ -175,6 +180,7 @@ impl Cluster {
             }
         }
         if self.pods.step(runtime) {
+            self.history.see_pods(runtime, &self.pods, slots);
             all.extend(steps::of_pods(
                 &std::mem::replace(shown_pods, self.pods.objects.clone()),
                 &self.pods.objects,
@@ -183,6 +189,7 @@ impl Cluster {
         all.extend(steps::of_routes(&services.step(runtime, settings), &self.pods));
         all.into_iter().for_each(|step| runtime.note(api_server, format!("{KUBERNETES_STEP}{step}")));
         storage.step(runtime, settings);
+        self.history.follow_api_server(runtime);
         let omissions = services.omissions(settings.has_outside_clients).collect();
         self.common.omit(runtime, omissions);
     }
@@ -209,6 +216,7 @@ impl Orchestrator for Cluster {
         if self.installation.has_api_server() {
             self.follow_api_server(runtime);
             self.kubelets.iter_mut().for_each(|kubelet| kubelet.step(runtime, &mut self.common));
+            self.history.see_containers(runtime, &self.common.slots);
             if self.common.settings.has_policies {
                 self.policies.step(runtime, &self.common);
                 self.common.omit(runtime, self.policies.omissions());
@@ -232,6 +240,10 @@ impl Orchestrator for Cluster {
     fn name_server(&self, placement: u64, choice: u64, now: Duration) -> Option<usize> {
         let number = self.dns.node_for(self.settings(), placement, choice, now)?;
         Some(self.settings().first_process + PROCESSES.len() + usize::from(number - 1))
+    }
+
+    fn history(&self) -> Vec<facts::Pod> {
+        self.history.pods()
     }
 
     fn attendance(&self) -> Vec<Attendance> {

@@ -1,4 +1,8 @@
-//! Puts the changes of nodes, pods and routes into words for the timeline.
+//! Puts the changes of nodes, pods and routes into words for the timeline. `history` keeps typed facts about the pods.
+
+mod history;
+
+pub(crate) use history::History;
 
 use crate::ServicePort;
 use crate::api::{Mirror, Objects};

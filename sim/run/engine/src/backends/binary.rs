@@ -569,8 +569,9 @@ fn drive_to_end(
     // The internal state of a real program cannot be read, and an empty state would be taken for a loss of all data.
     records.truth = None;
     let mut programs = programs_in(&report);
-    if !scenario.probe.evidence.is_empty() || !report.witnessed.grown.is_empty() {
-        programs.witnessed = Some(report.witnessed.clone());
+    let witnessed = &report.witnessed;
+    if !scenario.probe.evidence.is_empty() || !witnessed.grown.is_empty() || witnessed.cluster.is_some() {
+        programs.witnessed = Some(witnessed.clone());
     }
     records.programs = Some(programs);
     let trace = world.trace().expect("the world of programs traces");

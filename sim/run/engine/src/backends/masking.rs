@@ -63,7 +63,13 @@ fn texts_of(
     texts.extend(digests.iter_mut().map(|digest| &mut digest.text));
     if let Some(programs) = programs {
         texts.extend(programs.problems.iter_mut().chain(&mut programs.hanging_clients));
-        texts.extend(programs.witnessed.iter_mut().flat_map(|it| &mut it.lack_of_inventory));
+        if let Some(witnessed) = &mut programs.witnessed {
+            texts.extend(&mut witnessed.lack_of_inventory);
+            if let Some(cluster) = &mut witnessed.cluster {
+                let containers = cluster.pods.iter_mut().flat_map(|pod| &mut pod.containers);
+                texts.extend(containers.filter_map(|container| container.readiness_probe.as_mut()));
+            }
+        }
         texts.extend(programs.setup.iter_mut().flat_map(|it| &mut it.settings).map(|it| &mut it.value));
         let series = programs.behaviour.iter_mut().flat_map(|it| &mut it.series);
         texts.extend(series.map(|series| &mut series.pattern.example));

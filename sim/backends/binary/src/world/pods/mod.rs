@@ -1,6 +1,8 @@
 //! Runs pods for an orchestrator. `runtime` carries out its requests, `transfers` its connections and commands, `placement` lets
 //! pods share the faults of their machines, `spares` lets a pod run beside its predecessor, and `names` passes lookups on to it.
+//! `lookups` counts those that fail.
 
+mod lookups;
 mod names;
 mod placement;
 mod runtime;
@@ -10,6 +12,8 @@ mod transfers;
 use super::{BinaryWorld, Shared, Task};
 use crate::orchestration::{Handle, Orchestration, Orchestrator, Output, Translations};
 use crate::{Command, Exit};
+use firedrill_checkers::record::SimTime;
+use firedrill_checkers::record::cluster::Cluster;
 use firedrill_contract::{ChaCha8Rng, Observation, Shard, stream};
 use firedrill_simulator::kernel::Settings;
 use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex};
@@ -28,6 +32,7 @@ pub(super) struct Pods {
     spares: BTreeMap<usize, usize>,
     exchanges: spares::Exchanges,
     name_server: usize,
+    lookups: lookups::Lookups,
     outside: Option<usize>,
     /// The machine of each slot, unless the slot is empty.
     slots: BTreeMap<HostIndex, Option<HostIndex>>,
@@ -106,6 +111,20 @@ impl Shared {
         self.pods.as_ref().and_then(|pods| *pods.slots.get(&host)?).unwrap_or(host)
     }
 
+    fn is_cut_from_control_plane(&self, host: HostIndex) -> bool {
+        self.pods
+            .as_ref()
+            .is_some_and(|pods| self.linux.net.is_cut((host, self.members[pods.name_server].host)))
+    }
+
+    /// Returns the facts about the pods and their lookups, if the world has an orchestrator.
+    pub(super) fn recorded_cluster(&self) -> Option<Cluster> {
+        let own = self.pods.as_ref()?;
+        let mut pods = own.orchestrator.as_ref()?.history();
+        pods.iter_mut().for_each(|pod| pod.count_from(SimTime(self.linux.origin / 1_000)));
+        Some(Cluster { pods, failed_lookups: own.lookups.failures() })
+    }
+
     pub(super) fn is_agent(&self, node: usize) -> bool {
         self.pods.as_ref().is_some_and(|pods| pods.agents.contains(&node))
     }
@@ -162,6 +181,7 @@ impl BinaryWorld {
             spares,
             exchanges: spares::Exchanges::default(),
             name_server,
+            lookups: lookups::Lookups::default(),
             outside,
             slots: identities.keys().map(|host| (*host, None)).collect(),
             identities,

@@ -95,6 +95,8 @@ impl Runtime for BinaryWorld {
                 .and_then(|pods| pods.power_losses.get(&member.host))
                 .copied()
                 .unwrap_or(0),
+            is_stopping: self.programs.get(&node).is_some_and(|real| real.is_ending),
+            is_cut_off: shared.is_cut_from_control_plane(member.host),
         }
     }
 
