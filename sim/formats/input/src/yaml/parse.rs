@@ -158,7 +158,10 @@ fn expand(raw: &Raw, entry: Entry, key: &str) -> Result<Node, Error> {
         Shape::Scalar(text, style) => {
             entry.ledger().charge_text(text.len(), &place)?;
             // An alias has the same text, but may stand under another key.
-            if !raw.was_expanded.replace(true) || is_secret_name(key) {
+            if key == "description" {
+                // In prose such as "the secret data", the word after the name of a secret is no password.
+                text.split_whitespace().for_each(|word| secrets.learn_text(word));
+            } else if !raw.was_expanded.replace(true) || is_secret_name(key) {
                 secrets.learn_pair(key, text);
             }
             Value::Scalar(text.clone(), *style)
