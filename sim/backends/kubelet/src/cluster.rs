@@ -7,6 +7,7 @@ use crate::installation::Installation;
 use crate::node::Kubelet;
 use crate::object::{Object, has_ended};
 use crate::policies::Policies;
+use crate::release::Upgrades;
 use crate::services::Services;
 use crate::steps::History;
 use crate::storage::Storage;
@@ -23,6 +24,7 @@ use std::time::Duration;
 pub struct Cluster {
     common: Common,
     installation: Installation,
+    upgrades: Upgrades,
     kubelets: Vec<Kubelet>,
     dns: Dns,
     pods_use_dns: bool,
@@ -63,6 +65,7 @@ impl Cluster {
         let from = settings.process(KUBECTL);
         Cluster {
             installation: Installation::New,
+            upgrades: Upgrades::default(),
             kubelets: (1..=settings.nodes).map(|number| Kubelet::new(&settings, number)).collect(),
             dns: Dns::default(),
             pods_use_dns: false,
@@ -209,14 +212,15 @@ impl Orchestrator for Cluster {
     }
 
     fn step(&mut self, runtime: &mut dyn Runtime) {
-        let Common { settings, nodes, .. } = &self.common;
+        let Common { settings, nodes, slots, .. } = &self.common;
         let accept_pods =
             || nodes.all().filter(|node| node["spec"]["taints"].is_null()).count() >= settings.nodes.into();
-        self.installation.step(runtime, settings, accept_pods);
+        self.installation.step(runtime, settings, slots, accept_pods);
         if self.installation.has_api_server() {
             self.follow_api_server(runtime);
             self.kubelets.iter_mut().for_each(|kubelet| kubelet.step(runtime, &mut self.common));
             self.history.see_containers(runtime, &self.common.slots);
+            self.upgrades.step(runtime, &self.common.settings, &self.common.slots, &self.pods);
             if self.common.settings.has_policies {
                 self.policies.step(runtime, &self.common);
                 self.common.omit(runtime, self.policies.omissions());

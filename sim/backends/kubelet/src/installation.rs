@@ -28,9 +28,10 @@ impl Installation {
         &mut self,
         runtime: &mut dyn Runtime,
         settings: &Settings,
+        slots: &[Slot],
         nodes_accept_pods: impl Fn() -> bool,
     ) {
-        while let Some(next) = self.next(runtime, settings, &[], &nodes_accept_pods) {
+        while let Some(next) = self.next(runtime, settings, slots, &nodes_accept_pods) {
             *self = next;
         }
     }

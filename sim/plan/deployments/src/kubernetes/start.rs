@@ -213,11 +213,7 @@ fn complete(
         .filter_map(|it| it["spec"]["minReadySeconds"].seconds())
         .max()
         .unwrap_or_default();
-    discovered.assumed.extend(
-        manifests
-            .has_hooks()
-            .then(|| "the hooks of `helm install` are applied together with the other objects".to_owned()),
-    );
+    discovered.assumed.extend(manifests.assumed());
     discovered.warnings.splice(0..0, namespace::misplaced_service(manifests));
     discovered.config.starts_degraded |= not_ready.is_some();
     discovered.warnings.extend(not_ready.map(Sentence::without_last_lines).map(str::to_owned));
