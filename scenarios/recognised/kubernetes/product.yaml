@@ -29,6 +29,12 @@ advice:
     needs: replicas > 0
     helps: [evicted-together]
     edits: [{limit_disruptions: true}]
+  - change: Let the readiness probe pass only when the server has its data, for example when a replica's link to its primary is up.
+    cost: A rollout or a drain then waits for each copy. A replica without a primary also leaves its Services, unless they have `publishNotReadyAddresses`.
+    rollout:
+      steps: A changed template replaces every pod. The new pods have the new probe, so this rollout already waits for each copy. Back up the data first, and check that the new probe passes in every running pod.
+      source: Kubernetes's documentation of StatefulSets
+    helps: [early-readiness]
   - change: Let the liveness probe fail 12 times before it restarts the container.
     cost: A server that hangs is then restarted later.
     rollout: *replaces_pods
