@@ -46,9 +46,14 @@ impl Kubernetes<'_> {
         self.grace(&Target::Data).min(GRACE_MAX_MS) + 3_000
     }
 
-    /// The time from the deletion of a pod until its successor is ready.
-    pub fn replacement(&self) -> u64 {
+    /// The time from the deletion of a pod without data until its successor is ready.
+    fn empty_replacement(&self) -> u64 {
         self.stopping() + millis(self.pods.ready_time)
+    }
+
+    /// The time from the deletion of a pod until its successor is ready, for which that may have to load or copy the declared data.
+    pub fn replacement(&self) -> u64 {
+        self.empty_replacement() + self.setting.topology.size.rebuild.map_or(0, millis)
     }
 
     /// The time that a rolling update of the data nodes may take.
@@ -214,9 +219,9 @@ impl Platform for Kubernetes<'_> {
         self.setting.recovery.max(NOTICED_MS) + BEYOND_RECOVERY_MS
     }
 
-    /// A pod ends, and its successor waits in a back-off.
+    /// A pod ends, and its successor waits in a back-off. The caller adds the time for the data.
     fn comeback(&self) -> u64 {
-        self.replacement() + NOTICED_MS
+        self.empty_replacement() + NOTICED_MS
     }
 
     fn alone(&self, name: &str) -> Target {
