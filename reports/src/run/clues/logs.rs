@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 
 const SECOND: u64 = 1_000_000;
 const QUOTE_MAX: usize = 190;
+const MESSAGE_KEYS: [&str; 6] = ["msg", "message", "error", "err", "errmsg", "reason"];
 
 /// The words that mark a line as fatal, and those that mark it as an error, in small letters.
 const FATAL: [&str; 5] = ["fatal", "panic", " c | ", "critical", "[emerg"];
@@ -75,8 +76,22 @@ fn is_error(text: &str) -> bool {
     has_any(text, &FATAL) || has_any(text, &ERROR)
 }
 
-/// Removes the date and the process id with which a line begins, and cuts a long line.
+/// Collects the texts that a line in JSON has for people, at any depth.
+fn messages_in<'a>(value: &'a serde_json::Value, found: &mut Vec<&'a str>) {
+    let Some(fields) = value.as_object() else { return };
+    let texts = MESSAGE_KEYS.iter().filter_map(|key| fields.get(*key)?.as_str());
+    // A program that passes on the log of another one calls each such line "record".
+    found.extend(texts.filter(|text| !text.is_empty() && !fields.contains_key(*text)));
+    fields.values().for_each(|inner| messages_in(inner, found));
+}
+
+/// Removes the date and the process id with which a line begins, and cuts a long line. Of a line in JSON, only the message remains.
 fn quoted(text: &str) -> String {
+    let line = serde_json::from_str(text).unwrap_or_default();
+    let mut messages = Vec::new();
+    messages_in(&line, &mut messages);
+    let message = messages.join(": ");
+    let text = if message.is_empty() { text } else { &message };
     let is_stamp = |word: &str| {
         word == "UTC"
             || word.contains(|c: char| c.is_ascii_digit())
@@ -358,5 +373,19 @@ impl<'a> Log<'a> {
         };
         let best = lasted.into_iter().max_by_key(|(text, (time, _))| (is_refusal(text, *time), *time));
         best.map(|(text, (_, client))| (client, quoted(text)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_in_json_is_quoted_by_its_message() {
+        let own = r#"{"level":"error","ts":"2026-01-01T00:03:06Z","msg":"cannot run","error":"lease lost"}"#;
+        let passed_on =
+            r#"{"level":"info","msg":"record","record":{"user":"app","message":"it is read-only"}}"#;
+        assert_eq!([own, passed_on].map(quoted), ["cannot run: lease lost", "it is read-only"]);
+        assert_eq!(quoted(r#"{"code":5}"#), r#"{"code":5}"#);
     }
 }
