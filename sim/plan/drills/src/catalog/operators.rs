@@ -15,9 +15,8 @@ pub(super) const GROUP: Group = Group {
     drills: &[OPERATOR_LOST, OPERATOR_LOST_WITH_PRIMARY, OPERATOR_RESTARTED],
 };
 
-/// An operator learns of a dead container after about a second, and has then begun the failover.
-const FAILOVER_BEGINS_MS: u64 = 1_000;
-const FAILOVER_STEPS_MS: u64 = 4_000;
+/// An operator learns of a dead container within a second, and a quick one has promoted a replica a second later.
+const KILLED_AFTER_MS: [u64; 2] = [500, 1_500];
 
 const OPERATOR_LOST: Drill = Drill {
     name: "operator-lost",
@@ -68,21 +67,21 @@ const OPERATOR_RESTARTED: Drill = Drill {
     title: "The operator restarts during a failover",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "The primary is down for a long time. 1 to 5 s after its failure, the operator is killed and restarts.",
+    about: "The primary is down for a long time. About a second after its failure, the operator is killed and restarts.",
     needs: &[Need::Failover],
     on_models: OnModels::Never,
     evidence: &[],
     pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
         let down = fit.long();
-        let begins = fit.latest_start() + FAILOVER_BEGINS_MS;
+        let [earliest, latest] = KILLED_AFTER_MS.map(|delay| fit.latest_start() + delay);
         let operator = Target::all(&fit.operators()?.concat());
         let faults = vec![
             fault::crash(&Target::Primary, down).starting(at::time(fit.latest_start())),
-            fault::kill(&operator).starting(at::between(begins, begins + FAILOVER_STEPS_MS)),
+            fault::kill(&operator).starting(at::between(earliest, latest)),
         ];
         let description = format!(
-            "The primary is down for {}. A few seconds after its failure, the operator is killed, and {} restarts it.",
+            "The primary is down for {}. About a second after its failure, the operator is killed, and {} restarts it.",
             in_words(down),
             fit.platform.restarter()
         );
