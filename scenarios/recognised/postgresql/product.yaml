@@ -174,7 +174,7 @@ advice:
     rollout:
       steps: Check that `pg_stat_replication` shows the standbys as `streaming`. Then set the value on every node, and run `SELECT pg_reload_conf()`. Do not put it on the command line of the image `postgres`, whose first start would wait for a standby.
       source: PostgreSQL's documentation of synchronous replication
-    needs: "replicas > 0 and 'patroni' not in profiles"
+    needs: "replicas > 0 and 'patroni' not in profiles and 'operator' not in profiles"
     helps: [not-replicated, stale-primary]
   - change: Set `wal_keep_size=1GB`, or give each standby a replication slot, so that a standby can catch up after an absence.
     cost: The primary then keeps that much more WAL on its disk.
@@ -190,7 +190,7 @@ advice:
     rollout:
       steps: "`pg_rewind` needs data checksums or `wal_log_hints=on`, which takes a restart and must be set before the failover. Until then, give an old primary a new base backup."
       source: PostgreSQL's reference of `pg_rewind`
-    needs: "'patroni' not in profiles"
+    needs: "'patroni' not in profiles and 'operator' not in profiles"
     helps: [diverged]
   - change: Set `wal_sender_timeout` and `wal_receiver_timeout` to {time}s, so that a silent replication connection is given up sooner.
     cost: A standby that stalls for that long must then connect again.
@@ -209,7 +209,7 @@ advice:
     rollout:
       steps: Check that `pg_stat_replication` shows the standbys as `streaming`. Then set the value on every node, and run `SELECT pg_reload_conf()`.
       source: PostgreSQL's documentation of synchronous replication
-    needs: "replicas > 1 and 'patroni' not in profiles"
+    needs: "replicas > 1 and 'patroni' not in profiles and 'operator' not in profiles"
     caused_by: [synchronous_standby_names]
     helps: [needs-replica]
     edits: [{find: '(synchronous_standby_names\s*=\s*\x27?)(?:(?i:any|first) )?[2-9] ?\(', to: "${1}ANY 1 ("}]
@@ -227,7 +227,7 @@ advice:
     rollout:
       steps: Stop whatever promotes the standby now. Take a backup, and let the manager adopt the running primary before it manages the standbys.
       source: Patroni's guide to converting a standalone server
-    needs: "replicas > 0 and 'patroni' not in profiles and 'repmgr' not in profiles and 'pg-auto-failover' not in profiles"
+    needs: "replicas > 0 and 'patroni' not in profiles and 'repmgr' not in profiles and 'pg-auto-failover' not in profiles and 'operator' not in profiles"
     helps: [two-primaries]
 files:
   words: postgres postgresql postgis timescaledb cnpg repmgr pgpool
