@@ -29,7 +29,7 @@ pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
         0 => "",
         _ => "Nodes share machines as the scenarios state, and a fault of a machine hits all its nodes.",
     };
-    let end = "Every fault ends before its run does, unless the scenario says otherwise. No operator steps in, apart from the \
+    let end = "Every fault ends before its run does, unless the scenario says otherwise. No administrator steps in, apart from the \
                commands in the scenarios.";
     let clients = distinct(jobs.iter().map(clients));
     let clients = if clients.len() > 1 {
