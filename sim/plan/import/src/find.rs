@@ -4,7 +4,7 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::text::shell_word;
 use firedrill_compose::default_files::{DEFAULT_NAMES, named_by_variable};
 use firedrill_compose::settings::RESULTS;
-use firedrill_drills::settings::{KUSTOMIZATIONS, dot_if_empty, files_in};
+use firedrill_drills::settings::{KUSTOMIZATIONS, files_in};
 use firedrill_input::{Error, Ledger, text};
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -86,12 +86,9 @@ pub fn find_deployment(folder: &Path, shell: &BTreeMap<String, String>) -> Resul
     }
     let place = if folder.as_os_str().is_empty() { "this folder".to_owned() } else { shown(folder) };
     let what = match &found[..] {
-        [Candidate::Compose(file)] => return Ok(vec![file.clone()]),
+        [Candidate::Compose(file) | Candidate::Rendered(file)] => return Ok(vec![file.clone()]),
         [Candidate::Manifests { files, .. }] => return Ok(files.clone()),
         [] => return Err(nothing_found(folder, &place)),
-        [Candidate::Rendered(file)] => {
-            return Ok(vec![dot_if_empty(file.parent().unwrap_or(file).to_owned())]);
-        }
         [Candidate::Servers(_)] => format!("{place} has configuration files of servers, but no containers"),
         _ => {
             let help = "or name the files once in firedrill.yaml, as in `files: [compose.yaml]`";
@@ -255,8 +252,11 @@ mod tests {
 
     #[test]
     fn a_chart_or_a_kustomization_is_found_as_a_whole() {
-        assert_eq!(found(&[("deploy/Chart.yaml", "")], &[]), "deploy");
-        assert_eq!(found(&[("k8s/kustomization.yaml", ""), ("k8s/db.yaml", WORKLOAD)], &[]), "k8s");
+        assert_eq!(found(&[("deploy/Chart.yaml", "")], &[]), "deploy/Chart.yaml");
+        assert_eq!(
+            found(&[("k8s/kustomization.yaml", ""), ("k8s/db.yaml", WORKLOAD)], &[]),
+            "k8s/kustomization.yaml"
+        );
     }
 
     #[test]

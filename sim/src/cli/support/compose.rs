@@ -187,7 +187,12 @@ impl ComposeArgs {
     /// Returns the first name that is a file of a deployment. A pipe counts as one if an option for deployments is given.
     pub(crate) fn first_file<'a>(&self, names: &'a [String]) -> Option<&'a String> {
         let has_deployment_options = self.import != ImportArgs::default() || !self.drill.is_empty();
-        names.iter().find(|name| is_deployment_file(name) || (is_pipe(name) && has_deployment_options))
+        // A chart may have the results of an earlier command in it, and then looks like a folder of scenarios.
+        let is_rendered =
+            |name: &str| self.import != ImportArgs::default() && Renderer::of(Path::new(name)).is_some();
+        names.iter().find(|name| {
+            is_deployment_file(name) || is_rendered(name) || (is_pipe(name) && has_deployment_options)
+        })
     }
 
     /// Returns the scenarios that `names` stand for. If they are the files of a deployment, this writes its standard
@@ -334,6 +339,7 @@ fn must_be_one_deployment(first: &str, names: &[String]) -> Result<(), Failure> 
     let may_belong = |name: &str| {
         is_deployment_file(name)
             || is_pipe(name)
+            || Renderer::of(Path::new(name)).is_some()
             || Path::new(name).is_file() && crate::scenario::load(Path::new(name)).is_err()
     };
     if let Some(other) = names.iter().find(|name| !may_belong(name)) {
