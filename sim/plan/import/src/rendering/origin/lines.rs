@@ -55,7 +55,10 @@ fn replacements<'a>(old: &'a str, new: &'a str) -> Vec<(&'a str, Vec<&'a str>)> 
     for (at, line) in old.iter().enumerate() {
         let is_later = |next: &&str| old[at + 1..].contains(next);
         let mut lines = Vec::from_iter(new.next_if(|next| next == line || !is_later(next)));
-        lines.extend(std::iter::from_fn(|| new.next_if(|next| !is_later(next))));
+        // If the next old line is gone, the new lines that follow take its place.
+        if old.get(at + 1).is_none_or(|following| new.clone().any(|it| it == *following)) {
+            lines.extend(std::iter::from_fn(|| new.next_if(|next| !is_later(next))));
+        }
         if lines != [*line] {
             all.push((*line, lines));
         }

@@ -4,6 +4,8 @@
 //! change and nothing else.
 
 mod lines;
+#[cfg(test)]
+mod tests;
 mod values;
 
 use super::kustomization::Kustomization;
