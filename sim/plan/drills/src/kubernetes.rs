@@ -22,6 +22,8 @@ pub use {crate::folder::helm::HelmOptions, firedrill_deployments::installed::Ins
 
 /// The files below the folder of the copies that keep rendered manifests, and those that came through a pipe.
 const STORED: [&str; 2] = ["manifests.yaml", "secrets.yaml"];
+/// The same for the release of `--upgrade-to`.
+const STORED_UPGRADE: [&str; 2] = ["upgrade.yaml", "secrets.yaml.upgrade"];
 
 /// The inputs whose manifests differ from their files, as those of a chart or an export do. The drills keep those
 /// manifests, as they keep what came through a pipe.
@@ -82,11 +84,7 @@ pub fn draft_with(
     // The folder of the drills stays unchanged unless the import succeeds.
     let unwritable = |source| Error::Unwritable { path: std::env::temp_dir(), source };
     let staging = tempfile::tempdir().map_err(unwritable)?;
-    stored
-        .files
-        .iter()
-        .try_for_each(|(name, text)| crate::folder::write_privately(&staging.path().join(name), text))
-        .map_err(unwritable)?;
+    stored.write_to(staging.path()).map_err(unwritable)?;
     let folders = match own.first() {
         Some(first) => checked_catalog(first).map(|_| BTreeMap::new())?,
         None => profiles_to_store(derived, staging.path())?,
@@ -97,6 +95,12 @@ pub fn draft_with(
             .chain(inputs.settings_file().map(|path| change(path)))
             .map(|path| path.display().to_string())
             .collect();
+        config.upgrade_files = match derived.upgrade {
+            Some(_) => {
+                stored.upgrade.iter().map(|(name, _)| folder.join(name).display().to_string()).collect()
+            }
+            None => new_manifests(inputs).map(|path| change(path).display().to_string()).collect(),
+        };
         config.images = inputs.images.iter().map(|path| change(path).display().to_string()).collect();
     };
     let mut config = Config::default();
@@ -118,26 +122,51 @@ pub fn draft_with(
     Ok(deployment)
 }
 
+/// Returns the value of `--upgrade-to`, unless that names an image.
+fn new_manifests(inputs: &Request) -> impl Iterator<Item = &Path> {
+    let is_file = |path: &&Path| {
+        path.is_file()
+            || path.extension().is_some_and(|it| ["yaml", "yml", "json"].iter().any(|end| it == *end))
+    };
+    inputs.upgrade_to.iter().map(Path::new).filter(is_file)
+}
+
 /// The manifests that the drills keep.
 struct Stored {
-    /// The name and the text of each file.
+    /// The name and the text of each file, for the present release and for that of an upgrade.
     files: Vec<(&'static str, String)>,
+    upgrade: Vec<(&'static str, String)>,
     betrays_password: bool,
 }
 
 impl Stored {
     fn of(text: &str, derived: &Derived) -> Result<Stored, Error> {
         let ledger = Ledger::default();
-        let [public, secret] =
-            split_off_secrets(&ledger, text).map_err(|why| Error::BadInput(why.to_string()))?;
-        let betrays_password = public.contains("checksum/secret")
-            || ledger.secrets().passwords().iter().any(|it| !it.starts_with('/') && public.contains(it));
-        let texts = [derived.header.clone() + &public, secret];
-        let files = STORED.into_iter().zip(texts).filter(|(_, text)| !text.is_empty()).collect();
-        Ok(Stored { files, betrays_password })
+        let split = |text| split_off_secrets(&ledger, text).map_err(|why| Error::BadInput(why.to_string()));
+        let [public, secret] = split(text)?;
+        let upgrade = split(derived.upgrade.as_deref().unwrap_or_default())?;
+        let passwords = ledger.secrets().passwords();
+        let betrays = |text: &String| {
+            text.contains("checksum/secret")
+                || passwords.iter().any(|it| !it.starts_with('/') && text.contains(it))
+        };
+        let named = |names: [&'static str; 2], texts: [String; 2]| {
+            Vec::from_iter(names.into_iter().zip(texts).filter(|(_, text)| !text.is_empty()))
+        };
+        Ok(Stored {
+            betrays_password: betrays(&public) || betrays(&upgrade[0]),
+            files: named(STORED, [derived.header.clone() + &public, secret]),
+            upgrade: named(STORED_UPGRADE, upgrade),
+        })
+    }
+
+    fn write_to(&self, folder: &Path) -> std::io::Result<()> {
+        let mut all = self.files.iter().chain(&self.upgrade);
+        all.try_for_each(|(name, text)| crate::folder::write_privately(&folder.join(name), text))
     }
 
     fn add_to(mut self, deployment: &mut Draft, helm: &HelmOptions) {
+        self.files.append(&mut self.upgrade);
         self.files.extend(helm.private_text().map(|text| (PRIVATE_VALUES, text)));
         if self.files.iter().any(|(name, _)| name.starts_with(STORED[1])) {
             deployment.piped.push((format!("{COPIES}/.gitignore"), format!("{}*\n", STORED[1])));

@@ -121,11 +121,6 @@ impl Chart {
 
     /// Covers the options and the files that decide the manifests. A password could be guessed from it, so those are left out.
     pub(super) fn digest(&self) -> String {
-        let without_passwords = |text: &str| {
-            let mut passwords = Passwords::default();
-            passwords.learn_text(text);
-            passwords.hide(&text::with_line_feeds(text))
-        };
         let set = self.set.iter().map(|it| HelmOptions::masked(it));
         let mut all = Vec::from_iter([self.release.clone(), self.namespace.clone()].into_iter().chain(set));
         all.extend(self.values.iter().map(|it| without_passwords(&it.text)));
@@ -152,4 +147,10 @@ pub(super) fn show(what: &str, chart: &Path) -> Result<String, Error> {
         return Ok(text::read(&Ledger::default(), &chart.join(name)).unwrap_or_default());
     }
     Tool::Helm.output(&["show".as_ref(), what.as_ref(), chart.as_os_str()], chart, Path::new(""))
+}
+
+pub(super) fn without_passwords(text: &str) -> String {
+    let mut passwords = Passwords::default();
+    passwords.learn_text(text);
+    passwords.hide(&text::with_line_feeds(text))
 }

@@ -6,11 +6,11 @@ use super::objects::{
 use super::references;
 use firedrill_checkers::text::listed;
 use firedrill_drills::kubernetes::Derived;
-use firedrill_input::Error;
 use firedrill_input::yaml::Cursor;
+use firedrill_input::{Error, Ledger, text};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 const ADDED_METADATA: [&str; 10] = [
     "creationTimestamp",
@@ -45,8 +45,14 @@ const ANNOTATIONS_OF_ELECTIONS: [&str; 4] =
 /// Only an object that a cluster has stored has one of these fields.
 const MARKS: [&str; 2] = ["uid", "resourceVersion"];
 
-pub(super) fn is_live(object: &Value) -> bool {
+fn is_live(object: &Value) -> bool {
     MARKS.iter().any(|key| object["metadata"][key].as_str().is_some_and(|it| !it.is_empty()))
+}
+
+/// Returns the digest of a file if it is an export.
+pub(super) fn digest(path: &Path) -> Result<Option<String>, Error> {
+    let objects = parse(&text::read(&Ledger::default(), path)?, path)?;
+    Ok(objects.iter().any(|it| is_live(&it.value)).then(|| public_digest(&objects)))
 }
 
 fn has_live_object(document: Cursor<'_>) -> bool {

@@ -37,7 +37,7 @@ impl Fresh {
         match value {
             _ if value == earlier.value => earlier.clone(),
             _ if value == self.object.value => self.object.clone(),
-            _ => Object::of(value),
+            _ => self.object.with_value(value),
         }
     }
 }

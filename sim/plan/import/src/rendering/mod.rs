@@ -26,7 +26,7 @@ use firedrill_checkers::text::{listed, shell_word};
 use firedrill_drills::Request;
 use firedrill_drills::kubernetes::{Derived, stored_manifests};
 use firedrill_drills::settings::Renderer;
-use firedrill_input::{Error, Ledger, text};
+use firedrill_input::{Error, Ledger};
 use objects::{DIGEST_MARK, digest_line};
 use source::Source;
 use std::collections::BTreeMap;
@@ -121,10 +121,10 @@ fn changed_sources(ledger: &Ledger, request: &Request, stored: &str) -> Result<V
         digests.push((source.description(), source.digest(None)?));
     }
     for path in request.deployment_files().filter(|path| Renderer::of(path).is_none()) {
-        let objects = objects::parse(&text::read(ledger, path)?, path)?;
-        if objects.iter().any(|it| export::is_live(&it.value)) {
-            digests.push((path.display().to_string(), objects::public_digest(&objects)));
-        }
+        digests.extend(export::digest(path)?.map(|digest| (path.display().to_string(), digest)));
+    }
+    if let Some(path) = &request.upgrade_to {
+        digests.extend(upgrade::digest(Path::new(path))?.map(|digest| (path.clone(), digest)));
     }
     digests.retain(|(_, digest)| !stored.contains(&digest_line(digest)));
     Ok(digests.into_iter().map(|(name, _)| name).collect())

@@ -26,6 +26,15 @@ impl Object {
         Object { text: format!("---\n{value:#}\n"), value }
     }
 
+    /// The comments at the start stay, because Helm names the object's template there.
+    pub fn with_value(&self, value: Value) -> Object {
+        let comments = self.text.lines().skip(1).take_while(|line| line.starts_with('#'));
+        Object {
+            text: format!("---\n{}{value:#}\n", String::from_iter(comments.flat_map(|it| [it, "\n"]))),
+            value,
+        }
+    }
+
     pub fn is_same_as(&self, other: &Object) -> bool {
         identity(&self.value) == identity(&other.value)
     }

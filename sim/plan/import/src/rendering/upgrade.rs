@@ -1,38 +1,39 @@
 //! Renders the release that `--upgrade-to` names.
 
-use super::chart::{Chart, ValuesFile};
-use super::export::{clean_exports, is_live};
+use super::chart::{Chart, ValuesFile, without_passwords};
+use super::export::{self, clean_exports};
 use super::generated::as_installed;
 use super::kustomization::Kustomization;
-use super::objects::{kind, name, parse};
+use super::objects::{digest_line, kind, name, parse};
 use super::source::{Source, has_values};
 use super::tree::Changes;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use firedrill_drills::Request;
-use firedrill_drills::kubernetes::Derived;
+use firedrill_drills::kubernetes::{Derived, digest_of};
 use firedrill_drills::settings::Renderer;
 use firedrill_input::{Error, Ledger, Place, text, yaml};
 use regex_lite::Regex;
 use std::path::{Path, PathBuf};
 
-/// Sets the manifests of the next release, unless `--upgrade-to` names an image or plain manifests. `installed` has the
+/// Sets the manifests of the next release, unless `--upgrade-to` names an image or plain manifests. `files` have the
 /// manifests of the present release.
 pub(crate) fn next_release(
     ledger: &Ledger,
     request: &Request,
     sources: &[Source],
-    installed: &[(PathBuf, String)],
+    files: &[(PathBuf, String)],
     derived: &mut Derived,
 ) -> Result<(), Error> {
     let Some(path) = request.upgrade_to.as_deref().map(Path::new).filter(|it| it.exists()) else {
         return Ok(());
     };
-    let installed = &String::from_iter(installed.iter().flat_map(|(_, text)| [text, "\n---\n"]));
+    let installed = String::from_iter(files.iter().flat_map(|(_, text)| [text, "\n---\n"]));
+    derived.header.extend(digest(path)?.as_deref().map(digest_line));
     let charts = Vec::from_iter(
         sources.iter().filter_map(|it| if let Source::Chart(it) = it { Some(it) } else { None }),
     );
-    let chart = match Renderer::of(path) {
+    let (old, new) = match Renderer::of(path) {
         Some(Renderer::Helm) => successor(path, &charts, request)?,
         Some(Renderer::Kustomize) => {
             derived.upgrade = Some(Kustomization::at(path)?.render(&Changes::new())?);
@@ -46,19 +47,34 @@ pub(crate) fn next_release(
                     path.display()
                 )));
             };
-            Chart {
-                values: [chart.values.clone(), vec![ValuesFile::read(ledger, path)?]].concat(),
-                ..chart.clone()
-            }
+            let values = [chart.values.clone(), vec![ValuesFile::read(ledger, path)?]].concat();
+            (chart, Chart { values, ..chart.clone() })
         }
-        None => return cleaned_export(path, installed, derived),
+        None => return cleaned_export(path, &installed, derived),
     };
-    derived.upgrade = Some(upgraded(chart, installed, derived)?);
+    // The drills keep all sources in one file, and an upgrade deletes what the new release lacks of that file.
+    let others =
+        files.iter().filter(|(path, _)| *path != old.given && sources.iter().any(|it| it.path() == path));
+    let others = String::from_iter(others.flat_map(|(_, text)| ["\n---\n", text]));
+    derived.upgrade = Some(upgraded(new, &installed, derived)? + &others);
     Ok(())
 }
 
-/// Another chart gets the release and the values of the one that it replaces.
-fn successor(path: &Path, charts: &[&Chart], request: &Request) -> Result<Chart, Error> {
+/// Returns the digest of what `--upgrade-to` names, unless each run reads that itself.
+pub(super) fn digest(path: &Path) -> Result<Option<String>, Error> {
+    Ok(match Renderer::of(path) {
+        Some(Renderer::Helm) => Some(Chart::at(path, "")?.digest()),
+        Some(Renderer::Kustomize) => Some(Source::Kustomization(Kustomization::at(path)?).digest(None)?),
+        None if has_values(path) => {
+            Some(digest_of(without_passwords(&text::read(&Ledger::default(), path)?).as_bytes()))
+        }
+        None if path.is_file() => export::digest(path)?,
+        None => None,
+    })
+}
+
+/// Returns the chart that another one replaces, and that one with the same release and values.
+fn successor<'a>(path: &Path, charts: &[&'a Chart], request: &Request) -> Result<(&'a Chart, Chart), Error> {
     let new = Chart::at(path, request.namespace.as_deref().unwrap_or("default"))?;
     let only = if let [only] = charts { Some(only) } else { None };
     let old = charts.iter().find(|old| old.release == new.release).or(only).ok_or_else(|| {
@@ -68,14 +84,14 @@ fn successor(path: &Path, charts: &[&Chart], request: &Request) -> Result<Chart,
             path.display()
         ))
     })?;
-    Ok(Chart { given: new.given, path: new.path, files: new.files, ..(*old).clone() })
+    Ok((old, Chart { given: new.given, path: new.path, files: new.files, ..(*old).clone() }))
 }
 
 fn cleaned_export(path: &Path, installed: &str, derived: &mut Derived) -> Result<(), Error> {
-    let Ok(text) = text::read(&Ledger::default(), path) else { return Ok(()) };
-    if !parse(&text, path).is_ok_and(|all| all.iter().any(|it| is_live(&it.value))) {
+    if !path.is_file() || export::digest(path)?.is_none() {
         return Ok(());
     }
+    let text = text::read(&Ledger::default(), path)?;
     let documents = yaml::documents(&Ledger::default(), &text, &Place::of(path))?;
     // The new release may use the Secrets of the present one.
     let mut files = [(path.to_owned(), text), (Default::default(), installed.to_owned())];
@@ -111,7 +127,7 @@ fn upgraded(mut chart: Chart, installed: &str, derived: &mut Derived) -> Result<
 
 /// Returns a value for `--set` for each password that an error asks for, with a command that reads it from a Secret.
 pub(super) fn requested_passwords(message: &str, installed: &str) -> Vec<String> {
-    let request = r#"--set ([\w.-]+)=\$[\s\S]*?kubectl get secret (?:--namespace \S+ )?(\S+) -o jsonpath="\{\.data\.([\w.-]+)\}""#;
+    let request = r#"--set ([\w.-]+)=\$[\s\S]*?kubectl get secret (?:--namespace \S+ )?"?([\w.-]+)"? -o jsonpath="\{\.data\.([\w.-]+)\}""#;
     let request = Regex::new(request).expect("the pattern is a constant");
     let objects = parse(installed, Path::new("")).unwrap_or_default();
     let value = |found: regex_lite::Captures<'_>| {

@@ -56,6 +56,7 @@ const COPY_MAX: u64 = 1 << 30;
 const SHOWN_MAX: usize = 90;
 /// The file that gives the copies their additional hints.
 const HINTS_FILE: &str = "advised-hints.yaml";
+const UPGRADE_FILE: &str = "upgrade.yaml";
 
 /// The file in which the drills keep rendered manifests.
 const STORED_MANIFESTS: &str = "real/manifests.yaml";
@@ -277,6 +278,9 @@ impl Files {
                     .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
                 options.from.push(path);
             }
+            if let (Some(_), Some(job)) = (&self.rendered, jobs.first()) {
+                options.upgrade_to = copy_upgrade(&job.loaded.scenario.system, root.path())?;
+            }
             options.out = moved(&self.drills);
             options.environment = environment();
             firedrill_import::import_in_detail(&options)
@@ -304,6 +308,17 @@ impl Files {
         }
         Ok((root, jobs))
     }
+}
+
+/// Joins the rendered manifests of an upgrade in one file, because the copies have no chart that its values could change.
+fn copy_upgrade(system: &SystemConfig, root: &Path) -> Result<Option<String>, CopyError> {
+    let SystemConfig::Kubernetes(config) = system else { return Ok(None) };
+    let path = root.join(UPGRADE_FILE);
+    let texts: io::Result<Vec<String>> = config.upgrade_files.iter().map(fs::read_to_string).collect();
+    texts
+        .and_then(|texts| fs::write(&path, texts.join("\n---\n")))
+        .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
+    Ok((!config.upgrade_files.is_empty()).then(|| path.display().to_string()))
 }
 
 /// Returns a Compose file or a manifest that adds these hints to a deployment.

@@ -1,0 +1,2 @@
+liveness:
+  periodSeconds: 5
