@@ -118,10 +118,14 @@ impl Upgrades {
         self.answer(runtime, result);
     }
 
-    /// Takes the next connection once the client of the last one has gone.
+    /// Takes the next connection once the last one is answered, or its client has gone. Some builds of `kubectl` ask for the
+    /// server's version first, and keep that connection open.
     fn accept(&mut self, runtime: &mut dyn Runtime, node: usize) {
         let listener = *self.listener.get_or_insert_with(|| runtime.listen(node, PORT));
-        if let Some(connection) = self.connection.take_if(|it| runtime.transfer(*it).end.is_some()) {
+        let is_over = |it: &mut Handle| {
+            runtime.transfer(*it).end.is_some() || self.is_answered && runtime.end_input(*it)
+        };
+        if let Some(connection) = self.connection.take_if(is_over) {
             runtime.close(connection);
         }
         if self.connection.is_none() && self.change.is_none() {
@@ -140,7 +144,7 @@ impl Upgrades {
             json!({ "apiVersion": "v1", "kind": "Status", "status": status, "message": message }).to_string();
         let head =
             format!("HTTP/1.1 {code}\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
-        runtime.write(connection, format!("{head}\r\n\r\n{body}").as_bytes());
+        runtime.write(connection, format!("{head}\r\nConnection: close\r\n\r\n{body}").as_bytes());
         self.is_answered = true;
     }
 
