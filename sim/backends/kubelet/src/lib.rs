@@ -5,6 +5,7 @@
 //! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`. `server` answers `exec` and `logs`, over `tls`.
 //! - `services` does the work of kube-proxy, `dns` that of CoreDNS, `policies` that of a network plug-in, and `storage` that of a
 //!   volume provisioner.
+//! - `certificates` stands in for cert-manager.
 //! - `view` gives the fields of a pod their types.
 //! - `steps` reports the decisions of the control plane in the timeline, and `cluster` joins all parts.
 //!
@@ -14,6 +15,8 @@
 #![forbid(unsafe_code)]
 
 mod api;
+#[doc(hidden)]
+pub mod certificates;
 mod cluster;
 pub mod control_plane;
 mod dns;
@@ -88,6 +91,8 @@ pub struct Settings {
     pub installation: Vec<release::Step>,
     #[doc(hidden)]
     pub upgrade: Option<release::Upgrade>,
+    #[doc(hidden)]
+    pub cert_manager: Option<certificates::StandIn>,
 }
 
 impl Settings {
@@ -113,6 +118,7 @@ impl Settings {
                 control_plane::MANIFESTS.to_owned(),
             )],
             upgrade: None,
+            cert_manager: None,
         }
     }
 

@@ -1,10 +1,10 @@
 //! Reads manifests. The API server gets each document as it is written, and this module only chooses the documents.
 
 use super::Config;
-use super::helm;
 use super::hints::{self, Hints};
 use super::kind::{ObjectKind, pod_template};
 use super::release::{Item, Planner, Release};
+use super::{cert_manager, helm};
 use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
@@ -12,7 +12,7 @@ use crate::error::InputError;
 use firedrill_input::secrets::Passwords;
 use firedrill_input::{Ledger, Place, text, yaml};
 use firedrill_kubelet::object::{Object, containers_of, data_of};
-use firedrill_kubelet::release::{Step, Upgrade};
+use firedrill_kubelet::release::{Action, Step, Upgrade};
 use firedrill_kubelet::storage_class;
 use firedrill_servers::Catalog;
 use serde_json::{Value, json};
@@ -377,6 +377,8 @@ impl Manifests {
     pub(super) fn plans(&self) -> Plans {
         let mut planner = Planner::default();
         let old = self.release();
+        let definitions = cert_manager::missing_definitions(&Vec::from_iter(self.objects_ever()));
+        planner.run(Action::Apply, as_text(definitions.into_iter()));
         let installation = planner.install(&old);
         let upgrade = self.new.as_deref().map(Manifests::release).map(|new| Upgrade {
             forward: planner.upgrade(&old, &new),
@@ -422,6 +424,7 @@ impl Manifests {
         let mut all = Vec::from_iter(self.has_hooks().then(|| {
             "the hooks run as in `helm install` without `--wait`, and each may take 5 minutes".to_owned()
         }));
+        all.extend(cert_manager::assumed(&Vec::from_iter(self.objects_ever())));
         if let Some(new) = &self.new {
             let dropped = self.release().dropped_by(&new.release());
             let names =

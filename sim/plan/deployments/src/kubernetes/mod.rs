@@ -4,6 +4,7 @@
 //! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
 //! containers that the first start has `discovered`. A single database can get a `standby`.
 
+mod cert_manager;
 mod control_plane;
 mod description;
 mod discovered;

@@ -123,6 +123,7 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
     let mut settings = settings(config);
     settings.installation = installation;
     settings.upgrade = upgrade;
+    settings.cert_manager = super::cert_manager::stand_in(&Vec::from_iter(manifests.objects_ever()));
     settings.dns_pods = manifests.hints.dns_pods();
     // An operator may create objects of any kind.
     settings.has_policies = manifests.objects_ever().any(|it| {

@@ -129,7 +129,7 @@ impl Planner {
         Some(path)
     }
 
-    fn run(&mut self, action: Action, text: String) {
+    pub(super) fn run(&mut self, action: Action, text: String) {
         let file = self.store(text);
         self.steps.extend(file.map(|file| Step::Kubectl(action, file)));
     }
