@@ -19,6 +19,9 @@ const STABLE_AFTER: Duration = Duration::from_secs(600);
 /// up to a second until its next tick.
 const RETRY: Duration = Duration::from_secs(10);
 const RETRY_JITTER: Duration = Duration::from_secs(6);
+/// The time that the runtime needs to begin a hook, or to deliver a stop signal, for each of which it starts runc. Up to half as much
+/// is added.
+const RUNTIME_TIME: Duration = Duration::from_millis(40);
 /// containerd reports this code for a container that a reboot has ended.
 const UNKNOWN_EXIT: u8 = 255;
 const OOM_KILLED: &str = "OOMKilled";
@@ -53,10 +56,23 @@ struct Life {
     image: String,
     stage: Stage,
     hook: Option<Handler>,
+    gap: Gap,
     /// The time at which it has ended, and that at which the kubelet notices this.
     end: Option<(Duration, Duration)>,
     /// The kubelet stops it for a probe or a new image, and starts the next life before it lists its containers again.
     is_replaced: bool,
+}
+
+/// The end of the runtime's work on a hook or a signal, if that work has begun.
+#[derive(Clone, Default)]
+struct Gap(Option<Duration>);
+
+impl Gap {
+    /// Begins a gap unless one is open, and closes it when its time has passed.
+    fn has_passed(&mut self, runtime: &mut dyn Runtime) -> bool {
+        self.0.get_or_insert_with(|| runtime.now() + RUNTIME_TIME + runtime.jitter(RUNTIME_TIME / 2));
+        self.0.take_if(|end| is_due(runtime, *end)).is_some()
+    }
 }
 
 /// A container's state in the kubelet's last list. The pod's status and the probes follow this, and not the process.
@@ -273,6 +289,7 @@ impl Container {
             image: self.spec(pod).image().to_owned(),
             stage: Stage::PostStart,
             hook: None,
+            gap: Gap::default(),
             end: None,
             is_replaced: false,
         });
@@ -291,6 +308,7 @@ impl Container {
                 if let Some(hook) = life.hook.take() {
                     hook.close(runtime);
                 }
+                life.gap = Gap::default();
                 Stage::PreStop { deadline: now + grace, waits, hook_has_ended: false }
             }
             Stage::PreStop { deadline, hook_has_ended, .. } => {
@@ -362,6 +380,9 @@ impl Container {
         let mut run_hook =
             |place: &mut Place<'_>, hook: Option<view::Action<'_>>, deadline: Duration| match hook {
                 Some(action) if life.hook.is_some() || deadline > now => {
+                    if life.hook.is_none() && !life.gap.has_passed(place.runtime) {
+                        return None;
+                    }
                     Handler::poll(&mut life.hook, place, |place| {
                         Handler::of_hook(place, node, spec, action, deadline)
                     })
@@ -385,7 +406,8 @@ impl Container {
                     place.runtime.note(node, Sentence::PreStopFailed.with(&[why]));
                 }
                 life.stage = Stage::PreStop { deadline, waits, hook_has_ended: result.is_some() };
-                if is_late || result.is_some() && !waits {
+                let may_signal = is_late || result.is_some() && !waits;
+                if may_signal && life.gap.has_passed(place.runtime) {
                     place.runtime.note(node, "the kubelet sends its stop signal".to_owned());
                     place.runtime.stop_container(node);
                     life.stage = Stage::Signalled { deadline: deadline.max(now + GRACE_MIN) };

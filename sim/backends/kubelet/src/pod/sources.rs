@@ -22,6 +22,8 @@ pub(super) struct Sources {
     entries: Vec<Entry>,
     /// The entry that the open request is for.
     requested: usize,
+    /// The time of a further sync of the pod.
+    syncs_at: Option<Duration>,
 }
 
 #[derive(Clone)]
@@ -42,6 +44,7 @@ impl Sources {
             namespace: pod.namespace().to_owned(),
             entries: Vec::new(),
             requested: 0,
+            syncs_at: None,
         }
     }
 
@@ -112,6 +115,10 @@ impl Sources {
             .for_each(|it| it.expires_at = Duration::ZERO);
     }
 
+    pub(super) fn expire_at(&mut self, time: Duration) {
+        self.syncs_at = Some(time);
+    }
+
     /// Returns whether a reply has come.
     pub(super) fn receive(&mut self, runtime: &mut dyn Runtime) -> bool {
         let Some(reply) = self.client.take_reply(runtime) else { return false };
@@ -133,6 +140,9 @@ impl Sources {
     }
 
     pub(super) fn request(&mut self, runtime: &mut dyn Runtime) {
+        if self.syncs_at.take_if(|at| is_due(runtime, *at)).is_some() {
+            self.expire();
+        }
         if let Some(at) = self.entries.iter().position(|entry| is_due(runtime, entry.expires_at))
             && self.client.is_free(runtime)
         {

@@ -83,6 +83,10 @@ impl Pod {
         }
         if is_listed {
             self.containers.iter_mut().for_each(|it| it.list(runtime));
+            // The first result of a readiness probe causes a further sync.
+            if self.containers.iter().any(|it| it.is_running() && !it.readiness.passes()) {
+                self.sources.expire_at(runtime.now() + RELIST);
+            }
             runtime.wake_at(runtime.now());
         }
     }
@@ -115,6 +119,8 @@ impl Pod {
             self.reporter.client.send(context.runtime, "PATCH", &(path() + "/status"), &patch);
             if self.reporter.sent.as_ref().is_some_and(|sent| sent.containers != summary.containers) {
                 self.containers.iter_mut().for_each(|it| it.readiness.trigger());
+                // Each such change comes from a sync of the pod, which also updates its volumes.
+                self.sources.expire();
             }
             self.reporter.sent = Some(summary);
         } else if pod.is_deleted()
