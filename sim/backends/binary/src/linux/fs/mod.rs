@@ -15,6 +15,7 @@ mod locks;
 mod mounts;
 pub mod proc;
 pub mod proc_net;
+mod proc_status;
 mod proc_sys;
 mod proc_writes;
 mod resolve;

@@ -1,9 +1,9 @@
 //! `/proc`, as far as servers and their runtimes read it. Every figure in it is virtual or fixed.
 
-use super::Target;
-use crate::linux::credentials::{Credentials, Ids, Owner};
+use super::{Target, proc_status};
+use crate::linux::credentials::Owner;
 use crate::linux::processes::Process;
-use crate::linux::{CPUS, FileId, KERNEL_RELEASE, Linux, MEMORY_BYTES, ProcessId, SECOND};
+use crate::linux::{FileId, KERNEL_RELEASE, Linux, ProcessId, SECOND};
 use firedrill_checkers::CompactSort;
 use rustix::io::Errno;
 
@@ -27,12 +27,16 @@ const FIXED: &[(&str, &str)] = &[
     ("/diskstats", " 254 16 vdb 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n"),
     ("/filesystems", "\text4\nnodev\tproc\nnodev\ttmpfs\n"),
     ("/loadavg", "0.00 0.00 0.00 1/1 1\n"),
+    ("/partitions", "major minor  #blocks  name\n\n 254       16  134217728 vdb\n"),
     ("/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
     ("/sys/fs/file-nr", "1024\t0\t1048576\n"),
+    ("/sys/fs/pipe-max-size", "1048576\n"),
     ("/sys/kernel/cap_last_cap", "40\n"),
     ("/sys/kernel/ngroups_max", "65536\n"),
     ("/sys/kernel/ostype", "Linux\n"),
-    ("/vmstat", "pgfault 0\npgmajfault 0\n"),
+    ("/sys/kernel/random/entropy_avail", "256\n"),
+    ("/sys/kernel/random/poolsize", "256\n"),
+    ("/vmstat", "pgpgin 0\npgpgout 0\npswpin 0\npswpout 0\npgfault 0\npgmajfault 0\noom_kill 0\n"),
 ];
 /// The names and units of the resources, in the order of their numbers.
 const LIMITS: [(&str, &str); 16] = [
@@ -70,21 +74,26 @@ const PROCESS_FILES: &[&str] = &[
     "cmdline",
     "comm",
     "coredump_filter",
+    "cpuset",
     "io",
     "limits",
     "maps",
     "mountinfo",
     "mounts",
+    "oom_adj",
+    "oom_score",
     "oom_score_adj",
+    "schedstat",
     // Redis and Valkey do not start without this file on Arm. Elsewhere it would only change the runs of stored seeds.
     #[cfg(target_arch = "aarch64")]
     "smaps",
+    "smaps_rollup",
     "stat",
     "statm",
     "status",
 ];
 /// The size that every process appears to have, in pages. Its real size differs between runs.
-const PAGES: u64 = 2_560;
+pub(super) const PAGES: u64 = 2_560;
 /// The end of a process's `stat`.
 const UNUSED_FIELDS: &str = " 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0";
 
@@ -118,24 +127,6 @@ fn terminated(strings: &[Vec<u8>]) -> Vec<u8> {
     strings.iter().flat_map(|it| it.iter().chain(&[0])).copied().collect()
 }
 
-fn id_columns(Ids { real, effective, saved, for_files }: Ids) -> String {
-    format!("{real}\t{effective}\t{saved}\t{for_files}")
-}
-
-/// The further lines of `status` in a container.
-fn privilege_lines(it: &Credentials) -> String {
-    let groups: String = it.groups.iter().map(|group| format!("{group} ")).collect();
-    let sets = [
-        ("Inh", it.inheritable),
-        ("Prm", it.permitted),
-        ("Eff", it.effective),
-        ("Bnd", it.bounding),
-        ("Amb", it.ambient),
-    ];
-    let sets = sets.map(|(name, set)| format!("Cap{name}:\t{set:016x}\n")).concat();
-    format!("Groups:\t{groups}\n{sets}NoNewPrivs:\t{}\n", u8::from(it.no_new_privileges))
-}
-
 fn names_below(path: &str) -> impl Iterator<Item = &'static str> {
     files().filter_map(move |file| file.strip_prefix(path)?.strip_prefix('/')?.split('/').next())
 }
@@ -167,7 +158,9 @@ impl Linux {
             && let Some(credentials) = self.confined(reader)
             && let Some((process, rest)) = self.proc_subject(reader, path)
             && process != reader
-            && (rest.starts_with("fd/") || ["cwd", "environ", "exe", "maps", "root", "smaps"].contains(&rest))
+            && (rest.starts_with("fd/")
+                || rest.starts_with("fdinfo/")
+                || ["cwd", "environ", "exe", "maps", "root", "smaps", "smaps_rollup"].contains(&rest))
             && !credentials.may_inspect(&self.processes[process].credentials)
         {
             return Err(Errno::ACCESS);
@@ -200,11 +193,12 @@ impl Linux {
             return match rest {
                 "" => PROCESS_FILES
                     .iter()
-                    .chain(&["cwd", "exe", "fd", "task"])
+                    .chain(&["cwd", "exe", "fd", "fdinfo", "net", "task"])
                     .chain(container_links)
                     .map(|name| (*name).to_owned())
                     .collect(),
-                "fd" => process.descriptors.open().map(|(number, _)| number.to_string()).collect(),
+                "net" => names_below("/net").map(str::to_owned).collect(),
+                "fd" | "fdinfo" => process.descriptors.open().map(|(number, _)| number.to_string()).collect(),
                 "task" => process.threads.iter().map(|id| self.threads[*id].tid.to_string()).collect(),
                 _ => Vec::new(),
             };
@@ -225,12 +219,19 @@ impl Linux {
             return Some(link);
         }
         Some(match path {
-            "" | "fd" | "task" => ProcEntry::Directory,
+            "" | "fd" | "fdinfo" | "net" | "task" => ProcEntry::Directory,
+            "children" => ProcEntry::File,
             "exe" => ProcEntry::Link(process.executable.clone()),
             "cwd" => ProcEntry::Link(self.path_for(id, process.directory, None)),
             "root" if self.is_container(process.node) => ProcEntry::Link(b"/".into()),
             "environ" if self.is_container(process.node) => ProcEntry::File,
             _ if PROCESS_FILES.contains(&path) => ProcEntry::File,
+            _ if path.starts_with("net/") => {
+                names_below("/net").find(|name| *name == &path["net/".len()..]).and(Some(ProcEntry::File))?
+            }
+            _ if path.starts_with("fdinfo/") => {
+                self.descriptor_text(id, &path["fdinfo/".len()..]).and(Some(ProcEntry::File))?
+            }
             _ => {
                 ProcEntry::Descriptor(process.descriptors.get(path.strip_prefix("fd/")?.parse().ok()?)?.file)
             }
@@ -246,8 +247,6 @@ impl Linux {
             return format!("{value}\n").into_bytes();
         }
         let uptime = self.monotonic(node) / SECOND;
-        let total = MEMORY_BYTES >> 10;
-        let free = (MEMORY_BYTES >> 10) * 3 / 4;
         let text = match path {
             "/cgroups" if self.is_container(node) => {
                 let lines = ["cpuset", "cpu", "cpuacct", "blkio", "memory", "pids"]
@@ -256,18 +255,8 @@ impl Linux {
             }
             "/cpuinfo" => self.cpu.info(),
             "/mounts" => return self.process_text(reader, "mounts"),
-            "/meminfo" => format!(
-                "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\nBuffers: 0 kB\nCached: 0 kB\n\
-                 SwapTotal: 0 kB\nSwapFree: 0 kB\nActive: 0 kB\nInactive: 0 kB\nShmem: 0 kB\n"
-            ),
-            "/stat" => {
-                let cpus = [String::new()].into_iter().chain((0..CPUS).map(|cpu| cpu.to_string()));
-                let lines: String = cpus.map(|cpu| format!("cpu{cpu} 0 0 0 0 0 0 0 0 0 0\n")).collect();
-                format!(
-                    "{lines}ctxt 0\nbtime {}\nprocesses 1\nprocs_running 1\nprocs_blocked 0\n",
-                    self.machine_of(node).wall_offset() / SECOND as i64
-                )
-            }
+            "/meminfo" => proc_status::memory_text(),
+            "/stat" => self.statistics_text(node),
             "/sys/kernel/hostname" => format!("{}\n", self.host_name(node)),
             "/sys/kernel/osrelease" => format!("{KERNEL_RELEASE}\n"),
             "/sys/kernel/random/boot_id" => uuid(&self.machine_of(node).boot_id),
@@ -290,11 +279,7 @@ impl Linux {
         let parent = self.parent_pid(id);
         let threads = process.threads.len();
         let name = String::from_utf8_lossy(&process.name);
-        let state = match process {
-            Process { status: Some(_), .. } => 'Z',
-            Process { is_stopped: true, .. } => 'T',
-            _ => 'S',
-        };
+        let (state, _) = proc_status::state_of(process);
         let text = match file {
             "cgroup" => "0::/\n".to_owned(),
             "cmdline" => return self.command_line(id),
@@ -318,15 +303,16 @@ impl Linux {
                 process.arguments.0,
             ),
             "statm" => format!("{PAGES} {PAGES} 0 0 0 0 0\n"),
-            "status" => format!(
-                "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\nUid:\t{1}\n\
-                 Gid:\t{2}\nVmSize:\t{0} kB\nVmRSS:\t{0} kB\nThreads:\t{threads}\n{3}",
-                PAGES * 4,
-                id_columns(process.credentials.user),
-                id_columns(process.credentials.group),
-                self.confined(id).map(privilege_lines).unwrap_or_default()
-            ),
-            _ => "0\n".to_owned(),
+            "status" => self.status_text(id),
+            "smaps_rollup" => proc_status::rollup_text(),
+            "children" => self.children_of(id).iter().map(|it| format!("{} ", self.processes[*it].pid)).collect(),
+            "cpuset" => "/\n".to_owned(),
+            "schedstat" => "0 0 0\n".to_owned(),
+            _ if file.starts_with("net/") => self.network_text(process.node, &format!("/{file}")),
+            _ => match file.strip_prefix("fdinfo/") {
+                Some(name) => self.descriptor_text(id, name).unwrap_or_default(),
+                None => "0\n".to_owned(),
+            },
         };
         text.into_bytes()
     }

@@ -97,7 +97,12 @@ pub fn cgroup_files(sandbox: &Sandbox) -> impl Iterator<Item = (&'static str, St
         ("memory.high", "max"),
         ("memory.low", "0"),
         ("memory.min", "0"),
-        ("memory.stat", "anon 10485760\nfile 0\nactive_file 0\ninactive_file 0"),
+        (
+            "memory.stat",
+            "anon 10485760\nfile 0\nkernel 0\nkernel_stack 0\nsock 0\nshmem 0\nfile_mapped 0\nfile_dirty 0\nfile_writeback 0\n\
+             inactive_anon 0\nactive_anon 10485760\ninactive_file 0\nactive_file 0\nunevictable 0\nslab_reclaimable 0\nslab 0\n\
+             pgfault 0\npgmajfault 0",
+        ),
         ("memory.swap.current", "0"),
         ("pids.current", "1"),
         ("pids.max", "max"),
@@ -106,6 +111,6 @@ pub fn cgroup_files(sandbox: &Sandbox) -> impl Iterator<Item = (&'static str, St
         ("cpu.max", limit(sandbox.cpu_limit.map(|thousandths| 100 * u64::from(thousandths))) + " 100000"),
         ("cpuset.cpus.effective", format!("0-{}", CPUS - 1)),
         ("memory.max", limit(sandbox.memory_limit)),
-        ("memory.swap.max", limit(sandbox.memory_limit)),
+        ("memory.swap.max", limit(sandbox.memory_limit.and(Some(sandbox.swap_limit)))),
     ])
 }
