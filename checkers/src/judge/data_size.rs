@@ -27,6 +27,7 @@ pub(super) fn add_figures_and_limits(records: &Records, measured: &mut Measureme
         writes_per_second: writes_per_second(records),
         recovery_grows: measured.restore.is_some() || measured.rto.outage && has_awaited_start(records),
         whole_grows: measured.failover.count > 0 || starts(records).next().is_some(),
+        throttled: used.throttled.clone(),
         ..TestedData::default()
     };
     used.work.iter().for_each(|work| data.add_work(*work));

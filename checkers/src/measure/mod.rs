@@ -145,6 +145,9 @@ pub struct TestedData {
     pub exceeded: Vec<crate::record::data::Limit>,
     /// The servers that computed for long in no virtual time. This depends on the host.
     pub computed: std::collections::BTreeSet<String>,
+    /// The busy containers that their CPU limits have slowed down.
+    #[serde(skip_serializing_if = "std::collections::BTreeSet::is_empty")]
+    pub throttled: std::collections::BTreeSet<String>,
 }
 
 impl TestedData {
@@ -155,6 +158,7 @@ impl TestedData {
         self.whole_grows |= other.whole_grows;
         self.calculated_copy_ms = self.calculated_copy_ms.or(other.calculated_copy_ms);
         self.computed.extend(other.computed.iter().cloned());
+        self.throttled.extend(other.throttled.iter().cloned());
         self.exceeded
             .extend(Vec::from_iter(other.exceeded.iter().filter(|it| !self.exceeded.contains(it)).cloned()));
         other.work.iter().for_each(|work| self.add_work(*work));

@@ -31,6 +31,9 @@ pub struct DataUse {
     pub full_copy: SimTime,
     /// The nodes that computed for long in no virtual time. This depends on the host, so no verdict may.
     pub computed: BTreeSet<NodeIndex>,
+    /// The names of the busy containers that their CPU limits have slowed down.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub throttled: BTreeSet<String>,
 }
 
 /// The kinds of work that grow with the data.

@@ -72,7 +72,8 @@ pub(crate) fn mark_of_full_recovery(s: &ScenarioSummary) -> String {
 
 /// Returns the sentences of a campaign's summary.
 pub(crate) fn sentences<'a>(summaries: impl Iterator<Item = &'a ScenarioSummary>) -> Option<String> {
-    let all = Vec::from_iter(summaries.filter_map(|s| Some((&s.name, s.data.as_deref()?))));
+    let summaries = Vec::from_iter(summaries);
+    let all = Vec::from_iter(summaries.iter().filter_map(|s| Some((&s.name, s.data.as_deref()?))));
     let sizes = BTreeSet::from_iter(all.iter().map(|(_, it)| it.data_size));
     let (_, smallest) = all.iter().min_by_key(|(_, it)| it.data_size)?;
     let mut text =
@@ -100,5 +101,26 @@ pub(crate) fn sentences<'a>(summaries: impl Iterator<Item = &'a ScenarioSummary>
             listed(&computed)
         );
     }
+    text.extend(throttling(summaries.into_iter()).map(|sentence| format!(" {sentence}")));
     Some(text)
+}
+
+/// Returns a sentence about the containers that their CPU limits have slowed down.
+pub(crate) fn throttling<'a>(summaries: impl Iterator<Item = &'a ScenarioSummary>) -> Option<String> {
+    let mut scenarios = Vec::new();
+    let mut containers = BTreeSet::new();
+    for summary in summaries {
+        if let Some(data) = summary.data.as_deref().filter(|it| !it.throttled.is_empty()) {
+            scenarios.push(&summary.name);
+            containers.extend(&data.throttled);
+        }
+    }
+    let containers = Vec::from_iter(containers);
+    (!containers.is_empty()).then(|| {
+        format!(
+            "In {}, {} stayed busy, and ran only as fast as the CPU limit allows (estimated).",
+            some_scenarios(&scenarios),
+            listed(&containers)
+        )
+    })
 }

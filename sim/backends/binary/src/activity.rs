@@ -42,6 +42,12 @@ pub struct Activity {
     pub duration: Duration,
     /// A program has computed for some time without a system call, so simulated time stands still.
     pub is_computing: bool,
+    /// The busy containers that their CPU limits slow down.
+    #[doc(hidden)]
+    pub throttled: Vec<String>,
+    /// The other containers that call Kubernetes' API server in a busy loop.
+    #[doc(hidden)]
+    pub looping: Vec<String>,
 }
 
 /// The payload with which a stopped run unwinds.
@@ -102,7 +108,7 @@ pub fn listen(listener: fn(Option<&Activity>)) {
     let _ = LISTENER.set(listener);
 }
 
-/// Has `listener` called with a sentence about each program that computes for long, while it still does.
+/// Has `listener` called with a sentence about each program that computes for long or is throttled, while it still runs.
 #[doc(hidden)]
 pub fn listen_for_computations(listener: fn(&str)) {
     let _ = OF_COMPUTATIONS.set(listener);
@@ -118,6 +124,18 @@ pub(crate) fn announce_computation(program: &str, place: &str) {
          that times its own work may never end"
     );
     OF_COMPUTATIONS.get().inspect(|listener| listener(&mask(&text)));
+}
+
+/// Names a busy container, unless an earlier run of this process has named it.
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+pub(crate) fn announce_throttling(container: &str) {
+    static NAMED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let text = format!("{container} is busy, and is slowed as its CPU would slow it");
+    let mut named = locked(&NAMED);
+    if !named.contains(&text) {
+        OF_COMPUTATIONS.get().inspect(|listener| listener(&mask(&text)));
+        named.push(text);
+    }
 }
 
 /// Lists an activity of this thread until it is dropped.

@@ -29,12 +29,15 @@ pub struct Sandbox {
     pub mounts: Vec<Mount>,
     /// The host's user who owns the project. If it is known, files in bind mounts keep any owner other than that user and root.
     pub project_owner: Option<u32>,
-    /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. Only that of memory is enforced.
+    /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. That of CPU slows only a container that stays busy.
     pub memory_limit: Option<u64>,
     /// The bytes that it may hold beyond that limit.
     #[doc(hidden)]
     pub swap_limit: u64,
     pub cpu_limit: Option<u32>,
+    /// The address at which it reaches Kubernetes' API server. Traffic with that server counts toward its CPU limit.
+    #[doc(hidden)]
+    pub api_server: Option<SocketAddr>,
     /// The names and values of kernel settings. Each must pass [`Sandbox::simulates_sysctl`].
     pub sysctls: Vec<(String, String)>,
     /// The paths below `/dev` that lead to the machine's watchdog.
@@ -113,6 +116,7 @@ impl Sandbox {
             memory_limit: None,
             swap_limit: 0,
             cpu_limit: None,
+            api_server: None,
             sysctls: Vec::new(),
             watchdogs: Vec::new(),
             image,

@@ -230,9 +230,7 @@ fn described(run: &Activity) -> String {
         Phase::Command(command) => format!("running `{command}`, {time} simulated"),
         Phase::SetUp { node, command } => format!("set-up of {node} with `{command}`, {time} simulated"),
         Phase::Starting(nodes) => {
-            let mut names = nodes[..nodes.len().min(NAMED_MAX)].join(", ");
-            names.extend((nodes.len() > NAMED_MAX).then(|| format!(" and {} more", nodes.len() - NAMED_MAX)));
-            format!("start-up, {time}{simulated}; not ready yet: {names}")
+            format!("start-up, {time}{simulated}; not ready yet: {}", first_names(nodes))
         }
         Phase::Running if run.time <= run.duration => {
             format!("workload, {time} of {} s{simulated}", run.duration.as_secs_f64())
@@ -242,7 +240,22 @@ fn described(run: &Activity) -> String {
     };
     let name = if run.name.is_empty() { String::new() } else { format!("{}: ", run.name) };
     let computes = if run.is_computing { "; a program is computing without a system call" } else { "" };
-    printable(&format!("{name}{what}{computes}"))
+    printable(&format!("{name}{what}{computes}{}", busy_containers(run)))
+}
+
+/// Names the containers that keep a run busy. Others often only follow a throttled one, and are then left out.
+fn busy_containers(run: &Activity) -> String {
+    match (&run.throttled[..], &run.looping[..]) {
+        ([], []) => String::new(),
+        ([], names) => format!("; busy with the API server: {}", first_names(names)),
+        (names, _) => format!("; busy and slowed to the CPU limit: {}", first_names(names)),
+    }
+}
+
+fn first_names(all: &[String]) -> String {
+    let mut names = all[..all.len().min(NAMED_MAX)].join(", ");
+    names.extend((all.len() > NAMED_MAX).then(|| format!(" and {} more", all.len() - NAMED_MAX)));
+    names
 }
 
 /// Counts the work of one step of a command, and shows it with the remaining time until it is dropped.
@@ -357,11 +370,19 @@ mod tests {
         let at = |phase, seconds| {
             let time = Duration::from_secs(seconds);
             let duration = Duration::from_secs(60);
-            described(&Activity { name: "a seed 1".to_owned(), phase, time, duration, is_computing: false })
+            described(&Activity { name: "a seed 1".to_owned(), phase, time, duration, ..Activity::default() })
         };
         assert_eq!(at(Phase::Running, 12), "a seed 1: workload, 12.0 s of 60 s simulated");
         assert_eq!(at(Phase::Running, 61), "a seed 1: settling and final reads, 61.0 s simulated");
         let nodes = (1..=6).map(|number| format!("db-{number}")).collect();
         assert!(at(Phase::Starting(nodes), 3).ends_with("not ready yet: db-1, db-2, db-3, db-4 and 2 more"));
+    }
+
+    #[test]
+    fn a_throttled_container_is_named_before_those_that_only_loop() {
+        let mut run = Activity { looping: vec!["db-0".to_owned()], ..Activity::default() };
+        assert!(described(&run).ends_with("; busy with the API server: db-0"));
+        run.throttled.push("operator-pod1".to_owned());
+        assert!(described(&run).ends_with("; busy and slowed to the CPU limit: operator-pod1"));
     }
 }

@@ -43,6 +43,7 @@ fn limits(terminal: &Terminal<'_>, layout: Layout) -> Vec<String> {
     all.extend(account.limits_of_models());
     // The other limits concern only a pass.
     if !layout.is_verbose && summaries().all(|s| s.verdict != Verdict::Ok && !s.is_accepted()) {
+        all.extend(data_size::throttling(account.summaries()));
         return all;
     }
     all.extend([account.passes_beyond_rto(), account.limits_of_evidence()].into_iter().flatten());

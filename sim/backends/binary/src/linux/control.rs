@@ -579,6 +579,7 @@ impl Node {
             segments: BTreeMap::new(),
             semaphores: Default::default(),
             refused: Vec::new(),
+            cpu: None,
             host_cpu: Default::default(),
         }
     }

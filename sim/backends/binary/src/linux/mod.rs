@@ -218,6 +218,8 @@ struct Node {
     segments: BTreeMap<i32, calls::Segment>,
     semaphores: calls::Semaphores,
     refused: Vec<&'static str>,
+    /// Only a container that has started has one.
+    cpu: Option<costs::CpuAccount>,
     /// The real CPU time of its processes that have ended.
     host_cpu: crate::guest::CpuTimes,
 }

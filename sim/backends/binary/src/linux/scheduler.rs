@@ -6,7 +6,7 @@
 //! - It is *running*.
 //! - It is *runnable*, in the queue from which the seed picks the next thread.
 //! - It is *blocked* in a call, until a channel, a timeout or a signal wakes it (see `waiting`).
-//! - It is *delayed* by a busy machine or by its I/O, until its `Alarm::Scheduled` makes it runnable.
+//! - It is *delayed* by a busy machine, its I/O or its CPU limit, until its `Alarm::Scheduled` makes it runnable.
 //! - It is *parked*, because it would run but its node is paused or its process is stopped.
 
 use super::calls::{Call, Halt};
@@ -133,7 +133,7 @@ impl Linux {
             let at = if self.schedule.shuffles { self.schedule.random.between(0, last) } else { 0 };
             let id = self.runnable.remove(at as usize)?;
             // A thread that has ended stays in the queue until it is drawn.
-            if !self.threads.contains_key(id) || self.sleep_if_delayed(id) {
+            if !self.threads.contains_key(id) || self.sleep_if_delayed(id) || self.sleep_if_throttled(id) {
                 continue;
             }
             let thread = &self.threads[id];
@@ -195,6 +195,7 @@ impl Linux {
         if self.supervisor.page.get(field::READINGS_LEFT) != SLICE_READINGS {
             self.count_clock_reading(node);
         }
+        self.book_cpu(node);
         let used = self.time_in_slice();
         if let Some(thread) = self.threads.get_mut(id) {
             thread.cpu.total += used;

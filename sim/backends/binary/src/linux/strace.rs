@@ -30,6 +30,7 @@ fn returns_address(number: u64) -> bool {
 impl Linux {
     /// `written` is a digest of the bytes that the call has written, or zero.
     pub(super) fn digest_call(&mut self, node: usize, tid: i32, (number, result, written): (u64, i64, u64)) {
+        self.charge_call(node);
         let result = if returns_address(number) { result.min(0) } else { result };
         let content = StableHasher::digest(&(self.now, tid, number, result, written));
         let name = &self.nodes[node].name;

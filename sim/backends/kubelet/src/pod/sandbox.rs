@@ -9,11 +9,17 @@ use firedrill_binary::orchestration::NAME_SERVER;
 use firedrill_binary::{Command, Mount, Sandbox, Source};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 /// The user and the group of the image `pause`, unless the pod names others.
 const PAUSE_USER: u32 = 65_535;
+
+/// Returns the address at which the client libraries of a container seek the API server.
+fn api_server_in(variables: &BTreeMap<String, String>) -> Option<SocketAddr> {
+    let host = variables.get("KUBERNETES_SERVICE_HOST")?.parse().ok()?;
+    Some(SocketAddr::new(host, variables.get("KUBERNETES_SERVICE_PORT")?.parse().ok()?))
+}
 
 impl Pod {
     pub(super) fn create_container(&mut self, at: usize, context: &mut Context<'_>) -> Result<(), String> {
@@ -46,6 +52,7 @@ impl Pod {
             container.working_directory().map_or(sandbox.working_directory, str::to_owned);
         sandbox.memory_limit = thousandths(container.memory_limit()).map(|it| it / 1_000);
         sandbox.cpu_limit = thousandths(container.cpu_limit()).map(|it| it as u32);
+        sandbox.api_server = api_server_in(&variables);
         for mount in container.mounts() {
             // The device cgroup lets only a privileged container open a device of the node.
             match self.is_watchdog(mount) && container.security().is_privileged() {

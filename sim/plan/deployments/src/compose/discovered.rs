@@ -191,7 +191,11 @@ fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'stati
             "no Docker engine answers at `docker.sock`, so a container that acts through it has no effect",
         ),
         (service.tty || service.stdin_open, "tty", "a container gets no terminal, and its input is empty"),
-        (service.cpu_limit.is_some(), "deploy", "limits of CPU are not enforced"),
+        (
+            service.cpu_limit.is_some(),
+            "deploy",
+            "a limit of CPU slows only a container that stays busy with system calls",
+        ),
         (
             service.network_mode == NetworkMode::Host,
             "network_mode",

@@ -231,6 +231,7 @@ impl Linux {
                 return Ok(length);
             }
             self.net.consume(socket, length);
+            self.charge_traffic(call.node, socket, length);
             self.charge_marks_read(call, id, &rest, length);
             call.progress += length;
             if flags & MSG_WAITALL == 0 || length == 0 || call.progress == buffers.len() {
@@ -284,6 +285,7 @@ impl Linux {
             Ok(length) => {
                 call.note_written(&bytes[..length]);
                 self.charge_marks_sent(call, id, &bytes[..length]);
+                self.charge_traffic(call.node, socket, length);
                 call.progress += length;
             }
             Err(ErrorKind::WouldBlock) => {}

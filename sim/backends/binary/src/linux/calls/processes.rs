@@ -127,6 +127,7 @@ impl Linux {
         child.exit_signal = (flags & CSIGNAL).min(SIGNALS);
         child.memory = self.memory_for_child(call.process, flags & CLONE_VM != 0);
         let process = self.add_process(child);
+        self.charge_new_process(call.node);
         Ok(self.add_thread(process, tracee, tid, mask))
     }
 

@@ -48,6 +48,7 @@ impl Linux {
 
     pub fn take_census(&mut self) {
         self.census.next = self.now + SECOND;
+        self.show_busy_containers();
         let before = std::mem::take(&mut self.census.cpu);
         for (id, process) in &self.processes {
             let Some(used) = process.threads.first().and_then(|it| self.threads[*it].tracee.user_time())

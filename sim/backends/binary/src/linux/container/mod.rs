@@ -12,6 +12,7 @@ pub use file_systems::VolumeName;
 pub use servers::{ProgramFile, Volume};
 pub(super) use shared_ids::SharedIds;
 
+use super::costs::CpuAccount;
 use super::credentials::ALL_CAPABILITIES;
 use super::exec::Exec;
 use super::fs::{Body, InodeId, Mounted};
@@ -89,6 +90,7 @@ impl Linux {
             self.stores[node].tree.set_mode(journal, self.disk_mode);
         }
         self.renew_account(node);
+        self.nodes[node].cpu = self.sandbox(node).map(CpuAccount::new);
         self.mount_all(node)?;
         self.apply_settings(node)?;
         self.start_pause(node);

@@ -352,6 +352,35 @@ fn a_memory_limit_in_a_pod_kills_all_processes_of_the_container() {
 }
 
 #[test]
+fn a_cpu_limit_slows_a_container_only_after_it_has_been_busy_for_a_second() {
+    let turns = "for turn in $(seq $N); do (:); (:); (:); (:); (:); (:); (:); sleep 0.02; done; cut -d ' ' -f 1 /proc/uptime";
+    let seconds = |cpu_limit, count: u32| {
+        let (mut linux, _) = started([Sandbox { cpu_limit, ..sandbox(&[]) }], 1);
+        let times = shell(&mut linux, 0, &format!("cut -d ' ' -f 1 /proc/uptime; N={count}; {turns}"));
+        let (start, end) = times.split_once(' ').unwrap();
+        end.parse::<f64>().unwrap() - start.parse::<f64>().unwrap()
+    };
+    assert_eq!(seconds(Some(10), 30), seconds(None, 30));
+    assert!(seconds(Some(10), 70) > seconds(None, 70) + 1.0);
+}
+
+#[test]
+fn proc_describes_the_descriptors_the_children_and_the_signals_of_a_process() {
+    let (mut linux, _) = started([sandbox(&[])], 1);
+    let mut shown = |script| shell(&mut linux, 0, script);
+    assert_eq!(shown("exec 5>> /log; echo ab >&5; cat /proc/$$/fdinfo/5"), "pos: 3 flags: 0102001");
+    assert_eq!(
+        shown("sleep 1 & read all < /proc/$$/task/$$/children; test $all = $! && echo found"),
+        "found"
+    );
+    let ignored = "trap '' HUP TERM; grep -E '^(State|SigIgn|Cpus_allowed_list)' /proc/$$/status";
+    assert_eq!(shown(ignored), "State: S (sleeping) SigIgn: 0000000000004001 Cpus_allowed_list: 0-1");
+    assert_eq!(shown("ls /proc/self/net | grep -c tcp; cmp /proc/1/net/route /proc/net/route 2>&1"), "2");
+    let idle = "idle() { head -1 /proc/stat | cut -d ' ' -f 6; }; was=$(idle); sleep 2; echo $(( ($(idle) - was) / 100 ))";
+    assert_eq!(shown(idle), "4");
+}
+
+#[test]
 fn an_endless_log_ends_the_run_and_names_its_container() {
     let (mut linux, _) = started([sandbox(&[])], 1);
     let job = linux.start_container(0, &Command::new(["yes"])).unwrap();

@@ -12,14 +12,19 @@
 //!
 //! The last two also go into the [`WorkLog`], from which the reports explain a slow recovery. The modules `delay`, `throughput`, `marks`
 //! and `work_log` hold the mechanism, and need no simulated kernel.
+//!
+//! CPU time is charged to a whole container instead. `cpu` has its prices, and `quota` the mechanism.
 
 mod calculated;
+mod cpu;
 mod delay;
 mod marks;
+mod quota;
 mod sample;
 mod throughput;
 mod work_log;
 
+pub use cpu::CpuAccount;
 pub use sample::FileCosts;
 
 use super::calls::Call;
@@ -32,6 +37,7 @@ use delay::Delay;
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{DataUse, Work, WorkKind};
 use firedrill_contract::units::Bytes;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::rc::Rc;
 use throughput::Throughput;
@@ -47,6 +53,8 @@ pub(super) struct CostModel {
     planned: Option<Rc<Costs>>,
     active: Option<Rc<Costs>>,
     work: WorkLog,
+    /// The names of the containers that have waited for their CPU quota since the run began.
+    throttled: BTreeSet<String>,
 }
 
 /// The state of the model for one thread.
@@ -88,6 +96,7 @@ impl Linux {
         let mut used = self.costs.active.as_ref().map(|it| it.known.clone()).unwrap_or_default();
         used.work = self.costs.work.records();
         used.computed.clone_from(&self.census.computed);
+        used.throttled.clone_from(&self.costs.throttled);
         used
     }
 

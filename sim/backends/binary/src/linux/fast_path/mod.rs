@@ -259,7 +259,10 @@ impl Linux {
                     self.replay_interest(id, detail, at);
                     at += record::INTEREST_SIZE;
                 }
-                (Sysno::read | Sysno::recvfrom, Some(socket)) => self.net.consume(socket, length),
+                (Sysno::read | Sysno::recvfrom, Some(socket)) => {
+                    self.net.consume(socket, length);
+                    self.charge_traffic(self.threads[id].node, socket, length);
+                }
                 (Sysno::write | Sysno::writev | Sysno::sendto, Some(socket)) => {
                     let Some(bytes) = self.supervisor.page.bytes().get(at..at.saturating_add(length)) else {
                         return;
@@ -268,6 +271,7 @@ impl Linux {
                     let _ = self.net.send(socket, bytes);
                     written = xxhash_rust::xxh3::xxh3_64(bytes);
                     self.charge_send(id, length);
+                    self.charge_traffic(self.threads[id].node, socket, length);
                     at += length.next_multiple_of(8);
                 }
                 _ => self.replay_answer(id, call, detail, length),
