@@ -124,6 +124,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn a_chain_through_each_kind_of_key_is_valid_for_its_names_and_its_duration() {
         let keys = [
             json!({}),
