@@ -41,7 +41,13 @@ fn has_part(scene: &Scene, failed: &FailedLookups) -> bool {
     let decides = |name: &String| {
         scene.setup().is_some_and(|it| it.voters.contains(name) || it.operators.contains(name))
     };
+    let is_cut_client = scene
+        .records
+        .cut_clients
+        .iter()
+        .any(|it| scene.name(it.client) == failed.asker && (it.from..=it.until).contains(&failed.at));
     !is_isolated
+        && !is_cut_client
         && lanes.any(|lane| {
             lane.class != NodeClass::Service || scene.proxy_in(&lane.name).is_some() || decides(&lane.name)
         })

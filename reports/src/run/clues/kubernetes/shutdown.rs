@@ -52,11 +52,17 @@ impl Stop<'_> {
         lost.iter().filter(is_own).map(|it| it.at).filter(|at| *at <= self.ended).collect()
     }
 
-    /// Returns the end of the last period in which this node was writable beside another one while it shut down.
-    fn last_conflict(&self, scene: &Scene) -> Option<SimTime> {
-        let own = self.lane.writable.iter().find(|it| (it.from..it.until).contains(&self.signalled))?;
-        let conflicts = scene.lanes.conflicts.iter().filter(|it| it.what == own.what && it.from < own.until);
-        conflicts.map(|it| it.until.min(own.until)).max()
+    /// Whether another node took over from this one. Without a successor, writes are lost in the restart and not for the lack of a fence.
+    fn is_replaced(&self, scene: &Scene) -> bool {
+        let shard = scene.records.topology.nodes[usize::from(self.lane.node.0)].shard.map_or(0, |it| it.0);
+        scene.successor(shard, self.lane.node, scene.first_fault).is_some()
+    }
+
+    fn is_isolated(&self) -> bool {
+        self.lane
+            .absences
+            .iter()
+            .any(|it| it.what == Absence::Cut && (it.from..it.until).contains(&self.ordered))
     }
 
     fn order(&self) -> String {
@@ -69,32 +75,29 @@ impl Stop<'_> {
     }
 }
 
-/// Adds a clue if a data node went on with writes after its stop signal, and these were lost or split the brain. It comes before the
-/// other clues for that harm, unless most of the lost writes are older than the signal.
+/// Adds a clue if a replaced primary acknowledged writes after its stop signal, and these were lost. It comes before the other clues for
+/// that harm, unless most of the lost writes are older than the signal.
 pub(in crate::run::clues) fn add_slow_fence(
     scene: &Scene,
     log: &Log,
     lost: &[LostWrite],
     clues: &mut Vec<Clue>,
 ) {
-    let stops = stops(scene, log);
-    let of_loss =
-        clues.iter().find(|it| matches!(it.clue_kind(), ClueKind::StalePrimary | ClueKind::NotReplicated));
-    let of_loss = of_loss.cloned().unwrap_or_default();
+    use ClueKind::{EarlyReadiness, EvictedTogether, LostInRestart, NotReplicated, NotStored, StalePrimary};
+    // No fence would have saved the writes of a shard that was left without a copy.
+    if clues.iter().any(|it| {
+        matches!(it.clue_kind(), EarlyReadiness | EvictedTogether) && it.explains.contains(&Symptom::Loss)
+    }) {
+        return;
+    }
+    let is_of_loss =
+        |it: &&Clue| matches!(it.clue_kind(), StalePrimary | NotReplicated | NotStored | LostInRestart);
+    let of_loss = clues.iter().find(is_of_loss).cloned().unwrap_or_default();
     let is_split = scene.measured.split_brain.grade >= 2;
-    for stop in &stops {
-        let is_late = |at: &SimTime| at.0 > stop.signalled.0 + PROMPT_US;
-        // Writes that are gone after a restart were not lost for the lack of a fence.
-        let own = if of_loss.kind.is_empty() { Vec::new() } else { stop.lost_writes(lost, &of_loss.member) };
-        let conflict = if is_split { stop.last_conflict(scene) } else { None };
-        let was_cut = stop
-            .lane
-            .absences
-            .iter()
-            .any(|it| it.what == Absence::Cut && (it.from..it.until).contains(&stop.ordered));
-        let conflict = conflict.filter(is_late);
-        let last_write = own.iter().copied().max().filter(is_late);
-        if last_write.or(conflict).is_some() || was_cut && (is_split || !own.is_empty()) {
+    for stop in stops(scene, log).iter().filter(|stop| stop.is_replaced(scene)) {
+        let own = stop.lost_writes(lost, &of_loss.member);
+        let last = own.iter().copied().max().filter(|at| at.0 > stop.signalled.0 + PROMPT_US);
+        if last.is_some() || stop.is_isolated() && (is_split || !own.is_empty()) {
             // A more patient probe or a longer grace period would only let the old primary go on for longer.
             clues.retain(|it| match it.clue_kind() {
                 ClueKind::FailedProbe => !stop.is_for_probe,
@@ -102,23 +105,20 @@ pub(in crate::run::clues) fn add_slow_fence(
                 _ => true,
             });
         }
-        let Some(last) = last_write.or(conflict) else { continue };
-        let (did, mut explains) = match last_write {
-            Some(_) => ("kept its sessions open and went on acknowledging writes", of_loss.explains.clone()),
-            None => ("stayed writable", Vec::new()),
-        };
-        explains.extend(conflict.map(|_| Symptom::SplitBrain));
-        let harm =
-            if last_write.is_some() { "Those writes were lost" } else { "Another primary was writable too" };
+        let Some(last) = last else { continue };
+        let mut explains = vec![Symptom::Loss];
+        explains.extend(of_loss.explains.iter().filter(|it| **it != Symptom::Loss));
+        let has_overlapped =
+            scene.lanes.conflicts.iter().any(|it| it.from < last && stop.signalled < it.until);
+        explains.extend((is_split && has_overlapped).then_some(Symptom::SplitBrain));
         let text = format!(
-            "{}, but it {did} for {} while it shut down. {harm}",
+            "{}, but it kept its sessions open and went on acknowledging writes for {} while it shut down. Those writes were lost",
             stop.order(),
             length(stop.signalled, last)
         );
-        let first = clues.iter().position(|it| it.explains.iter().any(|it| explains.contains(it)));
-        let is_minor =
-            2 * own.iter().filter(|at| **at > stop.signalled).count() < own.len() && last_write.is_some();
-        let position = first.map_or(clues.len(), |first| first + usize::from(is_minor));
+        let first = clues.iter().position(|it| it.explains.contains(&Symptom::Loss));
+        let is_minor = 2 * own.iter().filter(|at| **at > stop.signalled).count() < own.len();
+        let position = first.map_or(0, |first| first + usize::from(is_minor));
         return clues
             .insert(position, clue(ClueKind::SlowFence, &stop.lane.name, stop.signalled, text, &explains));
     }

@@ -5,8 +5,8 @@ use firedrill_checkers::record::cluster::{
 };
 use firedrill_checkers::record::data::{Work, WorkKind};
 use firedrill_checkers::record::{
-    Action, Fact, Life, LifeEvent, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Purpose, Returned,
-    Role,
+    Action, CutClient, Fact, Life, LifeEvent, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Purpose,
+    Returned, Role,
 };
 
 /// A period that lasts until this second outlasts the run.
@@ -348,4 +348,23 @@ fn a_long_shutdown_is_a_cause_only_if_the_failover_waited_for_it() {
          Clients could not write from 10.0 s on, and db-2 took over only at 42.0 s."
     );
     assert_eq!(run(15).position_of(ClueKind::SlowShutdown), None);
+}
+
+#[test]
+fn the_lookups_of_a_client_that_is_cut_off_are_no_cause() {
+    let mut run = Run::in_cluster(62, Vec::new()).without_power(&[0]);
+    run = run.fails_to_resolve(11..55, "db", &LookupFailure::CutOff);
+    run.cluster().failed_lookups.iter_mut().for_each(|it| it.asker = "client".to_owned());
+    assert!(run.position_of(ClueKind::FailedLookups).is_some());
+    run.records.cut_clients.push(CutClient { client: NodeIndex(5), from: at(11).at, until: at(60).at });
+    assert_eq!(run.position_of(ClueKind::FailedLookups), None);
+}
+
+#[test]
+fn a_primary_that_acknowledges_nothing_while_it_stops_is_no_slow_fence() {
+    let mut run = fenced(21).with(0, 0, Fact::Writable(true)).with(30, 1, Fact::Writable(true));
+    run.records.journal.life.retain(|event| event.life != Life::Exited);
+    run.cluster().pods[0].containers[0].stopping = periods(&[(20, 50)]);
+    run.measured.split_brain.grade = 2;
+    assert_eq!(run.position_of(ClueKind::SlowFence), None);
 }
