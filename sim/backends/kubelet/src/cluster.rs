@@ -1,6 +1,7 @@
 //! Joins the parts of the cluster into the orchestrator of a world.
 
 use crate::api::{Mirror, Objects};
+use crate::certificates::CertManager;
 use crate::control_plane::{API_SERVER, KUBECTL, PROCESSES};
 use crate::dns::Dns;
 use crate::installation::Installation;
@@ -25,6 +26,7 @@ pub struct Cluster {
     common: Common,
     installation: Installation,
     upgrades: Upgrades,
+    cert_manager: Option<CertManager>,
     kubelets: Vec<Kubelet>,
     dns: Dns,
     pods_use_dns: bool,
@@ -66,6 +68,7 @@ impl Cluster {
         Cluster {
             installation: Installation::New,
             upgrades: Upgrades::default(),
+            cert_manager: CertManager::new(&settings),
             kubelets: (1..=settings.nodes).map(|number| Kubelet::new(&settings, number)).collect(),
             dns: Dns::default(),
             pods_use_dns: false,
@@ -221,6 +224,10 @@ impl Orchestrator for Cluster {
             self.kubelets.iter_mut().for_each(|kubelet| kubelet.step(runtime, &mut self.common));
             self.history.see_containers(runtime, &self.common.slots);
             self.upgrades.step(runtime, &self.common.settings, &self.common.slots, &self.pods);
+            if let Some(cert_manager) = &mut self.cert_manager {
+                let omissions = cert_manager.step(runtime);
+                self.common.omit(runtime, omissions);
+            }
             if self.common.settings.has_policies {
                 self.policies.step(runtime, &self.common);
                 self.common.omit(runtime, self.policies.omissions());
