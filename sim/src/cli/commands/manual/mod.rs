@@ -72,6 +72,7 @@ const PAGES: &[(&str, Text)] = &[
     ("docker", text_of!("manual/docker.md")),
     (KUBERNETES_GUIDE, text_of!("manual/kubernetes.md")),
     ("charts", text_of!("manual/charts.md")),
+    ("releases", text_of!("manual/releases.md")),
     ("images", text_of!("manual/images.md")),
     ("speed", text_of!("manual/speed.md")),
     ("clients", text_of!("manual/clients.md")),
