@@ -2,7 +2,7 @@
 
 use super::application::ManagedDatabase;
 use super::certificates::date_in_words;
-use super::watch::{Formation, Route};
+use super::watch::{Formation, Route, Server};
 use super::{Node, NodeRole, Subject};
 use crate::programs::description::ClientOperation;
 use firedrill_checkers::text::plural;
@@ -309,8 +309,27 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
         .collect()
 }
 
+/// A group that decides by a quorum.
+pub(crate) struct Quorum {
+    pub(crate) name: String,
+    /// The containers that can have a vote. Among a cluster's primaries, these are more than its `size`.
+    pub(crate) candidates: Vec<String>,
+    pub(crate) size: usize,
+    pub(crate) needed: usize,
+}
+
 /// Returns the name of each group that decides by a quorum, with the number of its members and the number that it needs.
 pub(crate) fn quorums(subject: &Subject, formation: &Formation) -> Vec<(String, usize, usize)> {
+    voting_groups(subject, formation).into_iter().map(|it| (it.name, it.size, it.needed)).collect()
+}
+
+pub(crate) fn voting_groups(subject: &Subject, formation: &Formation) -> Vec<Quorum> {
+    let group = |name: &str, candidates: &[Server], size: usize, quorum: usize| Quorum {
+        name: name.to_owned(),
+        candidates: candidates.iter().map(|it| subject.nodes[it.node].name.clone()).collect(),
+        size,
+        needed: quorum.max(size / 2 + 1),
+    };
     let data = formation.with_role(NodeRole::Data);
     let mut arbiters = formation.with_role(NodeRole::Arbiter);
     arbiters.retain(|it| !formation.is_witness(it));
@@ -319,13 +338,13 @@ pub(crate) fn quorums(subject: &Subject, formation: &Formation) -> Vec<(String, 
     let (voters, arbiters): (Vec<_>, Vec<_>) = arbiters
         .into_iter()
         .partition(|it| it.product.needs_majority && it.product.name == data[0].product.name);
-    let of_data =
-        of_data.filter(|it| it.needs_majority).map(|it| (it.name.clone(), data.len() + voters.len(), 0));
-    let of_arbiters = arbiters.first().map(|it| (it.product.name.clone(), arbiters.len(), formation.quorum));
+    let voters = [data.clone(), voters].concat();
+    let of_data = of_data.filter(|it| it.needs_majority).map(|it| group(&it.name, &voters, voters.len(), 0));
+    let of_arbiters =
+        arbiters.first().map(|it| group(&it.product.name, &arbiters, arbiters.len(), formation.quorum));
     let shards = formation.shards.len();
-    let of_primaries = (shards > 0).then(|| ("the cluster's group of primaries".to_owned(), shards, 0));
-    let all = of_data.chain(of_arbiters).chain(of_primaries);
-    all.map(|(name, members, quorum)| (name, members, quorum.max(members / 2 + 1))).collect()
+    let of_primaries = (shards > 0).then(|| group("the cluster's group of primaries", &data, shards, 0));
+    of_data.chain(of_arbiters).chain(of_primaries).collect()
 }
 
 /// Returns a phrase for each fact that the drills assume because the discovery could not find it out.

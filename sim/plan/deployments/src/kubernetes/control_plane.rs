@@ -2,10 +2,11 @@
 
 use super::Config;
 use super::manifests::Manifests;
+use super::placement::scheduler;
 use crate::installed::Installed;
 use firedrill_binary::{Command, PATH, Program};
 use firedrill_images::{Image, Kind};
-use firedrill_kubelet::control_plane::{self, KUBECTL, PROCESSES};
+use firedrill_kubelet::control_plane::{self, KUBECTL, PROCESSES, SCHEDULER};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -77,7 +78,11 @@ pub(super) fn programs(
     let mut files = files_in_images(config)?;
     let of_process = |process| {
         let name = control_plane::program(process);
-        let mut program = program(name, control_plane::arguments(process, &kinds), files.remove(name))?;
+        let packing = if process == SCHEDULER { scheduler::configuration(config) } else { None };
+        let mut arguments = control_plane::arguments(process, &kinds);
+        arguments.extend(packing.is_some().then(|| format!("--config={}", scheduler::FILE)));
+        let mut program = program(name, arguments, files.remove(name))?;
+        program.files.extend(packing.map(|text| (scheduler::FILE.to_owned(), text.into())));
         program.files.splice(0..0, control_plane::files_in(config.namespace.as_deref()));
         if process == KUBECTL {
             program.files.extend(texts.drain(..).map(|(path, text)| (path, text.into())));

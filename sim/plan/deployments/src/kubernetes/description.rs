@@ -148,9 +148,9 @@ pub enum Placement {
     /// The scheduler has its default configuration, which spreads the pods.
     #[default]
     Spread,
-    /// The scheduler puts the pods closer together than by default.
+    /// The scheduler packs the pods, unless a required or a preferred rule keeps them apart.
     Close,
-    /// The scheduler puts the pods as close together as the manifests allow.
+    /// The scheduler packs the pods, unless a required rule keeps them apart.
     Packed,
 }
 

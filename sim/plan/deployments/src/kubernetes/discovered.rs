@@ -1,6 +1,6 @@
 //! Puts what the first start of the manifests has shown into a description and into words.
 
-use super::{Config, Container, node_labels, services};
+use super::{Config, Container, Crowding, node_labels, services};
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::path::Dependency;
 use crate::discovery::watch::{Formation, Route};
@@ -79,6 +79,10 @@ pub struct PodFacts {
     pub zones: BTreeMap<String, Vec<String>>,
     /// All running pods, including those without data.
     pub seen: Vec<SeenPod>,
+    /// The placements that make the loss of a node worse, and those for a zone.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub crowding: [Crowding; 2],
 }
 
 /// A pod as the first start has shown it.
@@ -209,6 +213,7 @@ fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFa
     }
     PodFacts {
         zones,
+        crowding: Default::default(),
         count: slots.len(),
         seen: cluster.slots().iter().filter(is_live).map(seen).collect(),
         grace_period: longest(|slot| slot.pod["spec"]["terminationGracePeriodSeconds"].seconds()),

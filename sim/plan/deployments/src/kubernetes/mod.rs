@@ -2,7 +2,7 @@
 //!
 //! Every run reads the `manifests` again. `programs` joins the `control_plane` and the images, and `firedrill-kubelet` runs the pods.
 //! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
-//! containers that the first start has `discovered`. A single database can get a `standby`.
+//! containers that the first start has `discovered`. A single database can get a `standby`, and `placement` judges the rules of the pods.
 
 mod cert_manager;
 mod control_plane;
@@ -16,6 +16,7 @@ mod manifests;
 mod namespace;
 mod node_labels;
 mod operators;
+mod placement;
 mod programs;
 mod readiness;
 mod release;
@@ -32,6 +33,8 @@ pub use firedrill_kubelet::release::{Direction, HOOK_TIMEOUT, OPERATOR_QUIET};
 pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets, try_reason_to_skip};
 #[doc(hidden)]
 pub use namespace::{check_namespace, validate_namespace};
+#[doc(hidden)]
+pub use placement::Crowding;
 
 use super::discovery::nodes::NodeRole;
 use crate::error::{ContainersError, DiscoveryError, InputError};

@@ -2,6 +2,7 @@
 
 use super::kind::ObjectKind;
 use super::manifests::Manifests;
+use super::placement;
 use super::readiness::{await_pods, get};
 use super::{
     Config, Container, DiscoveredCluster, hints, identity_of, namespace, operators, programs, secrets,
@@ -11,7 +12,7 @@ use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{self, Formation, Memory, Watch};
-use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject};
+use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject, summary};
 use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
@@ -106,7 +107,8 @@ impl Start {
     fn identity(&self) -> String {
         let it = &self.config;
         let hints = &self.subject.hints;
-        let cluster = (&it.namespace, &it.node_labels, it.proxy_delay, it.dns_cache, it.attach_time);
+        let cluster =
+            (&it.namespace, &it.node_labels, it.proxy_delay, it.dns_cache, it.attach_time, it.placement);
         let images = (&it.replace_images, &it.control_plane);
         let clients = (&hints.check, &hints.test, &hints.invariant, watch::has_client_program(&self.subject));
         format!("{:?}", (&self.findings.borrow().digests, cluster, images, clients, it.outside_clients))
@@ -132,6 +134,9 @@ impl Start {
         discovered.with_standby = watch
             .single_database(&formation)
             .and_then(|it| standby::planned(&discovered.config, it, (cluster, manifests)));
+        let quorums = summary::voting_groups(&subject, &formation);
+        let rules = placement::Rules::new(cluster, manifests, &discovered, &quorums);
+        rules.add_to(&mut discovered, manifests, &mut |path| get(watch.world, path));
         let memory = watch.memory;
         findings.discovered_pods = Some(discovered);
         Ok(DiscoveryState::new(formation, memory, findings))
