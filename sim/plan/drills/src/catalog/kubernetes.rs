@@ -1,14 +1,16 @@
 //! Lists the drills that, among real programs, only Kubernetes has.
 
-use super::Planner::One;
+use super::Planner::{One, Variants};
+use super::drains::{self, DRAIN};
 use super::needs::require;
+use super::placement::{self, Lost};
 use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin, RunbookSucceeds};
 use crate::expect::Loss;
-use crate::fault::{self, Fault, Target, Timed};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::platform::kubernetes::DELETE;
-use crate::platform::{Injection, Reason};
+use crate::platform::{Injection, Reason, Victim};
 use crate::standard::in_words;
 use firedrill_scenario::faults::DnsHarm;
 
@@ -20,6 +22,7 @@ pub(super) const GROUP: Group = Group {
         POD_DELETED,
         POD_FORCE_DELETED,
         NODE_DRAINED,
+        CLUSTER_DRAINED,
         ZONE_LOST,
         ROLLING_UPDATE,
         API_SERVER_DOWN,
@@ -89,21 +92,50 @@ const NODE_DRAINED: Drill = Drill {
     pitfalls: &[],
     plan: One(|fit| {
         // A drain can take longer than the operator waits for a command.
-        let drain = "kubectl cordon $NODE; \
-                     kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force > drain.log 2>&1 &";
-        let back = "kubectl uncordon --selector kubernetes.io/os; tail -n 1 drain.log; grep -q ' drained$' drain.log";
+        let drain = format!("kubectl cordon $NODE; {DRAIN} > drain.log 2>&1 &");
+        let is_done = "grep -q ' drained$' drain.log";
+        let pods = fit.cluster()?.pods;
+        // With several data pods on the node, a budget lets the next one go only when the first is ready again, with its data.
+        let wait =
+            if fit.rebuild() > 0 || pods.count > pods.nodes.len() { 25 + fit.rebuild() / 1_000 } else { 0 };
+        let pause =
+            (wait > 0).then(|| format!("for _ in $(seq {wait}); do {is_done} && break; sleep 1; done; "));
+        let back = format!(
+            "kubectl uncordon --selector kubernetes.io/os; {}tail -n 1 drain.log; {is_done}",
+            pause.unwrap_or_default()
+        );
         // The node takes pods again only after the time for a failover, because a local volume keeps the pod from moving.
-        let back = fault::follow_up(back).starting(fit.after(fit.recovery + fit.cluster()?.stopping()));
+        let back = fault::follow_up(&back).starting(fit.after(fit.recovery + fit.cluster()?.stopping()));
         let description = format!(
             "The {} is drained within the disruption budgets, and later accepts pods again.",
             fit.primary().own("node")
         );
         Ok(fit.plan(
             &description,
-            vec![command(fit, drain), back],
-            deletion(fit)?.lasts,
+            vec![command(fit, &drain), back],
+            deletion(fit)?.lasts + wait * 1_000,
             &[Recovery, fit.lost(Loss::None)],
         ))
+    }),
+};
+
+const CLUSTER_DRAINED: Drill = Drill {
+    name: "cluster-drained",
+    title: "Each node is drained in turn",
+    topic: Topic::Operations,
+    failure_rank: None,
+    about: "As in an [upgrade of the cluster](placement.md#an-upgrade-of-the-cluster), only the disruption budgets delay the next drain. \
+            A budget that blocks a drain fails the drill.",
+    needs: &[],
+    on_models: OnModels::Never,
+    evidence: &[],
+    pitfalls: &[Pitfall::LateFailure],
+    plan: One(|fit| {
+        let (drains, lasts) = drains::of_all_nodes(fit)?;
+        let description =
+            "An upgrade of the cluster drains each node in turn, and waits only for the disruption budgets.";
+        let expect = [Recovery, fit.lost(Loss::None), RunbookSucceeds];
+        Ok(fit.plan(description, vec![drains.starting(fit.start())], lasts, &expect))
     }),
 };
 
@@ -112,13 +144,15 @@ const ZONE_LOST: Drill = Drill {
     title: "The primary's zone fails",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "The zone loses power for six minutes, so that its pods are evicted.",
+    about: "The zone loses power for six minutes, so that its pods are evicted. It has placements and variants as `machine-lost` does.",
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
     pitfalls: &[],
-    plan: One(|fit| {
-        Ok(fit.once(fit.platform.lose_zone(&fit.primary())?, None, &[Recovery, fit.lost(Loss::Failures(1))]))
+    plan: Variants(|fit| {
+        let expect = [Recovery, fit.lost(Loss::Failures(1))];
+        let lose = |victim: &Victim| Ok(fit.once(fit.platform.lose_zone(victim)?, None, &expect));
+        placement::variants(fit, Lost::Zone, &|| lose(&fit.primary()), &lose)
     }),
 };
 
@@ -141,12 +175,18 @@ const ROLLING_UPDATE: Drill = Drill {
     pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
         let Ok(workloads) = fit.cluster()?.workloads() else { return restart_without_rollout(fit) };
-        let lasts = fit.cluster()?.rollout();
+        let mut lasts = fit.cluster()?.rollout();
         let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
-        let faults = vec![
-            command(fit, &rollout("restart")),
-            fault::follow_up(&rollout("status --timeout 10s")).starting(fit.after(lasts)),
-        ];
+        let mut faults = vec![command(fit, &rollout("restart"))];
+        let mut end = fit.after(lasts);
+        // The time for the data is a generous limit, for which the drill should not have to wait.
+        if fit.rebuild() > 0 {
+            let (wait, longest) = drains::await_rollout(fit, &rollout("status"))?;
+            faults.push(wait.starting(at::after_start(5_000)));
+            end = at::after_heal(1_000);
+            lasts = longest + 6_000;
+        }
+        faults.push(fault::follow_up(&rollout("status --timeout 10s")).starting(end));
         let description = "A rolling update replaces each pod of the data nodes.";
         Ok(fit.with_final_failover(fit.plan(description, faults, lasts, &[Recovery, fit.lost(Loss::None)])))
     }),

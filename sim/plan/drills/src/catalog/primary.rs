@@ -1,6 +1,7 @@
 //! Lists the drills that affect the primary.
 
 use super::Planner::{One, Variants};
+use super::placement::{self, Lost};
 use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic, disks};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
@@ -65,18 +66,17 @@ const MACHINE_LOST: Drill = Drill {
     title: "The primary's machine fails",
     topic: Topic::Crashes,
     failure_rank: Some(2),
-    about: "The machine loses power for a long time.",
+    about: "The machine loses power for a long time. Pods get their [worst placement](placement.md#the-worst-placement), which may add \
+            the variants `-packed` and `-fullest`.",
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
     pitfalls: &[Pitfall::SideService],
-    plan: One(|fit| {
-        Ok(take_out(
-            fit,
-            "machine-lost",
-            &|victim| fit.platform.lose_machine(victim),
-            &[Recovery, fit.lost(Loss::Failures(1))],
-        ))
+    plan: Variants(|fit| {
+        let expect = [Recovery, fit.lost(Loss::Failures(1))];
+        let lose = |victim: &Victim| fit.platform.lose_machine(victim);
+        let of_primary = || Ok(take_out(fit, "machine-lost", &lose, &expect));
+        placement::variants(fit, Lost::Node, &of_primary, &|victim| Ok(fit.once(lose(victim), None, &expect)))
     }),
 };
 
