@@ -288,6 +288,11 @@ impl Files {
         }
         let job = |job: &Job| {
             let path = moved(&self.drills).join(Path::new(&job.loaded.path).file_name().unwrap_or_default());
+            // A fix that spreads the pods removes the drills that pack them, and these must still show its effect.
+            if !path.exists() && packs_pods(&job.loaded.scenario.system) {
+                fs::copy(&job.loaded.path, &path)
+                    .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
+            }
             let mut loaded = crate::scenario::load(&path)
                 .map_err(|_| CopyError::DrillIsGone(job.loaded.scenario.name.clone()))?;
             let system = &job.loaded.scenario.system;
@@ -319,6 +324,10 @@ fn copy_upgrade(system: &SystemConfig, root: &Path) -> Result<Option<String>, Co
         .and_then(|texts| fs::write(&path, texts.join("\n---\n")))
         .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
     Ok((!config.upgrade_files.is_empty()).then(|| path.display().to_string()))
+}
+
+fn packs_pods(system: &SystemConfig) -> bool {
+    matches!(system, SystemConfig::Kubernetes(config) if config.placement != Default::default())
 }
 
 /// Returns a Compose file or a manifest that adds these hints to a deployment.
