@@ -33,6 +33,15 @@ spec:
   selector: {app: valkey}
   ports: [{port: 6379}]
 ---
+{{- if .Values.budget }}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: valkey}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: valkey}}
+---
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: valkey}
@@ -45,6 +54,8 @@ spec:
     metadata: {labels: {app: valkey}}
     spec:
       terminationGracePeriodSeconds: {{ .Values.gracePeriod }}
+      topologySpreadConstraints:
+        - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: valkey}}}
       containers:
         - name: valkey
           image: {{ .Values.image }}

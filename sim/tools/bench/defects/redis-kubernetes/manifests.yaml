@@ -73,6 +73,13 @@ spec:
   selector: {app: redis}
   ports: [{name: redis, port: 6379}, {name: sentinel, port: 26379}]
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: redis}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: redis}}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: redis}
