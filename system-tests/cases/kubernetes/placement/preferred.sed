@@ -1,0 +1,2 @@
+s/requiredDuring/preferredDuring/
+s/- \({topologyKey: .*\)/- {weight: 1, podAffinityTerm: \1}/
