@@ -35,6 +35,8 @@ pub struct Pipe {
     pub was_reset: bool,
     /// Its reader was shut down before it connected. A write fails, but `poll` does not show that.
     pub refuses_writes: bool,
+    /// The wall time at which `pipe` has made it. Shell scripts compare files with it.
+    pub created: i64,
 }
 
 #[derive(Clone)]
@@ -60,6 +62,7 @@ impl Pipe {
             is_shut: false,
             was_reset: false,
             refuses_writes: false,
+            created: 0,
         }
     }
 

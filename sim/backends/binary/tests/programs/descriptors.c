@@ -86,6 +86,20 @@ int main(void) {
 
     // A blocking write returns only when all is written.
     static char large[1 << 20];
+    {
+        // A shell sleeps by reading a pipe that it has reopened as a writer too.
+        int ends[2];
+        char path[32];
+        struct stat status;
+        T(pipe(ends) ?: close(ends[1]));
+        snprintf(path, sizeof path, "/proc/self/fd/%d", ends[0]);
+        int both = open(path, O_RDWR | O_NONBLOCK);
+        T(read(both, path, 1));
+        T(write(both, "a", 1) + read(ends[0], path, 1));
+        T(fstat(both, &status) ?: status.st_mtime > 0);
+        T(close(both) ?: read(ends[0], path, 1));
+        close(ends[0]);
+    }
     T(mkfifo("fifo", 0600));
     T(open("fifo", O_WRONLY | O_NONBLOCK));
     pid_t child = fork();

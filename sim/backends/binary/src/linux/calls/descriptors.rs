@@ -43,7 +43,9 @@ impl Linux {
         if flags & !(O_CLOEXEC | O_NONBLOCK | O_DIRECT) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let pipe = Some(self.pipes.insert(Pipe::new(PIPE_CAPACITY, flags & O_DIRECT != 0)));
+        let mut pipe = Pipe::new(PIPE_CAPACITY, flags & O_DIRECT != 0);
+        pipe.created = self.wall(call.node);
+        let pipe = Some(self.pipes.insert(pipe));
         let reader = (Kind::Pipe(Ends { input: pipe, output: None }), flags & !O_DIRECT | O_RDONLY);
         let writer = (Kind::Pipe(Ends { input: None, output: pipe }), flags | O_WRONLY);
         self.new_pair(call, [reader, writer], address)

@@ -103,7 +103,12 @@ impl Linux {
             Target::Open(id, mode) if mode & S_IFMT == S_IFSOCK => {
                 Status { number: socket_inode(*id).into(), ..other(*mode, 0) }
             }
-            Target::Open(id, mode) => other(*mode, slotmap::Key::data(id).as_ffi() << 33 >> 33 | 1 << 31),
+            Target::Open(id, mode) => {
+                let ends = self.files.get(*id).and_then(|file| file.ends());
+                let pipe = ends.and_then(|ends| ends.input.or(ends.output));
+                let modified = pipe.map_or(0, |pipe| self.pipes[pipe].created);
+                Status { modified, ..other(*mode, slotmap::Key::data(id).as_ffi() << 33 >> 33 | 1 << 31) }
+            }
         }
     }
 

@@ -8,7 +8,7 @@ use crate::linux::fs::{Body, Device, Follow, InodeId, Resolved, Restrictions, Ta
 use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal};
-use crate::linux::{Linux, ProcessId};
+use crate::linux::{FileId, Linux, ProcessId};
 use firedrill_simulator::shared::disk::WHOLE;
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
@@ -290,6 +290,9 @@ impl Linux {
             Target::Open(file, _) if !self.files.contains_key(file) => return Err(Errno::NXIO.into()),
             Target::Open(file, _) => {
                 self.check_target(call.process, &target, needed_for(flags))?;
+                if let Some(ends) = self.other_ends_of_pipe(file, flags) {
+                    return self.finish_open(call, Kind::Pipe(ends), flags, None);
+                }
                 self.meet(cases::REOPENING);
                 let descriptor =
                     Descriptor { file: self.retain_file(file), closes_on_exec: flags & O_CLOEXEC != 0 };
@@ -297,6 +300,19 @@ impl Linux {
             }
         };
         self.finish_open(call, kind, flags, shown)
+    }
+
+    /// Opens a pipe in another mode than its present file has. Shell scripts sleep by reading a pipe whose writer they are too.
+    fn other_ends_of_pipe(&mut self, file: FileId, flags: u32) -> Option<Ends> {
+        let Kind::Pipe(present) = self.files[file].kind else { return None };
+        let pipe = present.input.or(present.output)?;
+        let reads = flags & O_ACCMODE != O_WRONLY;
+        let writes = flags & O_ACCMODE != O_RDONLY;
+        if present.input.is_some() == reads && present.output.is_some() == writes {
+            return None;
+        }
+        self.pipes[pipe].open_ends(reads, writes);
+        Some(Ends { input: reads.then_some(pipe), output: writes.then_some(pipe) })
     }
 
     fn open_proc(&mut self, call: &Call, name: String, flags: u32) -> Result<Kind, Errno> {

@@ -66,7 +66,7 @@ cases! {
     CLOSED_WHILE_WAITING "a close of a descriptor for which another thread waits" approximate(
         "The file is closed at once, and the waiting call can fail with `EBADF`. On Linux that call keeps the file open."
     );
-    REOPENING "an open of a pipe or a socket through /proc" approximate("It acts like `dup`.");
+    REOPENING "an open of a socket through /proc, or of a pipe in its present mode" approximate("It acts like `dup`.");
     ADDED_ADDRESS "an added address" approximate(
         "Every machine reaches it on its own link, whatever its network. Removing it promotes the next address of that network."
     );
