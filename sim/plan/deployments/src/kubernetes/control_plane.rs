@@ -74,7 +74,8 @@ pub(super) fn programs(
     manifests: &Manifests,
     mut texts: Vec<(String, String)>,
 ) -> Result<Vec<Program>, String> {
-    let kinds = manifests.objects_ever().filter_map(|object| object["kind"].as_str()).collect();
+    let kinds = manifests.objects_ever().filter_map(|object| object["kind"].as_str());
+    let kinds = kinds.chain(manifests.has_operator().then_some("CustomResourceDefinition")).collect();
     let mut files = files_in_images(config)?;
     let of_process = |process| {
         let name = control_plane::program(process);

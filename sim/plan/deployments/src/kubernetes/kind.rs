@@ -51,6 +51,12 @@ pub(super) fn group_of(object: &Value) -> &str {
     object["apiVersion"].text().split_once('/').map_or("", |(group, _)| group)
 }
 
+/// Whether an object is for an operator. Its definition may be missing, because some operators create that themselves.
+pub(super) fn is_custom_resource(object: &Value) -> bool {
+    let group = object["apiVersion"].text().split_once('/').map_or("", |(group, _)| group);
+    group.contains('.') && !group.ends_with(".k8s.io") && group != "cert-manager.io"
+}
+
 /// Returns the template of a workload's pods, or a pod itself.
 pub(super) fn pod_template(object: &Value) -> &Value {
     if ObjectKind::of(object) == ObjectKind::Pod { object } else { &object["spec"]["template"] }

@@ -316,7 +316,9 @@ impl Manifests {
     }
 
     pub(super) fn has_operator(&self) -> bool {
-        self.objects_ever().any(|it| ObjectKind::of(it) == ObjectKind::CustomResourceDefinition)
+        self.objects_ever().any(|it| {
+            ObjectKind::of(it) == ObjectKind::CustomResourceDefinition || super::kind::is_custom_resource(it)
+        })
     }
 
     /// Returns the objects of the installation, and then those of an upgrade and its rollback.

@@ -1,6 +1,6 @@
 //! Finds the operators among the pods. An operator is a workload of the manifests that may watch one of their custom resources.
 
-use super::kind::ObjectKind;
+use super::kind::is_custom_resource;
 use super::manifests::Manifests;
 use crate::discovery::resources::CustomResource;
 use firedrill_kubelet::Slot;
@@ -23,16 +23,8 @@ impl<'a> Objects<'a> {
         Objects(manifests.objects().map(|it| (manifests.namespace_of(it), it)).collect())
     }
 
-    /// Returns the objects whose kinds the manifests define.
     fn custom(&self) -> impl Iterator<Item = (&'a str, &'a Value)> {
-        let is_defined = |object: &Value| {
-            self.0.iter().any(|(_, it)| {
-                ObjectKind::of(it) == ObjectKind::CustomResourceDefinition
-                    && it["spec"]["group"] == group_of(object)
-                    && it["spec"]["names"]["kind"] == object["kind"]
-            })
-        };
-        self.0.iter().copied().filter(move |(_, object)| is_defined(object))
+        self.0.iter().copied().filter(|(_, object)| is_custom_resource(object))
     }
 
     /// Whether the role of a binding allows to watch this group of resources.
@@ -90,7 +82,6 @@ mod tests {
         let role = |name: &str, group: &str| json!({ "kind": "Role", "metadata": { "name": name }, "rules": [{ "apiGroups": [group], "verbs": ["watch"] }] });
         let binding = |name: &str| json!({ "roleRef": { "kind": "Role", "name": name }, "subjects": [{ "kind": "ServiceAccount", "name": name }] });
         let all = [
-            json!({ "kind": "CustomResourceDefinition", "spec": { "group": "db.test", "names": { "kind": "Store" } } }),
             role("operator", "db.test"),
             binding("operator"),
             role("labeller", ""),
@@ -104,6 +95,6 @@ mod tests {
         };
         assert!(may_watch(&all, "shop", "operator"));
         assert!(!may_watch(&all, "shop", "labeller") && !may_watch(&all, "other", "operator"));
-        assert!(!may_watch(&all[..5], "shop", "operator"), "without a resource, it operates nothing");
+        assert!(!may_watch(&all[..4], "shop", "operator"), "without a resource, it operates nothing");
     }
 }

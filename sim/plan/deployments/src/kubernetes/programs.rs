@@ -126,9 +126,8 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
     settings.cert_manager = super::cert_manager::stand_in(&Vec::from_iter(manifests.objects_ever()));
     settings.dns_pods = manifests.hints.dns_pods();
     // An operator may create objects of any kind.
-    settings.has_policies = manifests.objects_ever().any(|it| {
-        matches!(ObjectKind::of(it), ObjectKind::NetworkPolicy | ObjectKind::CustomResourceDefinition)
-    });
+    settings.has_policies = manifests.has_operator()
+        || manifests.objects_ever().any(|it| ObjectKind::of(it) == ObjectKind::NetworkPolicy);
     let name_server = settings.process(API_SERVER);
     let outside = config.outside_clients.then(|| settings.process(KUBECTL));
     let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);

@@ -1,6 +1,5 @@
 //! Waits until the pods of the manifests are ready, and says what keeps them from that.
 
-use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use super::start::cluster_of;
 use super::{Config, node_labels};
@@ -86,10 +85,8 @@ pub(super) fn await_pods(
     manifests: &Manifests,
     config: &Config,
 ) -> Result<Option<String>, String> {
-    let has_operator =
-        manifests.objects().any(|it| ObjectKind::of(it) == ObjectKind::CustomResourceDefinition);
     let has_hooks = manifests.has_hooks();
-    let settled_after = if has_operator { SETTLED_WITH_OPERATOR_AFTER } else { SETTLED_AFTER };
+    let settled_after = if manifests.has_operator() { SETTLED_WITH_OPERATOR_AFTER } else { SETTLED_AFTER };
     let mut seen = BTreeSet::new();
     let mut progress_at = Duration::ZERO;
     let mut waited_at = Duration::ZERO;

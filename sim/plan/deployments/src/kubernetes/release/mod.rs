@@ -63,6 +63,7 @@ impl<'a> Release<'a> {
     pub(super) fn is_custom(&self, item: &Item<'_>) -> bool {
         let definitions = self.objects.iter().filter(|it| it.kind() == ObjectKind::CustomResourceDefinition);
         definitions.map(|it| &it.object["spec"]["group"]).any(|group| group == group_of(item.object))
+            || super::kind::is_custom_resource(item.object)
     }
 
     pub(super) fn counterpart(&self, item: &Item<'_>) -> Option<&Item<'a>> {
