@@ -48,7 +48,7 @@ impl Wording {
         self.hint(&format!("set_up: [{}]", self.command()))
     }
 
-    pub(super) fn how_to_set_up(self) -> String {
+    pub(crate) fn how_to_set_up(self) -> String {
         format!(
             "If commands form the cluster after its start, list them in the hint `set_up`, as in {}",
             self.set_up_hint()

@@ -12,7 +12,7 @@ use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{self, Formation, Memory, Watch};
-use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject, summary};
+use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject, Wording, summary};
 use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
@@ -181,7 +181,8 @@ fn discover(
     software: &mut String,
 ) -> Result<Formation, String> {
     let release = get(watch.world, "/version")["gitVersion"].text().trim_start_matches('v').to_owned();
-    let mut formation = watch.await_cluster().map_err(|why| not_ready.unwrap_or(why))?;
+    let with_help = |why| format!("{why}\n  help: {}", Wording::Manifests.how_to_set_up());
+    let mut formation = watch.await_cluster().map_err(|why| not_ready.map_or(why, with_help))?;
     services::choose(watch, &mut formation, config)?;
     watch.follow_application(&mut formation)?;
     *software = format!("{} on Kubernetes {release}", watch.software(&formation));

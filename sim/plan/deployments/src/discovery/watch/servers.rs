@@ -233,7 +233,8 @@ impl Watch<'_> {
             page = self.subject.wording().choose("compose", "helm")
         );
         let is_idle = |node: &usize| {
-            servers.iter().all(|it| it.node != *node || it.product.purpose == Purpose::Manager)
+            self.given_role(*node) != Some(NodeRole::Operator)
+                && servers.iter().all(|it| it.node != *node || it.product.purpose == Purpose::Manager)
         };
         match self.subject.watched().find(is_idle) {
             // Erlang, for one, can end with 0 after a crash.
