@@ -141,6 +141,10 @@ impl Advisor {
         self.catalog.by_id(&advice.profile).is_some_and(|it| it.purpose == Purpose::Unknown)
     }
 
+    pub fn is_operator(&self, member: &str) -> bool {
+        self.containers.iter().any(|(node, _)| node.name == member && node.role == NodeRole::Operator)
+    }
+
     /// Finds the containers for a change. `member` has shown the cause, or is empty.
     pub fn reach(&self, advice: &Advice, member: &str) -> Reach {
         let profile = self.catalog.by_id(&advice.profile).filter(|it| it.purpose != Purpose::Unknown);

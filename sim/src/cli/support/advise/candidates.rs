@@ -183,7 +183,9 @@ fn matches(job: &Job, summary: &ScenarioSummary) -> Vec<(Advice, Match)> {
     let evidence = Evidence::new(summary.cause.as_ref(), &summary.trouble, is_accepted, &known);
     let with_match = |advice: Advice| {
         let found = evidence.match_of(&advice, advice.can_suffice(&situation))?;
-        (!advisor.has_already(&advice)).then_some((advice, found))
+        // An operator's release sets its pods, and only the operator's own profile knows what may change there.
+        let is_for_operator = advisor.is_of_platform(&advice) && advisor.is_operator(&found.member);
+        (!is_for_operator && !advisor.has_already(&advice)).then_some((advice, found))
     };
     let mut all = Vec::from_iter(known.into_iter().filter_map(with_match));
     // If the cause lies in the design, settings that fit only its side effects would only use up the budget.
