@@ -17,6 +17,8 @@ use std::time::Duration;
 
 /// An operator or a sidecar may take this long to give the primary the label that a Service selects.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// Each connection to a Service reaches a random pod. After so many for each pod, one search in 3,000 has missed the primary.
+const ROUNDS_FOR_PRIMARY: usize = 8;
 
 /// The names by which a server may call a pod: those in its subdomain and those of Services for it alone, in every length.
 pub(super) fn names_of(cluster: &Cluster, pod: &Value) -> Vec<String> {
@@ -158,6 +160,7 @@ pub(super) fn choose(
         return Ok(());
     }
     let deadline = watch.world.now() + config.proxy_delay.0 + PATIENCE;
+    let has_one_writable = formation.has_one_writable_node();
     let mut failure = None;
     while watch.world.wait(ROUND) && watch.world.now() < deadline {
         let cluster = cluster_of(watch.world);
@@ -171,6 +174,9 @@ pub(super) fn choose(
         };
         let (Some(route), Some(client)) = (found, &mut formation.client) else { continue };
         client.servers = addresses_of(&route, config);
+        if has_one_writable && route.backends.len() > 1 {
+            client.servers = vec![client.servers.clone(); ROUNDS_FOR_PRIMARY].concat();
+        }
         let name = formation.service.insert(name_of(&route));
         let Err(why) = write(watch, client, config) else { return Ok(()) };
         failure = Some(format!("clients cannot write through the Service {name}: {}", why.reason));

@@ -69,6 +69,16 @@ impl Formation {
         self.primary.unwrap_or_else(|| self.with_role(NodeRole::Data)[0].node)
     }
 
+    /// Whether the clients must find the primary by trying, because no other data node takes a write or names it.
+    pub(crate) fn has_one_writable_node(&self) -> bool {
+        let refuses = |it: &Server| {
+            matches!(it.protocol(), Some(Protocol::Redis | Protocol::Postgresql | Protocol::Mysql))
+        };
+        self.route == Route::Direct
+            && self.primary.is_some()
+            && self.with_role(NodeRole::Data).iter().all(refuses)
+    }
+
     pub(crate) fn with_role(&self, role: NodeRole) -> Vec<Server> {
         with_role(&self.servers, role)
     }
