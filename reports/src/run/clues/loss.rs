@@ -169,7 +169,9 @@ impl Lost {
             event.instant.at >= self.last && primary.is_some_and(|lane| lane.node == event.node)
         });
         let nearest = starts.min_by_key(|event| event.instant.at.0.abs_diff(self.last.0));
-        let start = if self.ends_with_a_kill(scene) { own.or(nearest)? } else { nearest? };
+        let has_returned_empty = scene.measured.rpo.everything && scene.measured.failover.count == 0;
+        let start =
+            if self.ends_with_a_kill(scene) || has_returned_empty { own.or(nearest)? } else { nearest? };
         let name = scene.name(start.node);
         let at = start.instant.at;
         let is_wiped = scene.is_wiped(start.node, at);
