@@ -73,6 +73,7 @@ const PAGES: &[(&str, Text)] = &[
     (KUBERNETES_GUIDE, text_of!("manual/kubernetes.md")),
     ("charts", text_of!("manual/charts.md")),
     ("releases", text_of!("manual/releases.md")),
+    ("operators", text_of!("manual/operators.md")),
     ("placement", text_of!("manual/placement.md")),
     ("images", text_of!("manual/images.md")),
     ("speed", text_of!("manual/speed.md")),
