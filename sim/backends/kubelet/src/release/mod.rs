@@ -59,6 +59,16 @@ pub struct Upgrade {
     pub back: Vec<Step>,
     /// Whether pods may be replaced by a program whose progress no workload shows.
     pub has_operator: bool,
+    pub changed: Vec<ChangedObject>,
+}
+
+/// A workload whose pod template an upgrade changes, or a custom resource whose `spec` it changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangedObject {
+    pub kind: String,
+    pub namespace: String,
+    pub name: String,
+    pub is_custom: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

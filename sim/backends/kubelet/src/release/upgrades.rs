@@ -3,13 +3,13 @@
 
 use super::procedure::{Procedure, note};
 use super::rollout::{Terms, is_serving, lasting};
-use super::{Direction, OPERATOR_QUIET, PORT, Upgrade};
+use super::{ChangedObject, Direction, OPERATOR_QUIET, PORT, Upgrade};
 use crate::api::Mirror;
 use crate::control_plane::KUBECTL;
 use crate::object::{Object, containers_of};
 use crate::{Settings, Slot};
 use firedrill_binary::orchestration::{Handle, Runtime};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -33,14 +33,60 @@ pub(crate) struct Upgrades {
 struct Change {
     direction: Direction,
     procedure: Procedure,
-    pods_before: BTreeSet<String>,
+    before: Before,
 }
 
-/// Returns a text for each pod, which changes when the pod is replaced or gets another image.
-fn identities(pods: &Mirror) -> BTreeSet<String> {
-    let identity =
-        |pod| containers_of(pod).map(|it| it["image"].text()).chain([Object::uid(pod)]).collect::<String>();
-    lasting(pods).map(identity).collect()
+/// The pods at the beginning of a change.
+#[derive(Clone)]
+struct Before {
+    pods: BTreeSet<String>,
+    data_pods: BTreeSet<String>,
+    /// A changed object that describes a data pod.
+    changed_owner: Option<ChangedObject>,
+}
+
+/// Returns a text that changes when the pod is replaced or gets another image.
+fn identity(pod: &Value) -> String {
+    containers_of(pod).map(|it| it["image"].text()).chain([pod.uid()]).collect()
+}
+
+/// Whether an object describes the pod of a slot.
+fn describes(object: &ChangedObject, slot: &Slot) -> bool {
+    let pod = &*slot.pod;
+    let is_object = |it: &Value| it["kind"] == *object.kind && it["name"] == *object.name;
+    // An operator may put a workload between its resource and the pods, whose names then still contain that of the resource.
+    let has_name = object.is_custom && format!("-{}-", pod.name()).contains(&format!("-{}-", object.name));
+    pod.namespace() == object.namespace
+        && (has_name
+            || pod["metadata"]["ownerReferences"].items().iter().any(is_object)
+            || slot.workload() == Some(format!("{}/{}", object.kind.to_lowercase(), object.name)))
+}
+
+impl Before {
+    fn new(changed: &[ChangedObject], slots: &[Slot], pods: &[&Value]) -> Before {
+        let checked = || slots.iter().filter(|slot| slot.is_checked);
+        let data_pods = pods.iter().filter(|pod| checked().any(|slot| slot.pod.uid() == pod.uid()));
+        Before {
+            pods: pods.iter().map(|pod| identity(pod)).collect(),
+            data_pods: data_pods.map(|pod| identity(pod)).collect(),
+            changed_owner: changed.iter().find(|it| checked().any(|slot| describes(it, slot))).cloned(),
+        }
+    }
+
+    /// Says why an upgrade that has ended with these pods has not tested the new release.
+    fn reason_for_no_test(&self, after: &BTreeSet<String>) -> Option<String> {
+        if self.pods == *after {
+            return Some(NO_CHANGE.to_owned());
+        }
+        let ChangedObject { kind, name, .. } = self.changed_owner.as_ref()?;
+        self.data_pods.is_subset(after).then(|| {
+            format!(
+                "the upgrade has changed the {kind} {name} but replaced no data pod, so no data node has run the new release. A \
+                 StatefulSet with `OnDelete` keeps its pods, and an operator may ignore a change or apply it in place. Give \
+                 `--upgrade-to` an image, or manifests that replace these pods"
+            )
+        })
+    }
 }
 
 /// Reads the direction and the time for the rollout from a request.
@@ -51,7 +97,12 @@ fn read_request(head: &str) -> Option<(Direction, Duration)> {
 }
 
 impl Change {
-    fn new(upgrade: &Upgrade, (direction, timeout): (Direction, Duration), pods: &Mirror) -> Change {
+    fn new(
+        upgrade: &Upgrade,
+        (direction, timeout): (Direction, Duration),
+        slots: &[Slot],
+        pods: &Mirror,
+    ) -> Change {
         let steps = if direction == Direction::Forward { &upgrade.forward } else { &upgrade.back };
         let terms = Terms {
             timeout,
@@ -59,7 +110,8 @@ impl Change {
             // A rollback must repair the pods that the upgrade has broken.
             unready: lasting(pods).filter(|pod| direction == Direction::Forward && !is_serving(pod)).count(),
         };
-        Change { direction, procedure: Procedure::with_terms(steps, terms), pods_before: identities(pods) }
+        let before = Before::new(&upgrade.changed, slots, &Vec::from_iter(lasting(pods)));
+        Change { direction, procedure: Procedure::with_terms(steps, terms), before }
     }
 }
 
@@ -96,7 +148,7 @@ impl Upgrades {
                 }
                 Some(request) => {
                     note(runtime, settings, &format!("the {} begins", request.0.name()));
-                    self.change = Some(Change::new(upgrade, request, pods));
+                    self.change = Some(Change::new(upgrade, request, slots, pods));
                 }
             }
         }
@@ -104,11 +156,14 @@ impl Upgrades {
         else {
             return;
         };
-        let Some(Change { direction, pods_before, .. }) = self.change.take() else { return };
+        let Some(Change { direction, before, .. }) = self.change.take() else { return };
         let end = if result.is_ok() { "is complete" } else { "has failed" };
         note(runtime, settings, &format!("the {} {end}", direction.name()));
-        if result.is_ok() && direction == Direction::Forward && pods_before == identities(pods) {
-            runtime.abort(NO_CHANGE.to_owned());
+        if result.is_ok()
+            && direction == Direction::Forward
+            && let Some(why) = before.reason_for_no_test(&lasting(pods).map(identity).collect())
+        {
+            runtime.abort(why);
         }
         // A drill keeps only one line of a command's output.
         let result = result.map_err(|why| {
@@ -169,5 +224,33 @@ mod tests {
             assert_eq!(read_request(&head), Some((direction, timeout)));
         }
         assert_eq!(read_request("GET /upgrade HTTP/1.1"), None);
+    }
+
+    #[test]
+    fn a_change_of_the_data_pods_is_tested_only_if_one_is_replaced() {
+        let pod = |name: &str, uid: &str| {
+            let owner = json!({ "kind": "StatefulSet", "name": "redis-db" });
+            json!({ "metadata": { "name": name, "namespace": "shop", "uid": uid, "ownerReferences": [owner] } })
+        };
+        let data = pod("redis-db-0", "1");
+        let mut slot = Slot::default();
+        slot.is_checked = true;
+        slot.pod = data.clone().into();
+        let reason = |kind: &str, name: &str, after: [&str; 2]| {
+            let changed = ChangedObject {
+                kind: kind.to_owned(),
+                namespace: "shop".to_owned(),
+                name: name.to_owned(),
+                is_custom: kind == "Store",
+            };
+            let before = Before::new(&[changed], std::slice::from_ref(&slot), &[&data, &pod("web", "2")]);
+            before.reason_for_no_test(&after.map(str::to_owned).into())
+        };
+        assert!(reason("StatefulSet", "redis-db", ["1", "3"]).unwrap().contains("the StatefulSet redis-db"));
+        assert!(reason("Store", "db", ["1", "3"]).unwrap().contains("the Store db"));
+        assert_eq!(reason("StatefulSet", "redis-db", ["3", "2"]), None);
+        assert_eq!(reason("Deployment", "db", ["1", "3"]), None);
+        assert_eq!(reason("Store", "db-pool", ["1", "3"]), None);
+        assert_eq!(reason("Deployment", "web", ["1", "2"]).as_deref(), Some(NO_CHANGE));
     }
 }

@@ -386,6 +386,7 @@ impl Manifests {
             forward: planner.upgrade(&old, &new),
             back: planner.roll_back(&old, &new),
             has_operator: self.has_operator(),
+            changed: old.changed_in(&new),
         });
         Plans { installation, upgrade, files: planner.files }
     }

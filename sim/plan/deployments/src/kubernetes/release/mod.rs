@@ -4,7 +4,7 @@ use super::helm::{self, Deletion};
 use super::kind::{ObjectKind, group_of};
 use firedrill_kubelet::control_plane::MANIFESTS;
 use firedrill_kubelet::object::Object;
-use firedrill_kubelet::release::{Action, Hook, Step};
+use firedrill_kubelet::release::{Action, ChangedObject, Hook, Step};
 use firedrill_terms::CompactSort;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -95,6 +95,22 @@ impl<'a> Release<'a> {
     /// Returns the definitions of this release that an upgrade from the old one leaves out, although they are new or have changed.
     pub(super) fn frozen_definitions(&self, old: &Release<'_>) -> Vec<Item<'a>> {
         self.objects.iter().filter(|it| self.is_in_crds(it) && !old.has_unchanged(it)).copied().collect()
+    }
+
+    /// Returns the workloads and custom resources that may ask for other pods in the new manifests.
+    pub(super) fn changed_in(&self, new: &Release<'_>) -> Vec<ChangedObject> {
+        let changed = |old: &Item<'_>| {
+            let [before, after] = [old.object, new.counterpart(old)?.object].map(|it| &it["spec"]);
+            let is_custom = self.is_custom(old);
+            let differs = if is_custom { before != after } else { before["template"] != after["template"] };
+            differs.then(|| ChangedObject {
+                kind: old.object["kind"].text().to_owned(),
+                namespace: old.namespace.to_owned(),
+                name: old.object.name().to_owned(),
+                is_custom,
+            })
+        };
+        self.objects.iter().filter_map(changed).collect()
     }
 
     /// Whether an upgrade to the new manifests would apply, delete or run anything.

@@ -145,3 +145,17 @@ fn the_secrets_of_new_manifests_are_masked_and_stay_out_of_the_digest() {
     assert_eq!(with("hunter-2").passwords.hide("hunter-2"), "***");
     assert_eq!(with("hunter-2").new.unwrap().digest(), with("hunter-3").new.unwrap().digest());
 }
+
+#[test]
+fn only_a_new_template_or_a_new_spec_of_a_resource_asks_for_other_pods() {
+    let with = |kind, name, spec| plain(kind, name, "").replace("group: shop.test", spec);
+    let old = with("StatefulSet", "a", "template: 1")
+        + &with("StatefulSet", "b", "replicas: 1")
+        + &with("Store", "c", "size: 1");
+    let new = old.replace(": 1", ": 2") + &plain("Store", "d", "");
+    let changed = read(&[old], &[new]).plans().upgrade.unwrap().changed;
+    assert_eq!(
+        Vec::from_iter(changed.iter().map(|it| (&*it.name, it.is_custom))),
+        [("a", false), ("c", true)]
+    );
+}
