@@ -3,7 +3,7 @@
 use super::Config;
 use super::hints::{self, Hints};
 use super::kind::{ObjectKind, pod_template};
-use super::release::{Item, Planner, Release};
+use super::release::{Item, Planner, Release, as_text};
 use super::{cert_manager, helm};
 use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
@@ -334,7 +334,7 @@ impl Manifests {
     }
 
     /// Returns the namespaces and classes that the manifests expect in a cluster.
-    fn surroundings(&self) -> String {
+    fn surroundings(&self) -> Vec<Value> {
         let is_defined = |kind: ObjectKind, name: &str| {
             self.objects().any(|it| ObjectKind::of(it) == kind && it.name() == name)
         };
@@ -361,7 +361,7 @@ impl Manifests {
             .flat_map(|field| missing(field, ObjectKind::StorageClass))
             .map(|name| storage_class(name, false));
         let priorities = missing("priorityClassName", ObjectKind::PriorityClass).into_iter().map(priority);
-        as_text(namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities))
+        namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities).collect()
     }
 
     fn release(&self) -> Release<'_> {
@@ -447,10 +447,6 @@ impl Manifests {
         let text: String = self.public_texts().chain(hooks).collect();
         format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
     }
-}
-
-fn as_text(objects: impl Iterator<Item = Value>) -> String {
-    objects.map(|object| format!("---\n{object}\n")).collect()
 }
 
 fn learn_secrets(ledger: &Ledger, object: &Value) {

@@ -44,7 +44,7 @@ impl<'a> Item<'a> {
 /// The manifests of one release.
 pub(super) struct Release<'a> {
     /// The namespaces and classes that the manifests expect in a cluster.
-    pub(super) surroundings: String,
+    pub(super) surroundings: Vec<Value>,
     pub(super) objects: Vec<Item<'a>>,
     pub(super) hooks: Vec<Item<'a>>,
 }
@@ -119,6 +119,10 @@ impl<'a> Release<'a> {
             || new.hooks.iter().any(|it| helm::runs_at(it.object, &helm::UPGRADE))
             || !self.dropped_by(new).is_empty()
     }
+}
+
+pub(super) fn as_text(objects: impl Iterator<Item = Value>) -> String {
+    objects.map(|object| format!("---\n{object}\n")).collect()
 }
 
 fn text_of(items: &[Item<'_>]) -> String {
@@ -213,7 +217,7 @@ impl Planner {
                 ObjectKind::NetworkPolicy => 1,
                 _ => 2,
             });
-            self.apply(release, release.surroundings.clone(), &objects);
+            self.apply(release, as_text(release.surroundings.iter().cloned()), &objects);
             return std::mem::take(&mut self.steps);
         }
         objects.compact_sort_by_key(|it| helm::rank_of_kind(it.object));
@@ -223,7 +227,7 @@ impl Planner {
         });
         // A user creates what a chart expects before its installation, and the resources for its operator afterwards.
         let (late, early): (Vec<Item<'_>>, Vec<_>) = others.iter().partition(|it| release.is_custom(it));
-        self.apply(release, release.surroundings.clone(), &early);
+        self.apply(release, as_text(release.surroundings.iter().cloned()), &early);
         self.run_hooks(release, helm::INSTALL[0]);
         self.apply(release, String::new(), &own);
         self.run_hooks(release, helm::INSTALL[1]);
@@ -232,10 +236,13 @@ impl Planner {
     }
 
     pub(super) fn upgrade(&mut self, old: &Release<'_>, new: &Release<'_>) -> Vec<Step> {
-        self.run(
-            Action::Apply,
-            if new.surroundings == old.surroundings { String::new() } else { new.surroundings.clone() },
-        );
+        // The new manifests may use a class from an old file that stays, and a stand-in must not overwrite that class.
+        let exists = |wanted: &Value| {
+            let mut present =
+                old.objects.iter().chain(&old.hooks).map(|it| it.object).chain(&old.surroundings);
+            present.any(|it| it["kind"] == wanted["kind"] && it.name() == wanted.name())
+        };
+        self.run(Action::Apply, as_text(new.surroundings.iter().filter(|it| !exists(it)).cloned()));
         self.change((old, new), new.objects.clone(), &old.dropped_by(new), helm::UPGRADE)
     }
 

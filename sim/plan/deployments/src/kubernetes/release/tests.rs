@@ -159,3 +159,13 @@ fn only_a_new_template_or_a_new_spec_of_a_resource_asks_for_other_pods() {
         [("a", false), ("c", true)]
     );
 }
+
+#[test]
+fn an_upgrade_adds_a_stand_in_only_for_a_class_that_the_cluster_lacks() {
+    let with = |spec| plain("StatefulSet", "db", "").replace("group: shop.test", spec);
+    let files = [plain("PriorityClass", "high", ""), with("priorityClassName: high, storageClassName: slow")];
+    let plans = read(&files, &[with("priorityClassName: high, storageClassName: fast")]).plans();
+    let Step::Kubectl(_, first) = &plans.upgrade.unwrap().forward[0] else { panic!("no file is applied") };
+    let text = &plans.files.iter().find(|(path, _)| path == first).unwrap().1;
+    assert_eq!(*text, as_text([firedrill_kubelet::storage_class("fast", false)].into_iter()));
+}
