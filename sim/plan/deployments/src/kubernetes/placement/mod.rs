@@ -17,7 +17,7 @@ mod tests;
 
 pub use crowding::Crowding;
 
-use super::kind::{ObjectKind, pod_template};
+use super::kind::pod_template;
 use super::manifests::Manifests;
 use super::{Config, DiscoveredCluster};
 use crate::discovery::summary::Quorum;
@@ -93,7 +93,7 @@ impl Rules {
         let written = manifests.objects().filter(|it| it["kind"] == "PodDisruptionBudget");
         let mut budgets = Vec::from_iter(written.map(|it| Budget::new(it, manifests.namespace_of(it), true)));
         // A request changes the course of the start, so it is made only where an operator may have budgets of its own.
-        if has_definitions(manifests) {
+        if manifests.has_operator() {
             let live = get("/apis/policy/v1/poddisruptionbudgets");
             if let Some(items) = live["items"].as_array() {
                 let is_written = |it: &Value| budgets.iter().any(|own| own.is(it));
@@ -108,10 +108,6 @@ impl Rules {
     fn crowding(&self) -> [Crowding; 2] {
         [Domain::Node, Domain::Zone].map(|domain| crowding::of(&self.forecast, &self.groups, domain))
     }
-}
-
-fn has_definitions(manifests: &Manifests) -> bool {
-    manifests.objects().any(|it| ObjectKind::of(it) == ObjectKind::CustomResourceDefinition)
 }
 
 /// Whether the manifests name the node of a pod, or may tie it to one with a volume of their own.
