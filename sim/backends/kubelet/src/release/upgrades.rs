@@ -27,6 +27,8 @@ pub(crate) struct Upgrades {
     /// A drill repeats a failed command. Helm would not, so the repetitions get the first answer.
     failures: BTreeMap<Direction, String>,
     power_losses: u32,
+    /// The number of unready pods before the upgrade. A rollback must repair only the pods that the upgrade has broken.
+    unready: Option<usize>,
 }
 
 #[derive(Clone)]
@@ -96,26 +98,24 @@ fn read_request(head: &str) -> Option<(Direction, Duration)> {
     Some((direction, Duration::from_secs(seconds.parse::<u32>().ok()?.into())))
 }
 
-impl Change {
-    fn new(
+impl Upgrades {
+    fn begin(
+        &mut self,
         upgrade: &Upgrade,
         (direction, timeout): (Direction, Duration),
         slots: &[Slot],
-        pods: &Mirror,
-    ) -> Change {
+        pods: &[&Value],
+    ) {
         let steps = if direction == Direction::Forward { &upgrade.forward } else { &upgrade.back };
         let terms = Terms {
             timeout,
             quiet: if upgrade.has_operator { OPERATOR_QUIET } else { QUIET },
-            // A rollback must repair the pods that the upgrade has broken.
-            unready: lasting(pods).filter(|pod| direction == Direction::Forward && !is_serving(pod)).count(),
+            unready: *self.unready.get_or_insert_with(|| pods.iter().filter(|pod| !is_serving(pod)).count()),
         };
-        let before = Before::new(&upgrade.changed, slots, &Vec::from_iter(lasting(pods)));
-        Change { direction, procedure: Procedure::with_terms(steps, terms), before }
+        let before = Before::new(&upgrade.changed, slots, pods);
+        self.change = Some(Change { direction, procedure: Procedure::with_terms(steps, terms), before });
     }
-}
 
-impl Upgrades {
     pub(crate) fn step(
         &mut self,
         runtime: &mut dyn Runtime,
@@ -148,7 +148,7 @@ impl Upgrades {
                 }
                 Some(request) => {
                     note(runtime, settings, &format!("the {} begins", request.0.name()));
-                    self.change = Some(Change::new(upgrade, request, slots, pods));
+                    self.begin(upgrade, request, slots, &Vec::from_iter(lasting(pods)));
                 }
             }
         }
@@ -252,5 +252,16 @@ mod tests {
         assert_eq!(reason("Deployment", "db", ["1", "3"]), None);
         assert_eq!(reason("Store", "db-pool", ["1", "3"]), None);
         assert_eq!(reason("Deployment", "web", ["1", "2"]).as_deref(), Some(NO_CHANGE));
+    }
+
+    #[test]
+    fn a_rollback_tolerates_as_many_unready_pods_as_there_were_before_the_upgrade() {
+        let upgrade =
+            Upgrade { forward: Vec::new(), back: Vec::new(), has_operator: false, changed: Vec::new() };
+        let unready = json!({});
+        let mut upgrades = Upgrades::default();
+        upgrades.begin(&upgrade, (Direction::Forward, QUIET), &[], &[&unready]);
+        upgrades.begin(&upgrade, (Direction::Back, QUIET), &[], &[&unready, &unready]);
+        assert_eq!(upgrades.unready, Some(1));
     }
 }
