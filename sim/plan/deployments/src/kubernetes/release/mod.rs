@@ -168,7 +168,7 @@ impl Planner {
         self.run(Action::ApplyOnServer, text_of(&late));
     }
 
-    /// Follows `execHook` in Helm's `pkg/action/hooks.go`. The hooks up to the next Job or Pod share their commands.
+    /// Follows `execHook` in Helm's `pkg/action/hooks.go`. The hooks before the next Job or Pod share their commands.
     fn run_hooks(&mut self, release: &Release<'_>, event: &'static str) {
         let mut hooks =
             Vec::from_iter(release.hooks.iter().filter(|it| helm::runs_at(it.object, &[event])).copied());
@@ -188,7 +188,10 @@ impl Planner {
         for batch in hooks.split_inclusive(is_awaited) {
             count += batch.len();
             self.run(Action::Delete, deleted(batch, Deletion::BeforeCreation));
-            self.run(Action::Create, text_of(batch));
+            // The awaited hook is the object that was created last. A repeated command might create another one after it.
+            let (awaited, others): (Vec<Item<'_>>, Vec<_>) = batch.iter().partition(|it| is_awaited(it));
+            self.run(Action::Create, text_of(&others));
+            self.run(Action::Create, text_of(&awaited));
             if let Some((last, earlier)) = hooks[..count].split_last()
                 && is_awaited(last)
             {

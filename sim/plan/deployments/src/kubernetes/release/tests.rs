@@ -85,7 +85,7 @@ fn hooks_run_by_weight_and_name_around_the_objects_of_the_chart() {
         hook("Pod", "old", "pre-install,crd-install", ""),
     ];
     let steps = installation(&[chart.concat(), plain("Store", "mine", "") + &plain("Secret", "login", "")]);
-    let expected = "Apply login stores, Create z a c, Await pre-install, Create b, Await pre-install, Delete c a, \
+    let expected = "Apply login stores, Create z a, Create c, Await pre-install, Create b, Await pre-install, Delete c a, \
                     Apply front db, Delete b, Create b, Await post-install, Apply mine";
     assert_eq!(steps.join(", "), expected);
 }
