@@ -1,7 +1,7 @@
 //! Watches the Certificates and the objects that want an authority, and makes one change at a time until none is left.
 
 use super::objects::{self, CERTIFICATE_NAME, GROUP, ISSUED_FOR, files_of};
-use super::{Authority, StandIn, issuing};
+use super::{Authority, OWN_NAMESPACE, StandIn, issuing};
 use crate::api::{Client, INVALID, Mirror};
 use crate::control_plane::KUBECTL;
 use crate::object::Object;
@@ -14,8 +14,6 @@ use std::time::Duration;
 
 /// An issuer that stands after its Certificate in the manifests has arrived within this time.
 const ISSUER_PATIENCE: Duration = Duration::from_secs(5);
-/// The namespace in which a usual installation keeps the Secrets of ClusterIssuers.
-const OWN_NAMESPACE: &str = "cert-manager";
 /// The collections into which authorities are injected. The last two are large, and only watched if the manifests need that.
 const TARGETS: [&str; 4] = [
     "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations",

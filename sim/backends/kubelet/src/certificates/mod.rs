@@ -20,6 +20,9 @@ mod x509;
 pub(crate) use controller::CertManager;
 pub use objects::{GROUP, definitions};
 
+/// The namespace in which a usual installation keeps the Secrets of ClusterIssuers.
+pub const OWN_NAMESPACE: &str = "cert-manager";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StandIn {
     /// Whether definitions or APIServices want an authority too, and not only webhooks.

@@ -1,8 +1,8 @@
 //! Decides whether Firedrill stands in for cert-manager, and says so.
 
 use super::kind::{ObjectKind, group_of, pod_template};
-use firedrill_kubelet::certificates::{GROUP, StandIn, definitions};
-use firedrill_kubelet::object::{Object, containers_of};
+use firedrill_kubelet::certificates::{GROUP, OWN_NAMESPACE, StandIn, definitions};
+use firedrill_kubelet::object::{Object, containers_of, data_of};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -66,6 +66,37 @@ pub(super) fn assumed(objects: &[&Value]) -> Option<String> {
     ))
 }
 
+/// Returns a sentence for each CA issuer whose Secret no object makes. An object without a namespace is in `default_namespace`.
+pub(super) fn missing_authorities(objects: &[&Value], default_namespace: &str) -> BTreeSet<String> {
+    if stand_in(objects).is_none() {
+        return BTreeSet::new();
+    }
+    let namespace_of = |object: &Value| match object["metadata"]["namespace"].text() {
+        "" => default_namespace.to_owned(),
+        own => own.to_owned(),
+    };
+    let sentence = |issuer: &&Value| {
+        let secret = issuer["spec"]["ca"]["secretName"].as_str()?;
+        let kind = issuer["kind"].text();
+        let namespace = if kind == "ClusterIssuer" { OWN_NAMESPACE.to_owned() } else { namespace_of(issuer) };
+        let makes_secret = |it: &Value| match ObjectKind::of(it) {
+            ObjectKind::Secret => {
+                it.name() == secret && data_of(it).get("tls.key").is_some_and(|key| !key.is_empty())
+            }
+            _ => group_of(it) == GROUP && it["spec"]["secretName"] == secret,
+        };
+        let is_made = objects.iter().any(|it| namespace_of(it) == namespace && makes_secret(it));
+        (!is_made).then(|| {
+            format!(
+                "the {kind} {} needs a key in the Secret {secret} of the namespace {namespace}, which no manifest or Certificate \
+                 makes. Without that key, an authority of Firedrill signs, whereas cert-manager would issue nothing",
+                issuer.name()
+            )
+        })
+    };
+    objects.iter().filter(|it| group_of(it) == GROUP).filter_map(sentence).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -83,5 +114,19 @@ mod tests {
         assert_eq!(assumed(&[&certificate, &real, &role]), None);
         assert!(stand_in(&[&role, &definition, &store(json!({ "issuerRef": {} }))]).is_some());
         assert!(stand_in(&[&role, &definition, &store(json!({ "size": 3 }))]).is_none());
+    }
+
+    #[test]
+    fn a_ca_issuer_is_named_if_its_namespace_lacks_the_secret() {
+        let object = |kind, spec| json!({ "apiVersion": "cert-manager.io/v1", "kind": kind, "metadata": { "name": "own" }, "spec": spec });
+        let issuer = |kind| object(kind, json!({ "ca": { "secretName": "root" } }));
+        let certificate = object("Certificate", json!({ "secretName": "root" }));
+        let secret =
+            json!({ "kind": "Secret", "metadata": { "name": "root" }, "stringData": { "tls.key": "key" } });
+        let named = |objects: &[&Value]| String::from_iter(missing_authorities(objects, "shop"));
+        assert!(named(&[&issuer("Issuer")]).contains("the Secret root of the namespace shop"));
+        assert_eq!(named(&[&issuer("Issuer"), &certificate]), "");
+        assert_eq!(named(&[&issuer("Issuer"), &secret]), "");
+        assert!(named(&[&issuer("ClusterIssuer"), &certificate]).contains("of the namespace cert-manager"));
     }
 }

@@ -427,7 +427,9 @@ impl Manifests {
         let mut all = Vec::from_iter(self.has_hooks().then(|| {
             "the hooks run as in `helm install` without `--wait`, and each may take 5 minutes".to_owned()
         }));
-        all.extend(cert_manager::assumed(&Vec::from_iter(self.objects_ever())));
+        let objects = Vec::from_iter(self.objects_ever());
+        all.extend(cert_manager::assumed(&objects));
+        all.extend(cert_manager::missing_authorities(&objects, &self.namespace));
         if let Some(new) = &self.new {
             let dropped = self.release().dropped_by(&new.release());
             let names =
