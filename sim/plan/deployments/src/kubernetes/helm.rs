@@ -66,8 +66,10 @@ pub(super) fn rank_of_hook(hook: &Value) -> (i64, String, (usize, String)) {
     (weight, hook.name().to_owned(), rank_of_kind(hook))
 }
 
-/// Whether a document has the comment with which `helm template` names its template.
-pub(super) fn is_from_template(text: &str) -> bool {
-    let mut comments = text.lines().take_while(|it| it.is_empty() || it.starts_with('#') || *it == "---");
-    comments.any(|line| line.starts_with("# Source: ") && line.contains("/templates/"))
+/// Returns the chart of a document that has the comment with which `helm template` names its template. A subchart counts as its parent.
+pub(super) fn chart_of(text: &str) -> Option<&str> {
+    let comments = text.lines().take_while(|it| it.is_empty() || it.starts_with('#') || *it == "---");
+    let path =
+        comments.filter_map(|line| line.strip_prefix("# Source: ")).find(|it| it.contains("/templates/"))?;
+    path.split('/').next()
 }

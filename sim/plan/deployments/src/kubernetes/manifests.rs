@@ -370,7 +370,7 @@ impl Manifests {
             text: self.replacements.get(&at).unwrap_or(&it.text),
             namespace: self.namespace_of(&it.object),
             file: it.file,
-            is_from_template: helm::is_from_template(&it.text),
+            chart: helm::chart_of(&it.text),
         });
         let (hooks, objects) = items.partition(|it| helm::is_hook(it.object));
         Release { surroundings: self.surroundings(), objects, hooks }

@@ -20,7 +20,8 @@ pub(super) struct Item<'a> {
     pub(super) namespace: &'a str,
     /// The position of its file.
     pub(super) file: usize,
-    pub(super) is_from_template: bool,
+    /// The chart from whose templates it comes.
+    pub(super) chart: Option<&'a str>,
 }
 
 impl<'a> Item<'a> {
@@ -52,12 +53,12 @@ pub(super) struct Release<'a> {
 impl<'a> Release<'a> {
     /// Whether the manifests come from `helm template`, whose comments tell the chart's objects from those of further files.
     fn is_chart(&self) -> bool {
-        self.objects.iter().chain(&self.hooks).any(|it| it.is_from_template)
+        self.objects.iter().chain(&self.hooks).any(|it| it.chart.is_some())
     }
 
     /// Helm installs the definitions in `crds/`, and never changes them.
     fn is_in_crds(&self, item: &Item<'_>) -> bool {
-        item.kind() == ObjectKind::CustomResourceDefinition && !item.is_from_template && self.is_chart()
+        item.kind() == ObjectKind::CustomResourceDefinition && item.chart.is_none() && self.is_chart()
     }
 
     pub(super) fn is_custom(&self, item: &Item<'_>) -> bool {
@@ -74,14 +75,15 @@ impl<'a> Release<'a> {
         self.counterpart(item).is_some_and(|it| it.object == item.object)
     }
 
-    /// Divides this release into the part that the new manifests replace, and the rest. A file with which they share no object
-    /// stays, and so do the objects that were added to a chart's output.
+    /// Divides this release into the part that the new manifests replace, and the rest. A file or a chart with which they share no
+    /// object stays, and so do the objects that were added to a chart's output.
     fn replaced_by(&self, new: &Release<'_>) -> (Vec<Item<'a>>, Vec<Item<'a>>) {
         let shared = self.objects.iter().filter(|it| new.counterpart(it).is_some());
-        let files = BTreeSet::from_iter(shared.map(|it| it.file));
+        let sources = BTreeSet::from_iter(shared.map(|it| (it.file, it.chart)));
         let is_chart = self.is_chart();
         self.objects.iter().partition(|it| {
-            new.counterpart(it).is_some() || files.contains(&it.file) && (it.is_from_template || !is_chart)
+            new.counterpart(it).is_some()
+                || sources.contains(&(it.file, it.chart)) && (it.chart.is_some() || !is_chart)
         })
     }
 
@@ -226,7 +228,7 @@ impl Planner {
         objects.compact_sort_by_key(|it| helm::rank_of_kind(it.object));
         let is_chart = release.is_chart();
         let (own, others): (Vec<Item<'_>>, Vec<_>) = objects.iter().partition(|it| {
-            it.is_from_template || !is_chart && it.kind() != ObjectKind::CustomResourceDefinition
+            it.chart.is_some() || !is_chart && it.kind() != ObjectKind::CustomResourceDefinition
         });
         // A user creates what a chart expects before its installation, and the resources for its operator afterwards.
         let (late, early): (Vec<Item<'_>>, Vec<_>) = others.iter().partition(|it| release.is_custom(it));
