@@ -4,6 +4,7 @@ use super::Config;
 use super::hints::{self, Hints};
 use super::kind::{ObjectKind, pod_template};
 use super::release::{Item, Planner, Release, as_text};
+use super::stored::Stored;
 use super::{cert_manager, helm};
 use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
@@ -36,6 +37,8 @@ pub(super) struct Manifests {
     later_hooks: Vec<Document>,
     /// The manifests of an upgrade.
     pub(super) new: Option<Box<Manifests>>,
+    /// Only an upgrade needs to know the stored files.
+    stored: Option<Stored>,
     /// The namespace of the objects that name none.
     namespace: String,
     pub(super) hints: Hints,
@@ -179,6 +182,10 @@ impl Manifests {
         let (files, settings) = firedrill_compose::settings::separate(&config.files)
             .map_err(|why| InputError::Files(why.to_string()))?;
         let later: &[&str] = if config.upgrade_files.is_empty() { &[] } else { &helm::ROLLBACK };
+        if !config.upgrade_files.is_empty() {
+            manifests.stored =
+                Stored::among(&Vec::from_iter(files.iter().map(Path::new)), &config.upgrade_files);
+        }
         let mut result = files
             .iter()
             .enumerate()
@@ -364,12 +371,23 @@ impl Manifests {
         namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities).collect()
     }
 
+    /// Returns the file whose replacement also replaces a document. The stored Secrets belong to the stored manifests.
+    fn file_of(&self, document: &Document) -> usize {
+        let Some(stored) = self.stored.filter(|it| it.secrets == Some(document.file)) else {
+            return document.file;
+        };
+        // A new export often leaves out all Secrets, and then uses the present ones.
+        let brings_secrets = self.new.iter().any(|new| new.documents.iter().any(Document::is_secret));
+        let belongs = helm::chart_of(&document.text).is_some() || stored.inputs > 0 && brings_secrets;
+        if belongs { stored.file } else { document.file }
+    }
+
     fn release(&self) -> Release<'_> {
         let items = self.documents.iter().chain(&self.later_hooks).enumerate().map(|(at, it)| Item {
             object: &it.object,
             text: self.replacements.get(&at).unwrap_or(&it.text),
             namespace: self.namespace_of(&it.object),
-            file: it.file,
+            file: self.file_of(it),
             chart: helm::chart_of(&it.text),
         });
         let (hooks, objects) = items.partition(|it| helm::is_hook(it.object));
@@ -391,13 +409,25 @@ impl Manifests {
         Plans { installation, upgrade, files: planner.files }
     }
 
-    /// Fails if the manifests of an upgrade change nothing.
+    /// Fails if the manifests of an upgrade change nothing, or if it is unclear what they replace.
     pub(super) fn check_upgrade(&self) -> Result<(), InputError> {
-        match &self.new {
-            Some(new) if !self.release().is_changed_by(&new.release()) => Err(InputError::Files(
+        let Some(new) = self.new.as_deref().map(Manifests::release) else { return Ok(()) };
+        let old = self.release();
+        if !old.is_changed_by(&new) {
+            return Err(InputError::Files(
                 "the manifests of `--upgrade-to` change no object: give those of another release".to_owned(),
-            )),
-            _ => Ok(()),
+            ));
+        }
+        // Only the objects of a chart name their source.
+        let mixed = self.stored.filter(|it| it.inputs > 1 && !it.has_rendered_upgrade).map(|it| it.file);
+        match old.dropped_by(&new).iter().find(|it| Some(it.file) == mixed && it.chart.is_none()) {
+            Some(item) => Err(InputError::Files(format!(
+                "the manifests of `--upgrade-to` lack the {} {}, and it is unclear which of the kustomizations or exports they \
+                 replace: add the objects that stay, or give the present release as plain files",
+                item.object["kind"].text(),
+                item.object.name()
+            ))),
+            None => Ok(()),
         }
     }
 

@@ -24,6 +24,7 @@ mod secrets;
 mod services;
 mod standby;
 mod start;
+mod stored;
 
 pub use description::{Config, Container, Placement};
 pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};

@@ -19,12 +19,16 @@ fn hook(kind: &str, name: &str, events: &str, more: &str) -> String {
 }
 
 fn read(files: &[String], new: &[String]) -> Manifests {
+    read_named(|at| format!("{at}.yaml"), files, new)
+}
+
+fn read_named(name: fn(usize) -> String, files: &[String], new: &[String]) -> Manifests {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: String, text: &String| {
         std::fs::write(folder.path().join(&name), text).unwrap();
         folder.path().join(name).display().to_string()
     };
-    let files = files.iter().enumerate().map(|(at, text)| write(format!("{at}.yaml"), text)).collect();
+    let files = files.iter().enumerate().map(|(at, text)| write(name(at), text)).collect();
     let upgrade_files = new.iter().map(|text| write("new.yaml".to_owned(), text)).collect();
     Manifests::read(&Config { files, upgrade_files, ..Config::default() }).unwrap()
 }
@@ -168,4 +172,43 @@ fn an_upgrade_adds_a_stand_in_only_for_a_class_that_the_cluster_lacks() {
     let Step::Kubectl(_, first) = &plans.upgrade.unwrap().forward[0] else { panic!("no file is applied") };
     let text = &plans.files.iter().find(|(path, _)| path == first).unwrap().1;
     assert_eq!(*text, as_text([firedrill_kubelet::storage_class("fast", false)].into_iter()));
+}
+
+const MARK: &str = "# Firedrill has written this file from an input with the digest 1.\n";
+
+fn read_stored(files: [String; 2], new: String) -> Manifests {
+    read_named(|at| ["manifests.yaml", "secrets.yaml"][at].to_owned(), &files, &[new])
+}
+
+fn of_operator(document: String) -> String {
+    document.replace("Source: shop/", "Source: operator/")
+}
+
+#[test]
+fn an_upgrade_deletes_the_stored_secrets_of_its_own_source() {
+    let removed = |files, new| {
+        let plans = read_stored(files, new).plans();
+        let steps = in_words(&plans.files, &plans.upgrade.unwrap().forward);
+        steps.into_iter().find(|it| it.starts_with("Remove")).unwrap_or_default()
+    };
+    let public = templated("Store", "db", "") + &of_operator(templated("Deployment", "operator", ""));
+    let secrets = templated("Secret", "login", "") + &of_operator(templated("Secret", "webhook", ""));
+    assert_eq!(removed([public, secrets], plain("Store", "db", "version: two")), "Remove login");
+    let files = |header: &str| [header.to_owned() + &plain("Store", "db", ""), plain("Secret", "login", "")];
+    let new = plain("Store", "db", "version: two");
+    let with_secret = new.clone() + &plain("Secret", "other", "");
+    assert_eq!(removed(files(MARK), with_secret.clone()), "Remove login");
+    assert_eq!(removed(files(MARK), new), "");
+    assert_eq!(removed(files(""), with_secret), "");
+}
+
+#[test]
+fn plain_manifests_must_not_drop_an_object_of_an_unknown_source() {
+    let check = |inputs| {
+        let public = MARK.repeat(inputs) + &plain("Store", "db", "") + &plain("Deployment", "operator", "");
+        read_stored([public, plain("Secret", "login", "")], plain("Store", "db", "version: two"))
+            .check_upgrade()
+    };
+    assert!(check(1).is_ok());
+    assert!(check(2).unwrap_err().to_string().contains("lack the Deployment operator"));
 }
