@@ -56,6 +56,17 @@ impl<'a> Release<'a> {
         self.objects.iter().chain(&self.hooks).any(|it| it.chart.is_some())
     }
 
+    /// Returns the charts in the order in which they were given. Manifests without comments count as one chart without a name.
+    fn charts(&self) -> Vec<Option<&'a str>> {
+        let mut charts = Vec::new();
+        for item in self.objects.iter().chain(&self.hooks) {
+            if item.chart.is_some() && !charts.contains(&item.chart) {
+                charts.push(item.chart);
+            }
+        }
+        if charts.is_empty() { vec![None] } else { charts }
+    }
+
     /// Helm installs the definitions in `crds/`, and never changes them.
     fn is_in_crds(&self, item: &Item<'_>) -> bool {
         item.kind() == ObjectKind::CustomResourceDefinition && item.chart.is_none() && self.is_chart()
@@ -171,9 +182,8 @@ impl Planner {
     }
 
     /// Follows `execHook` in Helm's `pkg/action/hooks.go`. The hooks before the next Job or Pod share their commands.
-    fn run_hooks(&mut self, release: &Release<'_>, event: &'static str) {
-        let mut hooks =
-            Vec::from_iter(release.hooks.iter().filter(|it| helm::runs_at(it.object, &[event])).copied());
+    fn run_hooks(&mut self, all: &[Item<'_>], event: &'static str) {
+        let mut hooks = Vec::from_iter(all.iter().filter(|it| helm::runs_at(it.object, &[event])).copied());
         hooks.compact_sort_by_key(|it| helm::rank_of_hook(it.object));
         // An object whose name the API server generates cannot be found again.
         let deleted = |items: &[Item<'_>], moment| -> String {
@@ -212,7 +222,7 @@ impl Planner {
         self.run(Action::Delete, deleted(&hooks, Deletion::AfterSuccess));
     }
 
-    pub(super) fn install(&mut self, release: &Release<'_>) -> Vec<Step> {
+    pub(super) fn install<'a>(&mut self, release: &Release<'a>) -> Vec<Step> {
         let mut objects = release.objects.clone();
         if !release.hooks.iter().any(|it| helm::runs_at(it.object, &helm::INSTALL)) {
             // The order must not depend on whether the Secrets have a file of their own.
@@ -233,9 +243,20 @@ impl Planner {
         // A user creates what a chart expects before its installation, and the resources for its operator afterwards.
         let (late, early): (Vec<Item<'_>>, Vec<_>) = others.iter().partition(|it| release.is_custom(it));
         self.apply(release, as_text(release.surroundings.iter().cloned()), &early);
-        self.run_hooks(release, helm::INSTALL[0]);
-        self.apply(release, String::new(), &own);
-        self.run_hooks(release, helm::INSTALL[1]);
+        // Each chart is a release of its own, because its resources may need what the hooks of an earlier chart do.
+        let charts = release.charts();
+        for chart in &charts {
+            let of_chart = |items: &[Item<'a>]| {
+                // A hook that was given beside the charts runs with the last one.
+                Vec::from_iter(
+                    items.iter().filter(|it| it.chart.or(charts[charts.len() - 1]) == *chart).copied(),
+                )
+            };
+            let hooks = of_chart(&release.hooks);
+            self.run_hooks(&hooks, helm::INSTALL[0]);
+            self.apply(release, String::new(), &of_chart(&own));
+            self.run_hooks(&hooks, helm::INSTALL[1]);
+        }
         self.apply(release, String::new(), &late);
         std::mem::take(&mut self.steps)
     }
@@ -271,11 +292,11 @@ impl Planner {
         };
         applied.retain(|it| !to.is_in_crds(it) && (is_reset(it) || !from.has_unchanged(it)));
         applied.compact_sort_by_key(|it| helm::rank_of_kind(it.object));
-        self.run_hooks(to, events[0]);
+        self.run_hooks(&to.hooks, events[0]);
         self.apply(to, String::new(), &applied);
         self.run(Action::Remove, text_of(deleted));
         self.steps.push(Step::AwaitRollout);
-        self.run_hooks(to, events[1]);
+        self.run_hooks(&to.hooks, events[1]);
         std::mem::take(&mut self.steps)
     }
 }

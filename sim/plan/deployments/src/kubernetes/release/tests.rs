@@ -212,3 +212,16 @@ fn plain_manifests_must_not_drop_an_object_of_an_unknown_source() {
     assert!(check(1).is_ok());
     assert!(check(2).unwrap_err().to_string().contains("lack the Deployment operator"));
 }
+
+#[test]
+fn a_chart_is_installed_after_the_hooks_of_the_chart_before_it() {
+    let operator =
+        of_operator(templated("Deployment", "operator", "") + &hook("Job", "patch", "post-install", ""));
+    let part = templated("Service", "front", "").replace("shop/templates", "shop/charts/part/templates");
+    assert_eq!(
+        installation(&[operator + &templated("Store", "db", "") + &part])[1..],
+        ["Apply operator", "Create patch", "Await post-install", "Apply front db"]
+    );
+    let without_comments = plain("Service", "db", "") + &plain("Job", "fill", "helm.sh/hook: post-install");
+    assert_eq!(installation(&[without_comments])[1..], ["Apply db", "Create fill", "Await post-install"]);
+}
