@@ -26,7 +26,7 @@ const OF_POSTGRESQL: &str = "\
       || place || relname, case when relkind = 'r' and relpersistence = 'p' and has_schema_privilege(own.oid, 'usage') \
       and has_table_privilege(c.oid, 'select') then format(case when relname ~* 'migration|schema_history|changelog' \
       or exists (select from pg_depend where classid = c.tableoid and objid = c.oid and deptype = 'e') \
-      then '(select from %s) counted' else '%s counted' end, c.oid::regclass) end \
+      then '(select from only %s) counted' else 'only %s counted' end, c.oid::regclass) end \
       from pg_class c join own on own.oid = relnamespace where relkind in ('r', 'p', 'm', 'v', 'i', 'S') and relname !~ '^firedrill' \
     union all select 'the range of the sequence ' || place || s.relname, \
       case when has_schema_privilege(own.oid, 'usage') and has_table_privilege(s.oid, 'select') \
