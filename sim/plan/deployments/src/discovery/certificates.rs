@@ -83,6 +83,11 @@ impl Certificates {
         ))
     }
 
+    /// Whether this certificate has signed another known one.
+    pub(super) fn is_authority(&self, certificate: &Certificate) -> bool {
+        self.all().any(|(_, other)| other != certificate && other.is_issued_by(certificate))
+    }
+
     /// Returns the ways in which a client may speak TLS. Each one with a certificate of its own has the name of that file.
     pub(super) fn ways(&self) -> Vec<(Tls, Option<String>)> {
         let is_issuer = |it: &&Certificate| self.all().any(|(_, issued)| issued.is_issued_by(it));

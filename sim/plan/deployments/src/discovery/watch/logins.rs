@@ -8,7 +8,7 @@ use super::{Obstacle, Server, Watch};
 use crate::discovery::certificates::Texts;
 use crate::discovery::{NodeRole, Subject};
 use firedrill_binary::Running;
-use firedrill_clients::tls::Tls;
+use firedrill_clients::tls::{Certificate, Tls};
 use firedrill_clients::{
     self as clients, Address, Cause, Failure, Reply, Request, Role, Settings, TlsProblem,
 };
@@ -136,7 +136,15 @@ impl Watch<'_> {
         let texts = paths.into_iter().filter_map(read).collect();
         let mut certificates = self.subject.certificates.clone();
         certificates.add(&texts);
-        certificates.ways()
+        // A container that has signed its own certificate makes another one at each start, and so do its peers.
+        let is_lasting = |it: &&Certificate| {
+            certificates.is_authority(it) || self.subject.certificates.all().any(|(_, given)| given == *it)
+        };
+        let mut ways = certificates.ways();
+        for (tls, _) in &mut ways {
+            tls.authorities = tls.authorities.iter().filter(is_lasting).cloned().collect();
+        }
+        ways
     }
 
     /// Returns the logins that only the deployment's applications, its scripts or the cluster's Secrets name.
