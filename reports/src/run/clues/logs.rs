@@ -87,7 +87,12 @@ fn messages_in<'a>(value: &'a serde_json::Value, found: &mut Vec<&'a str>) {
 
 /// Removes the date and the process id with which a line begins, and cuts a long line. Of a line in JSON, only the message remains.
 fn quoted(text: &str) -> String {
-    let line = serde_json::from_str(text).unwrap_or_default();
+    // An escape can hide a password from the masking, and decoding would reveal it.
+    let line = if text.contains("\\u") {
+        Default::default()
+    } else {
+        serde_json::from_str(text).unwrap_or_default()
+    };
     let mut messages = Vec::new();
     messages_in(&line, &mut messages);
     let message = messages.join(": ");
