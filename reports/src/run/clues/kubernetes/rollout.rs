@@ -20,6 +20,7 @@ pub(in crate::run::clues) fn clues(scene: &Scene, outage: Option<&Outage>, lost:
     let harm = |shard| Harm {
         outage: outage.filter(|it| it.shard == shard),
         oldest_loss: lost.iter().filter(|it| it.shard == shard).map(|it| it.at).min(),
+        newest_loss: lost.iter().filter(|it| it.shard == shard).map(|it| it.at).max(),
     };
     let mut shards = 0..scene.records.topology.shards.max(1);
     let arbiters = Vec::from_iter(scene.of_class(NodeClass::Arbiter));
@@ -29,7 +30,7 @@ pub(in crate::run::clues) fn clues(scene: &Scene, outage: Option<&Outage>, lost:
         evicted_together(
             scene,
             &arbiters,
-            Harm { outage, oldest_loss: None },
+            Harm { outage, oldest_loss: None, newest_loss: None },
             arbiters.len().div_ceil(2).max(2),
         )
     };
@@ -42,12 +43,15 @@ pub(in crate::run::clues) fn clues(scene: &Scene, outage: Option<&Outage>, lost:
 struct Harm<'a> {
     outage: Option<&'a Outage>,
     oldest_loss: Option<SimTime>,
+    newest_loss: Option<SimTime>,
 }
 
 impl Harm<'_> {
     /// Whether writes were lost that had had time to reach every copy by then. A failover alone loses only newer ones.
+    /// A loss that had ended before belongs to an earlier step.
     fn has_lost_older_than(&self, at: SimTime) -> bool {
         self.oldest_loss.is_some_and(|oldest| oldest.0 + SECOND_US < at.0)
+            && self.newest_loss.is_some_and(|newest| newest.0 + SECOND_US >= at.0)
     }
 }
 
