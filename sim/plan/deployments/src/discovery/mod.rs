@@ -66,7 +66,8 @@ pub(crate) struct Subject {
     /// The name of each Service, by its cluster address.
     pub(crate) service_names: BTreeMap<std::net::IpAddr, String>,
     pub(crate) read_secrets: Option<ReadSecrets>,
-    pub(crate) resources: Vec<resources::CustomResource>,
+    /// The custom resource from which an operator has made the pod of each node.
+    pub(crate) resources: BTreeMap<usize, resources::CustomResource>,
 }
 
 /// Returns the Secrets that a cluster has at this moment.
@@ -135,7 +136,7 @@ impl Subject {
 
     /// Returns the custom resource from which an operator has made this data node.
     fn resource_of(&self, node: usize) -> Option<&resources::CustomResource> {
-        resources::CustomResource::of_pod(&self.resources, &self.instances[node].name, &self.catalog)
+        self.resources.get(&node)
     }
 
     fn operators(&self) -> impl Iterator<Item = usize> {

@@ -1,5 +1,6 @@
 //! Describes the custom resource from which an operator has made the database. Its fields are the settings of that operator's profile.
 
+use firedrill_kubelet::object::Object;
 use firedrill_servers::{Catalog, Product};
 use serde_json::{Map, Value};
 use std::sync::Arc;
@@ -38,13 +39,18 @@ impl CustomResource {
         }
     }
 
-    /// Chooses the resource of a data pod. Operators name their pods after it, but not all of them record it as the owner.
-    pub(super) fn of_pod<'a>(
+    pub(crate) fn group(&self) -> &str {
+        self.kind.split_once('.').map_or("", |(_, group)| group)
+    }
+
+    /// Chooses the resource of a pod. Operators name their pods after it, but not all of them record it as the owner.
+    pub(crate) fn of_pod<'a>(
         all: &'a [CustomResource],
-        pod: &str,
+        pod: &Value,
         catalog: &Catalog,
     ) -> Option<&'a CustomResource> {
-        let fitting = all.iter().rev().filter(|it| pod.contains(&it.name));
+        let has_name = |it: &CustomResource| format!("-{}-", pod.name()).contains(&format!("-{}-", it.name));
+        let fitting = all.iter().rev().filter(|it| it.namespace == pod.namespace() && has_name(it));
         fitting.max_by_key(|it| (it.profile(catalog).is_some(), it.name.len()))
     }
 
@@ -79,7 +85,11 @@ mod tests {
             CustomResource::new(format!("{kind}.postgresql.cnpg.io"), "shop", name, &spec)
         };
         let all = [resource("Cluster", "db"), resource("Cluster", "db-b"), resource("Backup", "db-b-1")];
-        let chosen = CustomResource::of_pod(&all, "db-b-1", Catalog::built_in()).unwrap();
+        let of_pod = |namespace: &str, name: &str| {
+            let pod = json!({ "metadata": { "namespace": namespace, "name": name } });
+            CustomResource::of_pod(&all, &pod, Catalog::built_in())
+        };
+        let chosen = of_pod("shop", "db-b-1").unwrap();
         let mut profile = json!({ "operator": { "restart": "kubectl get $RESOURCE" } });
         chosen.fill_in(&mut profile);
         assert_eq!(
@@ -87,6 +97,6 @@ mod tests {
             "kubectl get --namespace shop cluster.postgresql.cnpg.io/db-b"
         );
         assert_eq!(chosen.settings, json!({ "postgresql_synchronous_number": 1 }));
-        assert!(CustomResource::of_pod(&all, "cache-0", Catalog::built_in()).is_none());
+        assert!(of_pod("shop", "mariadb-0").is_none() && of_pod("other", "db-1").is_none());
     }
 }

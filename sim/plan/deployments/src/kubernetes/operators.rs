@@ -1,4 +1,4 @@
-//! Finds the operators among the pods. An operator is a workload of the manifests that may watch one of their custom resources.
+//! Finds the operators among the pods. An operator is a workload of the manifests that may watch a custom resource with pods.
 
 use super::kind::is_custom_resource;
 use super::manifests::Manifests;
@@ -41,8 +41,8 @@ impl<'a> Objects<'a> {
             || self.0.iter().any(|(_, it)| is_meant(it) && (has_rule(it) || collects_rule(it)))
     }
 
-    /// Whether the service account of a pod may watch one of the custom resources.
-    fn may_watch(&self, pod: &Value) -> bool {
+    /// Whether the service account of a pod may watch one of these groups of resources.
+    fn may_watch(&self, pod: &Value, groups: &[&str]) -> bool {
         let account = pod["spec"]["serviceAccountName"].as_str().unwrap_or("default");
         let binds_pod = |(namespace, binding): &&(&str, &Value)| {
             binding["subjects"].items().iter().any(|subject| {
@@ -52,24 +52,37 @@ impl<'a> Objects<'a> {
             })
         };
         let mut roles = self.0.iter().filter(binds_pod).map(|(_, binding)| &binding["roleRef"]);
-        roles.any(|role| self.custom().any(|(_, resource)| self.grants(role, group_of(resource))))
+        roles.any(|role| groups.iter().any(|group| self.grants(role, group)))
     }
 }
 
-pub(super) fn custom_resources(manifests: &Manifests) -> Vec<CustomResource> {
+fn is_of_manifests(manifests: &Manifests, slot: &Slot) -> bool {
+    let name = |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
+    manifests.workloads().any(|it| Some(name(it)) == slot.workload())
+}
+
+/// Returns the custom resource from which an operator has made this pod.
+pub(super) fn resource_of(manifests: &Manifests, slot: &Slot) -> Option<CustomResource> {
+    if is_of_manifests(manifests, slot) {
+        return None;
+    }
     let resource = |(namespace, object): (&str, &Value)| {
         let kind = format!("{}.{}", object["kind"].text(), group_of(object));
         CustomResource::new(kind, namespace, object.name(), &object["spec"])
     };
-    Objects::of(manifests).custom().map(resource).collect()
+    let all = Vec::from_iter(Objects::of(manifests).custom().map(resource));
+    CustomResource::of_pod(&all, &slot.pod, &manifests.catalog).cloned()
 }
 
-/// The pods that an operator has made may read its resources too, but the manifests do not have their workloads.
-pub(super) fn is_operator(manifests: &Manifests, slot: &Slot) -> bool {
-    let name = |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
-    manifests.workloads().any(|it| Some(name(it)) == slot.workload())
-        && slot.claims().is_empty()
-        && Objects::of(manifests).may_watch(&slot.pod)
+/// Whether a pod of the manifests may watch a resource from which pods were made. Other controllers, such as those of Secrets, have no
+/// part in a failover.
+pub(super) fn is_operator(manifests: &Manifests, slot: &Slot, all: &[Slot]) -> bool {
+    if !is_of_manifests(manifests, slot) || !slot.claims().is_empty() {
+        return false;
+    }
+    let resources = Vec::from_iter(all.iter().filter_map(|it| resource_of(manifests, it)));
+    let groups = Vec::from_iter(resources.iter().map(CustomResource::group));
+    Objects::of(manifests).may_watch(&slot.pod, &groups)
 }
 
 #[cfg(test)]
@@ -81,20 +94,17 @@ mod tests {
     fn only_an_account_that_may_watch_a_resource_of_the_manifests_is_an_operator() {
         let role = |name: &str, group: &str| json!({ "kind": "Role", "metadata": { "name": name }, "rules": [{ "apiGroups": [group], "verbs": ["watch"] }] });
         let binding = |name: &str| json!({ "roleRef": { "kind": "Role", "name": name }, "subjects": [{ "kind": "ServiceAccount", "name": name }] });
-        let all = [
-            role("operator", "db.test"),
-            binding("operator"),
-            role("labeller", ""),
-            binding("labeller"),
-            json!({ "apiVersion": "db.test/v1", "kind": "Store" }),
-        ];
-        let may_watch = |objects: &[Value], namespace: &str, account: &str| {
+        let all =
+            [role("operator", "db.test"), binding("operator"), role("labeller", ""), binding("labeller")];
+        let may_watch = |groups: &[&str], namespace: &str, account: &str| {
             let pod =
                 json!({ "metadata": { "namespace": namespace }, "spec": { "serviceAccountName": account } });
-            Objects(objects.iter().map(|it| ("shop", it)).collect()).may_watch(&pod)
+            Objects(all.iter().map(|it| ("shop", it)).collect()).may_watch(&pod, groups)
         };
-        assert!(may_watch(&all, "shop", "operator"));
-        assert!(!may_watch(&all, "shop", "labeller") && !may_watch(&all, "other", "operator"));
-        assert!(!may_watch(&all[..4], "shop", "operator"), "without a resource, it operates nothing");
+        assert!(may_watch(&["db.test"], "shop", "operator"));
+        assert!(
+            !may_watch(&["db.test"], "shop", "labeller") && !may_watch(&["db.test"], "other", "operator")
+        );
+        assert!(!may_watch(&[], "shop", "operator"), "without a resource, it operates nothing");
     }
 }

@@ -46,7 +46,6 @@ fn subject_of(manifests: &Manifests, config: &Config) -> Result<Subject, String>
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
         is_in_pods: true,
         read_secrets: Some(secrets::read),
-        resources: operators::custom_resources(manifests),
         application: config.tested_application.clone(),
         managed: config.managed.clone(),
         services_of_pair: manifests.services_of_pair.clone(),
@@ -240,12 +239,15 @@ fn add_instances(subject: &mut Subject, cluster: &Cluster, manifests: &Manifests
         if !is_live && subject.nodes[slot.first_node..end].iter().any(|node| node.role < NodeRole::Service) {
             return Err(format!("the pod {} no longer exists: {HOW_TO_UPDATE}", slot.names[0]));
         }
-        let of_operator = operators::is_operator(manifests, slot).then_some(NodeRole::Operator);
+        let resource = operators::resource_of(manifests, slot);
+        let of_operator =
+            operators::is_operator(manifests, slot, cluster.slots()).then_some(NodeRole::Operator);
         for (at, container) in containers_of(&slot.pod).enumerate() {
             let node = slot.first_node + at;
             let mut instance = instance(cluster, slot, (at, container), is_live)?;
             instance.hints.role = instance.hints.role.or(of_operator);
             subject.instances[node] = instance;
+            subject.resources.extend(resource.clone().map(|it| (node, it)));
             subject.pod_addresses.extend(
                 slot.pod["status"]["podIP"].text().parse::<std::net::Ipv4Addr>().map(|ip| (node, ip)),
             );

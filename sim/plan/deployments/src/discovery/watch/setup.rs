@@ -85,8 +85,9 @@ impl Watch<'_> {
             }
         }
         setup.operators = formation.operators.iter().map(|node| self.name(*node).to_owned()).collect();
-        setup.operator_promotes =
-            !setup.operators.is_empty() && formation.needs_promotion(&self.subject.catalog);
+        setup.operator_promotes = !setup.operators.is_empty()
+            && self.subject.resource_of(formation.first_target()).is_some()
+            && formation.needs_promotion(&self.subject.catalog);
         setup.settings.extend(self.settings_of_resource(formation));
         if !self.subject.is_in_pods {
             let without_restart = self.subject.instances.iter().filter(|it| it.may_end);
