@@ -21,10 +21,13 @@ switchover: >-
   kubectl get $RESOURCE --output jsonpath='{range .status.instancesStatus.healthy[*]}{@}{"\n"}{end}' | grep -vxm 1 $POD > successor;
   kubectl patch $RESOURCE --subresource status --type merge --patch "{\"status\": {\"phase\": \"Switchover in progress\",
   \"targetPrimary\": \"$(cat successor)\", \"targetPrimaryTimestamp\": \"$(date -u +%Y-%m-%dT%H:%M:%S.000000Z)\"}}"
+# With `primaryUpdateStrategy: supervised`, the operator waits for a person before the primary's turn. Both commands give that consent.
 operator:
-  restart: kubectl annotate --overwrite $RESOURCE kubectl.kubernetes.io/restartedAt=$(date -u +%Y-%m-%dT%H:%M:%SZ)
+  restart: >-
+    kubectl patch $RESOURCE --type merge --patch "{\"spec\": {\"primaryUpdateStrategy\": \"unsupervised\"},
+    \"metadata\": {\"annotations\": {\"kubectl.kubernetes.io/restartedAt\": \"$(date -u +%Y-%m-%dT%H:%M:%SZ)\"}}}"
   upgrade: >-
-    kubectl patch $RESOURCE --type merge --patch '{"spec": {"imageName": "$IMAGE"}}'
+    kubectl patch $RESOURCE --type merge --patch '{"spec": {"imageName": "$IMAGE", "imageCatalogRef": null, "primaryUpdateStrategy": "unsupervised"}}'
   finished: kubectl wait $RESOURCE --for jsonpath='{.status.phase}=Cluster in healthy state'
 advice:
   - change: Run two pods of the operator on different nodes, so that one is left to promote a replica.

@@ -22,6 +22,12 @@ pub(crate) struct Replacement {
 impl Fit<'_> {
     /// Restarts all data pods with the same image.
     pub fn restart_of_pods(&self, cluster: &Kubernetes<'_>) -> Result<Replacement, Reason> {
+        let mut data_pods = cluster.pods.seen.iter().filter(|pod| pod.data_container.is_some());
+        if data_pods.any(|pod| pod.metadata["name"].as_str().is_some_and(|name| name != pod.name)) {
+            return Err(
+                "the pods of the data nodes have generated names, so `rolling-restart` takes its place",
+            );
+        }
         let operator = &self.profile.operator;
         if let Some(words) = &operator.restart {
             // Some operators restart the primary within its pod, which only their own condition can tell.
