@@ -149,7 +149,15 @@ impl Database for Session {
     }
 
     async fn create_table(&mut self) -> Result<Answer> {
-        self.query("create table if not exists firedrill (k text primary key, v text not null)").await
+        const CREATE: &str = "create table if not exists firedrill (k text primary key, v text not null)";
+        let answer = self.query(CREATE).await?;
+        // Since PostgreSQL 15, only the owner of a database may write to `public`. The search path begins with the user's own schema.
+        if answer.as_ref().is_err_and(|it| matches!(it.kind, Kind::Denied))
+            && self.query("create schema if not exists authorization current_user").await?.is_ok()
+        {
+            return self.query(CREATE).await;
+        }
+        Ok(answer)
     }
 }
 
