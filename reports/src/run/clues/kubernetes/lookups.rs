@@ -56,12 +56,14 @@ fn has_part(scene: &Scene, failed: &FailedLookups) -> bool {
 /// Returns a pod that ran, but was not ready and so had no records under this name. The name of a pod that is gone hides nothing.
 fn hidden_pod<'a>(scene: &Scene<'a>, failed: &FailedLookups) -> Option<&'a str> {
     let label = failed.name.split('.').next()?;
+    // The records do not say which pods a Service selects. A headless one is usually named after their StatefulSet.
+    let is_named = |pod: &str| pod.rsplit_once('-').is_some_and(|(set, _)| label.starts_with(set));
     let is_of_pod = scene.pods().iter().any(|pod| pod.name == label);
     let servers =
         scene.lanes.lanes.iter().filter(|lane| matches!(lane.class, NodeClass::Data | NodeClass::Arbiter));
     let mut running = servers.filter_map(|lane| scene.pod_of(&lane.name, failed.at));
     let hidden = running.find(|it| {
-        (!is_of_pod || it.pod.name == label)
+        (it.pod.name == label || !is_of_pod && is_named(&it.pod.name))
             && it.container.running.include(failed.at)
             && !it.pod.ready.include(failed.at)
             && !it.pod.cut_off.include(failed.at)
