@@ -17,6 +17,8 @@ pub(super) const ROUND: Duration = Duration::from_secs(1);
 const STALLED_AFTER: Duration = Duration::from_secs(180);
 /// The wait ends at any obstacle after this time, even if the start still makes progress.
 const START_WITHIN: Duration = Duration::from_secs(1_800);
+/// The commands of the hint `set_up` begin when all pods have run for this long, even if some are not ready.
+const SET_UP_AFTER: Duration = Duration::from_secs(30);
 /// No further pod is expected when all have been ready for this long.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
 /// An operator creates its pods only after it has become ready itself.
@@ -61,20 +63,20 @@ fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
             node: unready.node,
             is_only_unready: unready.kind == UnreadyKind::FailsReadiness,
         })
-        .or_else(|| {
-            let name =
-                |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
-            let pods_of = |workload: &Value| {
-                cluster.slots().iter().filter(|slot| slot.workload() == Some(name(workload))).count() as u64
-            };
-            let idle =
-                manifests.workloads().find(|it| pods_of(it) < it["spec"]["replicas"].as_u64().unwrap_or(1));
-            idle.map(|it| Obstacle {
-                what: name(it),
-                why: format!("has only {} of its pods", pods_of(it)),
-                ..Obstacle::default()
-            })
-        })
+        .or_else(|| lacking_workload(cluster, manifests))
+}
+
+fn lacking_workload(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
+    let name = |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
+    let pods_of = |workload: &Value| {
+        cluster.slots().iter().filter(|slot| slot.workload() == Some(name(workload))).count() as u64
+    };
+    let idle = manifests.workloads().find(|it| pods_of(it) < it["spec"]["replicas"].as_u64().unwrap_or(1));
+    idle.map(|it| Obstacle {
+        what: name(it),
+        why: format!("has only {} of its pods", pods_of(it)),
+        ..Obstacle::default()
+    })
 }
 
 /// Waits until all pods have been ready for a while, and then returns `None`. If the wait ends at a pod that only fails
@@ -107,6 +109,14 @@ pub(super) fn await_pods(
         let runs_hooks = has_hooks && !cluster_of(world).has_applied_manifests();
         progress_at = if is_new || runs_hooks { now } else { progress_at };
         waited_at = now;
+        // The commands of `set_up` may be what the pods wait for, as when they unseal a server.
+        if is_only_unready
+            && !manifests.hints.project.set_up.is_empty()
+            && now > progress_at + SET_UP_AFTER
+            && lacking_workload(cluster_of(world), manifests).is_none()
+        {
+            return Ok(None);
+        }
         if now > START_WITHIN.min(progress_at + STALLED_AFTER) {
             let details =
                 if let Some(node) = node { world.explanation(node) } else { failed_creation(world) };
