@@ -239,6 +239,6 @@ fn assumed(config: &Config) -> Vec<String> {
         ),
         format!("Services follow their pods after {}, and the DNS caches an answer for {}", config.proxy_delay, config.dns_cache),
         "a lost node can take a pod of CoreDNS with it, so that some look-ups time out (the hint `dns_pods` sets their number)".to_owned(),
-        "every node has the images already, so a pod starts in about a second, and limits of CPU are not enforced".to_owned(),
+        "every node has the images already, so a pod starts in about a second, and a limit of CPU slows only a container that stays busy".to_owned(),
     ]
 }
