@@ -178,6 +178,9 @@ pub(crate) fn take(
 ) -> Result<usize, String> {
     let (stem, is_generated) = stem(pod);
     let group = group_of(pod);
+    if settings.known_omissions.is_some() && !runtime.has_begun() {
+        follow_random_name(slots, pod, &group);
+    }
     inherit(slots, runtime, pod, &group);
     let may_change = settings.upgrade.is_some() && runtime.has_begun();
     let has_shape = |slot: &Slot| match slot.first_workload {
@@ -215,6 +218,31 @@ pub(crate) fn take(
     slot.ready_time = None;
     slot.assign_nodes(runtime);
     Ok(at)
+}
+
+/// Returns a name without the parts that Kubernetes' generator of names could have drawn. Its letters include no vowel.
+fn without_random_parts(name: &str) -> Vec<&str> {
+    let is_random =
+        |part: &str| part.len() >= 4 && part.chars().all(|it| "bcdfghjklmnpqrstvwxz2456789".contains(it));
+    name.split('-').map(|part| if is_random(part) { "" } else { part }).collect()
+}
+
+/// Some operators draw the names of their pods, so each start has other ones. Such a pod gets an unused slot of a similar name.
+fn follow_random_name(slots: &mut [Slot], pod: &Value, group: &str) {
+    if slots.iter().any(|slot| slot.group == group) {
+        return;
+    }
+    let is_unused = |slot: &Slot| slots.iter().filter(|it| it.group == slot.group).all(|it| it.pod.is_null());
+    let is_similar = |slot: &Slot| {
+        without_random_parts(&slot.group) == without_random_parts(group)
+            && slot.names == node_names(&slot.names[0], pod)
+    };
+    let Some(old) = slots.iter().find(|it| is_unused(it) && is_similar(it)).map(|it| it.group.clone()) else {
+        return;
+    };
+    for slot in slots.iter_mut().filter(|slot| slot.group == old) {
+        group.clone_into(&mut slot.group);
+    }
 }
 
 /// Gives the empty slot of a data node to the group of a pod that has a new name and runs the same server.
@@ -343,6 +371,22 @@ mod tests {
         let slot = Slot { names: node_names("db-0", &old), pod: old.into(), ..Slot::default() };
         let new = [&["db", "metrics", "sentinel"][..], &["db"], &["metrics", "db", "sentinel"]];
         assert_eq!(new.map(|main| slot.is_continued_by(&pod(main, &[]))), [true, false, false]);
+    }
+
+    #[test]
+    fn a_pod_with_a_drawn_name_gets_an_unused_slot_of_a_similar_name() {
+        let slot = |name: &str| Slot {
+            group: format!("shop/{name}"),
+            names: vec![name.to_owned()],
+            ..Slot::default()
+        };
+        let mut slots = ["db-7qwh4-0", "db-lshts-0", "db-2"].map(slot);
+        let pod = json!({ "spec": { "containers": [{ "name": "db" }] } });
+        slots[0].pod = pod.clone().into();
+        for name in ["shop/db-3", "shop/web-g8d8q-0", "shop/db-g8d8q-0"] {
+            follow_random_name(&mut slots, &pod, name);
+        }
+        assert_eq!(slots.map(|it| it.group), ["shop/db-7qwh4-0", "shop/db-g8d8q-0", "shop/db-2"]);
     }
 
     #[test]
