@@ -245,6 +245,7 @@ fn unknown_groups(subject: &Subject, nodes: &[Node], formation: &Formation) -> V
         if node.role == NodeRole::Service
             && subject.instances[server.node].hints.role.is_none()
             && !is_tested(node)
+            && !node.image.contains("exporter")
         {
             groups.entry((&node.image, server.port)).or_default().push(&node.name);
         }
