@@ -43,7 +43,7 @@ pub struct Derived {
 }
 
 impl Derived {
-    fn is_stored(&self, path: &Path) -> bool {
+    pub fn is_stored(&self, path: &Path) -> bool {
         is_pipe(path) || self.inputs.iter().any(|it| it == path)
     }
 }

@@ -4,7 +4,8 @@ use super::export::clean_exports;
 use super::generated::{as_before, as_installed};
 use super::kustomization::Kustomization;
 use super::objects::{kind, name, parse};
-use super::upgrade::requested_passwords;
+use super::upgrade::{next_release, requested_passwords};
+use firedrill_drills::Request;
 use firedrill_drills::kubernetes::{Derived, HelmOptions};
 use firedrill_input::{Ledger, Place, yaml};
 use serde_json::{Value, json};
@@ -149,4 +150,33 @@ fn a_remote_base_is_refused_before_any_tool_runs() {
 fn a_password_of_set_is_not_recorded() {
     assert_eq!(HelmOptions::masked("replicas=3,auth.password=hunter2"), "replicas=***");
     assert_eq!(HelmOptions::masked("auth.enabled=false"), "auth.enabled=false");
+}
+
+fn folder_with(files: &[(&str, &str)]) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let path = folder.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+    folder
+}
+
+#[test]
+fn an_upgrade_keeps_the_inputs_that_it_does_not_replace() {
+    let object = |kind: &str, name: &str| format!("---\nkind: {kind}\nmetadata: {{name: {name}}}\n");
+    let space = object("Namespace", "lab");
+    let export = format!("{space}---\n{}\n", live("Store", "main", json!({})));
+    let folder = folder_with(&[("next.yaml", &export)]);
+    let files = [
+        (PathBuf::from("operator"), space + &object("Deployment", "operator")),
+        (PathBuf::from("v1"), object("Store", "main") + &object("Service", "dropped")),
+    ];
+    let mut derived = Derived::default();
+    derived.inputs.extend(files.iter().map(|(path, _)| path.clone()));
+    let mut request = Request::default();
+    request.upgrade_to = Some(folder.path().join("next.yaml").display().to_string());
+    next_release(&Ledger::default(), &request, &[], &files, &mut derived).unwrap();
+    let objects = parse(&derived.upgrade.unwrap(), Path::new("")).unwrap();
+    assert_eq!(Vec::from_iter(objects.iter().map(|it| name(&it.value))), ["lab", "main", "operator"]);
 }

@@ -4,7 +4,7 @@ use super::chart::{Chart, ValuesFile, without_passwords};
 use super::export::{self, clean_exports};
 use super::generated::as_installed;
 use super::kustomization::Kustomization;
-use super::objects::{digest_line, kind, name, parse};
+use super::objects::{Object, digest_line, joined, kind, name, namespace, parse};
 use super::source::{Source, has_values};
 use super::tree::Changes;
 use base64::Engine;
@@ -36,7 +36,8 @@ pub(crate) fn next_release(
     let (old, new) = match Renderer::of(path) {
         Some(Renderer::Helm) => successor(path, &charts, request)?,
         Some(Renderer::Kustomize) => {
-            derived.upgrade = Some(Kustomization::at(path)?.render(&Changes::new())?);
+            let new = Kustomization::at(path)?.render(&Changes::new())?;
+            derived.upgrade = Some(with_other_inputs(&new, None, files, derived)?);
             return Ok(());
         }
         None if has_values(path) => {
@@ -50,14 +51,46 @@ pub(crate) fn next_release(
             let values = [chart.values.clone(), vec![ValuesFile::read(ledger, path)?]].concat();
             (chart, Chart { values, ..chart.clone() })
         }
-        None => return cleaned_export(path, &installed, derived),
+        None => {
+            let new = cleaned_export(path, &installed, derived)?;
+            derived.upgrade = new.map(|new| with_other_inputs(&new, None, files, derived)).transpose()?;
+            return Ok(());
+        }
     };
-    // The drills keep all sources in one file, and an upgrade deletes what the new release lacks of that file.
-    let others =
-        files.iter().filter(|(path, _)| *path != old.given && sources.iter().any(|it| it.path() == path));
-    let others = String::from_iter(others.flat_map(|(_, text)| ["\n---\n", text]));
-    derived.upgrade = Some(upgraded(new, &installed, derived)? + &others);
+    let new = upgraded(new, &installed, derived)?;
+    derived.upgrade = Some(with_other_inputs(&new, Some(&old.given), files, derived)?);
     Ok(())
+}
+
+/// Appends the stored inputs that a new release does not replace. The drills keep all of them in one file, and an upgrade
+/// deletes what the new release lacks of that file. Unless `replaced` names the input, a shared object shows it.
+pub(super) fn with_other_inputs(
+    new: &str,
+    replaced: Option<&Path>,
+    files: &[(PathBuf, String)],
+    derived: &Derived,
+) -> Result<String, Error> {
+    let objects = parse(new, Path::new("the new release"))?;
+    let mut all = new.to_owned();
+    for (path, text) in files.iter().filter(|(path, _)| derived.is_stored(path)) {
+        let own = parse(text, path)?;
+        let (shared, others): (Vec<&Object>, Vec<&Object>) =
+            own.iter().partition(|old| objects.iter().any(|new| replaces(new, old)));
+        // Unrelated inputs often declare the same namespace.
+        let is_shared = shared.iter().any(|it| kind(&it.value) != "Namespace");
+        if !replaced.map_or(is_shared, |it| it == path) {
+            all.extend(["\n", &joined(others)]);
+        }
+    }
+    Ok(all)
+}
+
+/// An export names the namespace of each object, whereas a chart may leave it out.
+fn replaces(new: &Object, old: &Object) -> bool {
+    let namespaces = [namespace(&new.value), namespace(&old.value)];
+    kind(&new.value) == kind(&old.value)
+        && name(&new.value) == name(&old.value)
+        && (namespaces[0] == namespaces[1] || namespaces.contains(&""))
 }
 
 /// Returns the digest of what `--upgrade-to` names, unless each run reads that itself.
@@ -87,9 +120,9 @@ fn successor<'a>(path: &Path, charts: &[&'a Chart], request: &Request) -> Result
     Ok((old, Chart { given: new.given, path: new.path, files: new.files, ..(*old).clone() }))
 }
 
-fn cleaned_export(path: &Path, installed: &str, derived: &mut Derived) -> Result<(), Error> {
+fn cleaned_export(path: &Path, installed: &str, derived: &mut Derived) -> Result<Option<String>, Error> {
     if !path.is_file() || export::digest(path)?.is_none() {
-        return Ok(());
+        return Ok(None);
     }
     let text = text::read(&Ledger::default(), path)?;
     let documents = yaml::documents(&Ledger::default(), &text, &Place::of(path))?;
@@ -99,8 +132,7 @@ fn cleaned_export(path: &Path, installed: &str, derived: &mut Derived) -> Result
     clean_exports(documents.iter().map(yaml::Node::cursor), &mut files, &mut own)?;
     derived.warnings.extend(own.warnings);
     derived.notes.extend(own.notes.iter().map(|note| format!("in the upgrade, {note}")));
-    derived.upgrade = Some(std::mem::take(&mut files[0].1));
-    Ok(())
+    Ok(Some(std::mem::take(&mut files[0].1)))
 }
 
 /// Without a cluster, `lookup` finds nothing. Some charts then refuse an upgrade and ask for their passwords.
