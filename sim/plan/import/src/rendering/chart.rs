@@ -1,6 +1,7 @@
 //! Renders a Helm chart with its values.
 
 use super::objects::{parse, text_at};
+use super::schema;
 use super::tool::Tool;
 use super::tree::{Changes, Copies, absolute, files_below};
 use firedrill_drills::kubernetes::{HelmOptions, digest_of};
@@ -114,9 +115,7 @@ impl Chart {
 
     /// Whether Helm would download a schema to check the values.
     pub(super) fn has_remote_schema(&self) -> bool {
-        let schemas = self.files.iter().filter(|path| path.ends_with("values.schema.json"));
-        let mut texts = schemas.filter_map(|path| std::fs::read_to_string(path).ok());
-        texts.any(|text| text.replace(char::is_whitespace, "").contains("\"$ref\":\"http"))
+        self.files.iter().any(|path| schema::is_remote(path))
     }
 
     /// Covers the options and the files that decide the manifests. A password could be guessed from it, so those are left out.

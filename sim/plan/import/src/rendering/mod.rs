@@ -11,6 +11,7 @@ mod kustomization;
 mod objects;
 mod origin;
 mod references;
+mod schema;
 mod source;
 #[cfg(test)]
 mod tests;
