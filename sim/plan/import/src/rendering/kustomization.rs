@@ -6,10 +6,11 @@ use super::tree::{Changes, Copies, absolute};
 use firedrill_drills::settings::KUSTOMIZATIONS;
 use firedrill_input::{Error, Ledger, text};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The values of these keys are paths, for each of which Kustomize also takes a URL.
-const KEYS_OF_PATHS: [&str; 14] = [
+const KEYS_OF_PATHS: [&str; 16] = [
     "bases",
     "components",
     "configurations",
@@ -21,10 +22,18 @@ const KEYS_OF_PATHS: [&str; 14] = [
     "patches",
     "patchesStrategicMerge",
     "path",
+    "paths",
     "resources",
+    "targetFilePath",
     "transformers",
     "validators",
 ];
+
+/// Each entry of these keys configures a plugin, either inline or in the files that it names.
+const KEYS_OF_PLUGINS: [&str; 3] = ["generators", "transformers", "validators"];
+
+/// Each file that has been searched for paths, with the kustomization whose plugins it configures.
+type Searched = BTreeSet<(PathBuf, Option<PathBuf>)>;
 
 pub(crate) struct Kustomization {
     /// The path as the user wrote it.
@@ -40,7 +49,7 @@ fn file_in(folder: &Path) -> Option<PathBuf> {
 /// Returns the paths in a kustomization. An entry of `files` may begin with a key and an equals sign.
 fn paths_in(value: &Value, is_path: bool) -> Vec<&str> {
     match value {
-        Value::String(text) if is_path && !text.contains('\n') => {
+        Value::String(text) if is_path && !text.contains('\n') && !text.starts_with('{') => {
             vec![text.split_once('=').filter(|(key, _)| !key.contains('/')).map_or(text, |(_, path)| path)]
         }
         Value::Object(fields) => fields
@@ -62,28 +71,68 @@ impl Kustomization {
         let folder = if given.is_dir() { absolute(given)? } else { absolute(&given.with_file_name("."))? };
         let file = file_in(&folder)
             .ok_or_else(|| Error::Missing(format!("cannot read {}: no such file", given.display())))?;
-        kustomization.add(&file)?;
+        kustomization.add(&file, None, &mut Searched::new())?;
         Ok(kustomization)
     }
 
-    fn add(&mut self, file: &Path) -> Result<(), Error> {
-        if self.files.iter().any(|it| it == file) {
+    /// Adds the file of a kustomization. If its resources configure plugins, `user` is the kustomization that runs those.
+    fn add(&mut self, file: &Path, user: Option<&Path>, searched: &mut Searched) -> Result<(), Error> {
+        if !searched.insert((file.to_owned(), user.map(Path::to_owned))) {
             return Ok(());
         }
-        self.files.push(file.to_owned());
+        self.remember(file);
         for object in parse(&text::read(&Ledger::default(), file)?, file)? {
             for name in paths_in(&object.value, false) {
-                let path = text::normalized(&file.with_file_name(name));
-                match file_in(&path) {
-                    Some(inner) => self.add(&inner)?,
-                    None if path.is_file() => self.files.push(path),
-                    None if is_remote(name) => return Err(self.refusal(file, name)),
-                    // Kustomize reports a missing file itself.
-                    None => {}
+                self.add_named(name, file, user, searched)?;
+            }
+            let plugins = KEYS_OF_PLUGINS.iter().flat_map(|key| items(&object.value[key]));
+            for entry in plugins.filter_map(Value::as_str) {
+                self.add_paths_of_plugins(entry, file, searched)?;
+                for name in paths_in(&entry.into(), true) {
+                    self.add_named(name, file, Some(file), searched)?;
                 }
             }
         }
         Ok(())
+    }
+
+    fn add_named(
+        &mut self,
+        name: &str,
+        file: &Path,
+        user: Option<&Path>,
+        searched: &mut Searched,
+    ) -> Result<(), Error> {
+        let path = text::normalized(&file.with_file_name(name));
+        match file_in(&path) {
+            Some(inner) => self.add(&inner, user, searched),
+            None if path.is_file() => {
+                self.remember(&path);
+                let Some(user) = user else { return Ok(()) };
+                self.add_paths_of_plugins(&std::fs::read_to_string(path).unwrap_or_default(), user, searched)
+            }
+            None if is_remote(name) => Err(self.refusal(file, name)),
+            // Kustomize reports a missing file itself.
+            None => Ok(()),
+        }
+    }
+
+    /// A plugin's paths are relative to the kustomization that runs it. Kustomize reports an invalid configuration itself.
+    fn add_paths_of_plugins(
+        &mut self,
+        text: &str,
+        user: &Path,
+        searched: &mut Searched,
+    ) -> Result<(), Error> {
+        let plugins = parse(text, user).unwrap_or_default();
+        let mut names = plugins.iter().flat_map(|it| paths_in(&it.value, false));
+        names.try_for_each(|name| self.add_named(name, user, None, searched))
+    }
+
+    fn remember(&mut self, file: &Path) {
+        if !self.files.iter().any(|it| it == file) {
+            self.files.push(file.to_owned());
+        }
     }
 
     fn refusal(&self, file: &Path, url: &str) -> Error {

@@ -180,3 +180,22 @@ fn an_upgrade_keeps_the_inputs_that_it_does_not_replace() {
     let objects = parse(&derived.upgrade.unwrap(), Path::new("")).unwrap();
     assert_eq!(Vec::from_iter(objects.iter().map(|it| name(&it.value))), ["lab", "main", "operator"]);
 }
+
+#[test]
+fn the_paths_in_the_configuration_of_a_plugin_count() {
+    let read = |entry: &str, target: &str| {
+        let plugin = format!("kind: PatchTransformer\npath: {target}\n");
+        let own = json!({"transformers": [entry.replace("INLINE", &plugin)]}).to_string();
+        let folder = folder_with(&[
+            ("kustomization.yaml", &own),
+            ("plugins/kustomization.yaml", "resources: [one.yaml]\n"),
+            ("plugins/one.yaml", &plugin),
+            ("patch.yaml", "[]\n"),
+        ]);
+        Kustomization::at(folder.path()).map(|it| it.files).map_err(|it| it.to_string())
+    };
+    for entry in ["plugins/one.yaml", "plugins", "INLINE"] {
+        assert!(read(entry, "patch.yaml").unwrap().iter().any(|it| it.ends_with("patch.yaml")), "{entry}");
+        assert!(read(entry, "http://localhost/p").unwrap_err().contains("downloads nothing"), "{entry}");
+    }
+}

@@ -9,6 +9,16 @@ use std::process::{Command, Stdio};
 const API_SERVER: &str = "kube-apiserver";
 /// Variables with these beginnings can name a cluster or its login.
 const CLUSTER_VARIABLES: [&str; 3] = ["KUBE", "HELM_KUBE", "HELM_NAMESPACE"];
+/// No server can listen on port 0, so a download through this proxy fails at once.
+const DEAD_PROXY: &str = "http://127.0.0.1:0";
+
+/// Stops the downloads that the search of an input has missed. Go uses no proxy for the loopback addresses.
+fn forbid_downloads(command: &mut Command) {
+    for name in ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"] {
+        command.env(name, DEAD_PROXY).env(name.to_lowercase(), DEAD_PROXY);
+    }
+    command.env_remove("NO_PROXY").env_remove("no_proxy").env("GIT_ALLOW_PROTOCOL", "");
+}
 
 #[derive(Clone, Copy)]
 pub(super) enum Tool {
@@ -49,6 +59,7 @@ impl Tool {
             command.env_remove(name);
         }
         command.env("KUBECONFIG", empty.path().join("config")).env("HELM_PLUGINS", empty.path());
+        forbid_downloads(&mut command);
         let output = command.args(arguments).stdin(Stdio::null()).output().map_err(unusable)?;
         if output.status.success() {
             return Ok(text::with_line_feeds(&String::from_utf8_lossy(&output.stdout)));
@@ -73,4 +84,18 @@ pub(super) fn kubernetes_version(hints: &[String]) -> Option<String> {
         let output = Command::new(Installed::find(API_SERVER)?.path()).arg("--version").output().ok()?;
         version_after(&String::from_utf8_lossy(&output.stdout), "Kubernetes v")
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tool_gets_a_dead_proxy_without_exceptions() {
+        let mut command = Command::new("sh");
+        command.args(["-c", "echo $HTTPS_PROXY $http_proxy ${NO_PROXY-none} [${GIT_ALLOW_PROTOCOL-all}]"]);
+        forbid_downloads(command.env("NO_PROXY", "localhost"));
+        let shown = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        assert_eq!(shown, format!("{DEAD_PROXY} {DEAD_PROXY} none []\n"));
+    }
 }
