@@ -102,8 +102,13 @@ impl Step<'_> {
         if items(&apart[REQUIRED]).iter().any(is_own) {
             return Some(Vec::new());
         }
-        if items(&json_at(pod, "affinity.podAffinity")[REQUIRED]).iter().any(is_own) {
-            // Pods that must be together cannot also be apart, so that rule has to become its opposite.
+        let together = json_at(pod, "affinity.podAffinity");
+        if items(&together[REQUIRED]).iter().any(|it| is_own(it) && it["topologyKey"] == HOST_NAME) {
+            // Pods that must share a node cannot also be apart, so that term has to become its opposite. Renaming the key
+            // would reverse the other terms too.
+            if items(&together[REQUIRED]).len() + items(&together[PREFERRED]).len() > 1 {
+                return None;
+            }
             let affinity = pod.get("affinity")?;
             let (key, _) = affinity.own_entries().find(|(key, _)| key.scalar() == Some("podAffinity"))?;
             let renamed = self.texts.text(&key.written).replace("podAffinity", "podAntiAffinity");

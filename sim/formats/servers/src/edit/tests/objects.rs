@@ -97,6 +97,25 @@ fn pods_get_a_required_anti_affinity() {
 }
 
 #[test]
+fn an_affinity_for_a_zone_or_for_other_pods_is_not_reversed() {
+    let term = |app: &str, key: &str| {
+        format!("{{labelSelector: {{matchLabels: {{app: {app}}}}}, topologyKey: {key}}}")
+    };
+    let rule = |terms: &str| {
+        format!("        podAffinity:\n          requiredDuringSchedulingIgnoredDuringExecution: [{terms}]\n")
+    };
+    let edited = |terms: &str| {
+        let affinity = format!("      affinity:\n{}      containers", rule(terms));
+        after("podAntiAffinity", &SET.replace("      containers", &affinity))
+    };
+    let zone = term("db", "topology.kubernetes.io/zone");
+    let text = edited(&zone);
+    assert!(text.contains(&rule(&zone)) && text.contains("topologyKey: kubernetes.io/hostname"), "{text}");
+    let both = ["db", "cache"].map(|app| term(app, "kubernetes.io/hostname"));
+    assert_eq!(edited(&both.join(", ")), "Nowhere");
+}
+
+#[test]
 fn only_the_budget_of_the_pods_is_limited() {
     let budget = |app: &str, limit: &str| {
         format!(
