@@ -63,7 +63,7 @@ fn has_live_object(document: Cursor<'_>) -> bool {
 /// Replaces the text of each file that is an export. `documents` are the parsed ones of all files.
 ///
 /// # Errors
-/// The exported pods need an object that no file has.
+/// The exported pods need an object that no file has, and that nothing could create.
 pub(crate) fn clean_exports<'a>(
     mut documents: impl Iterator<Item = Cursor<'a>>,
     files: &mut [(PathBuf, String)],
@@ -77,7 +77,7 @@ pub(crate) fn clean_exports<'a>(
     let all = Vec::from_iter(parsed.iter().flatten().map(|it| &it.value));
     let (left_out, kept): (Vec<&Value>, Vec<&Value>) =
         all.iter().filter(|it| is_live(it)).partition(|it| is_made_again(it, &all));
-    references::check(&kept, &all)?;
+    derived.warnings.extend(references::check(&kept, &all)?);
     for ((path, text), objects) in files.iter_mut().zip(&parsed) {
         if objects.iter().any(|it| is_live(&it.value)) && !derived.inputs.contains(path) {
             let own = objects.iter().filter(|it| !is_live(&it.value) || !is_made_again(&it.value, &all));

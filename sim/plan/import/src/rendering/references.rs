@@ -29,8 +29,15 @@ fn needed_by(part: &Value) -> Vec<(&str, &str)> {
     named.chain(account).chain(inner.flat_map(needed_by)).collect()
 }
 
-/// Fails if one of the `exported` workloads needs an object that is not among `all`.
-pub(super) fn check(exported: &[&Value], all: &[&Value]) -> Result<(), Error> {
+/// Whether an object is a Job or a custom resource. The Secrets that cert-manager makes are known from its Certificates.
+fn may_create_objects(object: &Value) -> bool {
+    let group = text_at(object, "/apiVersion").split_once('/').map_or("", |(group, _)| group);
+    kind(object) == "Job" || group.contains('.') && !group.ends_with(".k8s.io") && group != "cert-manager.io"
+}
+
+/// Fails if one of the `exported` workloads needs an object that is not among `all`. It returns a warning instead if that
+/// object may be created at run time.
+pub(super) fn check(exported: &[&Value], all: &[&Value]) -> Result<Option<String>, Error> {
     let mut missing = BTreeSet::new();
     for object in exported {
         let pod = match kind(object) {
@@ -53,9 +60,15 @@ pub(super) fn check(exported: &[&Value], all: &[&Value]) -> Result<(), Error> {
             |need: &(&str, &str)| !BUILT_IN.contains(need) && !all.iter().any(|it| gives(it, *need));
         missing.extend(needed_by(pod).into_iter().filter(is_missing).map(|need| (namespace(object), need)));
     }
-    let Some((first, _)) = missing.first() else { return Ok(()) };
+    let Some((first, _)) = missing.first() else { return Ok(None) };
     let names =
         Vec::from_iter(missing.iter().map(|(_, (kind, name))| format!("{}/{name}", kind.to_lowercase())));
+    if all.iter().any(|it| may_create_objects(it)) {
+        return Ok(Some(format!(
+            "the export lacks {}, so its pods start only if a Job or an operator creates what is missing",
+            names.join(", ")
+        )));
+    }
     Err(Error::BadInput(format!(
         "the exported pods cannot start, because the export lacks {}\n  help: add the output of `kubectl get --namespace {first} {} -o yaml` \
          as a further file, or write those objects with values for a test",

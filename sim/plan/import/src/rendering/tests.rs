@@ -199,3 +199,14 @@ fn the_paths_in_the_configuration_of_a_plugin_count() {
         assert!(read(entry, "http://localhost/p").unwrap_err().contains("downloads nothing"), "{entry}");
     }
 }
+
+#[test]
+fn a_missing_secret_is_a_warning_if_a_job_or_an_operator_may_create_it() {
+    let pod = live("Pod", "kv", json!({"spec": {"volumes": [{"secret": {"secretName": "login"}}]}}));
+    let beside =
+        |version: &str, kind: &str| cleaned(&[pod.clone(), json!({"apiVersion": version, "kind": kind})]);
+    for (version, kind) in [("batch/v1", "Job"), ("example.org/v1", "Store")] {
+        assert!(beside(version, kind).unwrap().1.warnings[0].contains("lacks secret/login"));
+    }
+    assert!(beside("networking.k8s.io/v1", "Ingress").is_err());
+}
