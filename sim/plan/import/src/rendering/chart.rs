@@ -11,8 +11,10 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 /// Helm learns the kinds only from a cluster, and a chart that asks for one of these would fall back to a removed version.
+/// Firedrill stands in for cert-manager, so its kinds are present too.
 const KINDS: &str = "apps/v1/Deployment,apps/v1/StatefulSet,autoscaling/v2/HorizontalPodAutoscaler,batch/v1/CronJob,\
-    networking.k8s.io/v1/Ingress,networking.k8s.io/v1/NetworkPolicy,policy/v1/PodDisruptionBudget";
+    networking.k8s.io/v1/Ingress,networking.k8s.io/v1/NetworkPolicy,policy/v1/PodDisruptionBudget,\
+    cert-manager.io/v1,cert-manager.io/v1/Certificate,cert-manager.io/v1/ClusterIssuer,cert-manager.io/v1/Issuer";
 
 #[derive(Clone)]
 pub(super) struct ValuesFile {
@@ -45,6 +47,8 @@ pub(crate) struct Chart {
     pub(super) release: String,
     pub(super) namespace: String,
     pub(super) kubernetes_version: Option<String>,
+    /// The versions and kinds that the inputs before it define.
+    pub(super) api_versions: Vec<String>,
 }
 
 /// Returns a test for the entries of a `.helmignore`. Helm applies that file itself, so this only saves copying.
@@ -74,6 +78,7 @@ impl Chart {
             values: Vec::new(),
             set: Vec::new(),
             kubernetes_version: None,
+            api_versions: Vec::new(),
             path,
             files,
         })
@@ -89,6 +94,7 @@ impl Chart {
         let mut add = |word: String| arguments.push(word.into());
         add(format!("--namespace={}", self.namespace));
         add(format!("--api-versions={KINDS}"));
+        self.api_versions.iter().for_each(|version| add(format!("--api-versions={version}")));
         add("--include-crds".to_owned());
         self.kubernetes_version.iter().for_each(|version| add(format!("--kube-version={version}")));
         self.values.iter().for_each(|it| add(format!("--values={}", copies.path_of(&it.path).display())));

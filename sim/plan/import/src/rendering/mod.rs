@@ -117,7 +117,7 @@ pub(crate) fn check(folder: &Path) -> Result<Option<String>, Error> {
 
 fn changed_sources(ledger: &Ledger, request: &Request, stored: &str) -> Result<Vec<String>, Error> {
     let mut digests = Vec::new();
-    let sources = Source::all(ledger, request)?;
+    let sources = Source::named_in(ledger, request)?;
     for source in &sources {
         digests.push((source.description(), source.digest(None)?));
     }

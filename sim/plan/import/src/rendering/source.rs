@@ -2,7 +2,7 @@
 
 use super::chart::{Chart, ValuesFile};
 use super::kustomization::Kustomization;
-use super::objects::{parse, public_digest};
+use super::objects::{Object, items, kind, parse, public_digest, text_at};
 use super::tool::kubernetes_version;
 use super::tree::Changes;
 use firedrill_checkers::text::listed;
@@ -22,14 +22,50 @@ pub(crate) enum Source {
 /// Values have no mark of their own, so they are the YAML files without a Kubernetes object.
 pub(super) fn has_values(path: &Path) -> bool {
     let text = if path.is_file() { text::read(&Ledger::default(), path).ok() } else { None };
-    let is_object =
-        |it: &super::objects::Object| it.value["apiVersion"].is_string() && it.value["kind"].is_string();
+    let is_object = |it: &Object| it.value["apiVersion"].is_string() && it.value["kind"].is_string();
     text.is_some_and(|text| parse(&text, path).is_ok_and(|all| !all.iter().any(is_object)))
 }
 
+/// Returns what an object adds to Helm's `.Capabilities.APIVersions`: each served version, alone and with its kind.
+fn api_versions_of(object: &Object) -> Vec<String> {
+    if kind(&object.value) != "CustomResourceDefinition" {
+        return Vec::new();
+    }
+    let spec = &object.value["spec"];
+    let served = items(&spec["versions"]).iter().filter(|it| it["served"] != false);
+    let versions = served.map(|it| format!("{}/{}", text_at(spec, "/group"), text_at(it, "/name")));
+    versions.flat_map(|it| [format!("{it}/{}", text_at(spec, "/names/kind")), it]).collect()
+}
+
 impl Source {
-    /// A file of values belongs to the chart before it, or else to the first chart.
+    /// Returns the sources ready for rendering. Each chart knows the definitions of the inputs before it.
     pub(super) fn all(ledger: &Ledger, request: &Request) -> Result<Vec<Source>, Error> {
+        let mut sources = Source::named_in(ledger, request)?;
+        let paths = Vec::from_iter(request.deployment_files());
+        let last_chart = paths.iter().rposition(|it| Renderer::of(it) == Some(Renderer::Helm));
+        let mut defined = Vec::new();
+        for (at, path) in paths.iter().enumerate() {
+            let mut source = sources.iter_mut().find(|it| it.path() == *path);
+            if let Some(Source::Chart(chart)) = &mut source {
+                chart.api_versions.clone_from(&defined);
+            }
+            if last_chart.is_none_or(|last| at >= last) {
+                break;
+            }
+            let text = match source {
+                Some(source) => source.render()?,
+                None if path.is_file() => text::read(&Ledger::default(), path)?,
+                // A pipe can be read only once.
+                None => continue,
+            };
+            // The import reports an invalid file when it reads that.
+            defined.extend(parse(&text, path).unwrap_or_default().iter().flat_map(api_versions_of));
+        }
+        Ok(sources)
+    }
+
+    /// A file of values belongs to the chart before it, or else to the first chart.
+    pub(super) fn named_in(ledger: &Ledger, request: &Request) -> Result<Vec<Source>, Error> {
         let mut charts = Vec::new();
         let mut others = Vec::new();
         let mut values = Vec::new();

@@ -4,6 +4,7 @@ use super::export::clean_exports;
 use super::generated::{as_before, as_installed};
 use super::kustomization::Kustomization;
 use super::objects::{kind, name, parse};
+use super::source::Source;
 use super::upgrade::{next_release, requested_passwords};
 use firedrill_drills::Request;
 use firedrill_drills::kubernetes::{Derived, HelmOptions};
@@ -209,4 +210,20 @@ fn a_missing_secret_is_a_warning_if_a_job_or_an_operator_may_create_it() {
         assert!(beside(version, kind).unwrap().1.warnings[0].contains("lacks secret/login"));
     }
     assert!(beside("networking.k8s.io/v1", "Ingress").is_err());
+}
+
+#[test]
+fn a_chart_knows_the_definitions_of_the_inputs_before_it() {
+    let definition = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nspec:\n  group: example.org\n  \
+        names: {kind: Store}\n  versions: [{name: v0, served: false}, {name: v1, served: true}]\n";
+    let folder = folder_with(&[("kinds.yaml", definition), ("kv/Chart.yaml", "name: kv\n")]);
+    let known = |names: [&str; 2]| {
+        let mut request = Request::default();
+        request.from.extend(names.map(|name| folder.path().join(name)));
+        let sources = Source::all(&Ledger::default(), &request).unwrap();
+        let [Source::Chart(chart)] = &sources[..] else { panic!("there is one chart") };
+        chart.api_versions.clone()
+    };
+    assert_eq!(known(["kinds.yaml", "kv"]), ["example.org/v1/Store", "example.org/v1"]);
+    assert!(known(["kv", "kinds.yaml"]).is_empty());
 }
