@@ -14,6 +14,7 @@ use crate::scenario::{Loaded, Scenario, Seeds};
 use crate::units::Bytes;
 use clap::ValueEnum;
 use firedrill_checkers::expect;
+use firedrill_import::HelmOptions;
 use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
 use firedrill_reports::text::{count, plural, shell_word};
 use std::path::{Path, PathBuf};
@@ -207,10 +208,18 @@ fn call(args: &Args, seeds: &Seeds) -> Call {
     let real: String = [args.real.arguments(), args.compose.arguments()]
         .concat()
         .iter()
-        .map(|word| format!(" {}", shell_word(word)))
+        .map(|word| format!(" {}", shell_word(&without_password(word))))
         .collect();
     let rest = format!("{target} --seeds {}{real}", shell_word(&seeds.to_string()));
     Call { names: args.names.clone(), vary: args.vary.clone(), rest }
+}
+
+/// Masks a password of `--set`, because the results record the call.
+fn without_password(argument: &str) -> String {
+    match argument.strip_prefix("--set=") {
+        Some(assignments) => format!("--set={}", HelmOptions::masked(assignments)),
+        None => argument.to_owned(),
+    }
 }
 
 fn to_json(sweep: &Sweep) -> Result<String, Failure> {
@@ -227,4 +236,16 @@ fn keep(folder: &Path, args: &Args, call: &Call, sweep: &Sweep) -> Result<(), Fa
         println!("page    {}", folder.join("sweep.html").display());
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_password;
+
+    #[test]
+    fn the_call_has_no_password_of_set() {
+        assert_eq!(without_password("--set=auth.password=hunter2"), "--set=auth.password=***");
+        assert_eq!(without_password("--set=replicas=3"), "--set=replicas=3");
+        assert_eq!(without_password("--rto=5s"), "--rto=5s");
+    }
 }
