@@ -24,6 +24,8 @@ pub use {crate::folder::helm::HelmOptions, firedrill_deployments::installed::Ins
 const STORED: [&str; 2] = ["manifests.yaml", "secrets.yaml"];
 /// The same for the release of `--upgrade-to`.
 const STORED_UPGRADE: [&str; 2] = ["upgrade.yaml", "secrets.yaml.upgrade"];
+/// A password could be guessed from the digest of a Secret, so git ignores this file together with the Secrets.
+const SECRET_DIGESTS: &str = "secrets.yaml.digests";
 
 /// The inputs whose manifests differ from their files, as those of a chart or an export do. The drills keep those
 /// manifests, as they keep what came through a pipe.
@@ -34,6 +36,8 @@ pub struct Derived {
     pub inputs: Vec<PathBuf>,
     /// The comments with which the stored manifests begin.
     pub header: String,
+    /// One line for each kustomization or export that has Secrets.
+    pub secret_digests: String,
     /// The namespace that applies unless the user has named one.
     pub namespace: Option<String>,
     /// The manifests for `--upgrade-to`, unless that names an image or a file of plain manifests.
@@ -53,6 +57,12 @@ impl Derived {
 pub fn stored_manifests(drills: &Path) -> String {
     let texts = STORED.iter().filter_map(|name| std::fs::read_to_string(drills.join(COPIES).join(name)).ok());
     with_line_feeds(&String::from_iter(texts))
+}
+
+/// Returns the stored [`Derived::secret_digests`], which a fresh clone of a repository lacks.
+#[doc(hidden)]
+pub fn stored_secret_digests(drills: &Path) -> Option<String> {
+    std::fs::read_to_string(drills.join(COPIES).join(SECRET_DIGESTS)).ok()
 }
 
 #[doc(hidden)]
@@ -118,7 +128,7 @@ pub fn draft_with(
     deployment.notes.extend_from_slice(&derived.notes);
     deployment.warnings.extend_from_slice(&derived.warnings);
     deployment.piped.extend(folders.into_iter().map(|(name, text)| (format!("{COPIES}/{name}"), text)));
-    stored.add_to(&mut deployment, &inputs.helm);
+    stored.add_to(&mut deployment, &inputs.helm, &derived.secret_digests);
     Ok(deployment)
 }
 
@@ -165,8 +175,9 @@ impl Stored {
         all.try_for_each(|(name, text)| crate::folder::write_privately(&folder.join(name), text))
     }
 
-    fn add_to(mut self, deployment: &mut Draft, helm: &HelmOptions) {
+    fn add_to(mut self, deployment: &mut Draft, helm: &HelmOptions, secret_digests: &str) {
         self.files.append(&mut self.upgrade);
+        self.files.extend((!secret_digests.is_empty()).then(|| (SECRET_DIGESTS, secret_digests.to_owned())));
         self.files.extend(helm.private_text().map(|text| (PRIVATE_VALUES, text)));
         if self.files.iter().any(|(name, _)| name.starts_with(STORED[1])) {
             deployment.piped.push((format!("{COPIES}/.gitignore"), format!("{}*\n", STORED[1])));

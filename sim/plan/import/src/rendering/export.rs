@@ -1,8 +1,6 @@
 //! Removes from the output of `kubectl get` what the cluster has added, so that another cluster accepts it.
 
-use super::objects::{
-    Object, digest_line, items, joined, kind, name, namespace, parse, public_digest, text_at,
-};
+use super::objects::{Digest, Object, items, joined, kind, name, namespace, parse, text_at};
 use super::references;
 use firedrill_checkers::text::listed;
 use firedrill_drills::kubernetes::Derived;
@@ -50,9 +48,9 @@ fn is_live(object: &Value) -> bool {
 }
 
 /// Returns the digest of a file if it is an export.
-pub(super) fn digest(path: &Path) -> Result<Option<String>, Error> {
+pub(super) fn digest(path: &Path) -> Result<Option<Digest>, Error> {
     let objects = parse(&text::read(&Ledger::default(), path)?, path)?;
-    Ok(objects.iter().any(|it| is_live(&it.value)).then(|| public_digest(&objects)))
+    Ok(objects.iter().any(|it| is_live(&it.value)).then(|| Digest::of(&objects)))
 }
 
 fn has_live_object(document: Cursor<'_>) -> bool {
@@ -84,7 +82,9 @@ pub(crate) fn clean_exports<'a>(
             *text = joined(&Vec::from_iter(own.map(as_applied)));
             derived.inputs.push(path.clone());
             // A pipe cannot be read again, so no digest could show its change.
-            derived.header.extend(path.is_file().then(|| digest_line(&public_digest(objects))));
+            if path.is_file() {
+                Digest::of(objects).add_to(derived);
+            }
         }
     }
     let namespaces = BTreeSet::from_iter(kept.iter().map(|it| namespace(it)).filter(|it| !it.is_empty()));

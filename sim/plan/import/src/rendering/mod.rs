@@ -25,10 +25,10 @@ pub(crate) use upgrade::next_release;
 
 use firedrill_checkers::text::{listed, shell_word};
 use firedrill_drills::Request;
-use firedrill_drills::kubernetes::{Derived, stored_manifests};
+use firedrill_drills::kubernetes::{Derived, stored_manifests, stored_secret_digests};
 use firedrill_drills::settings::Renderer;
 use firedrill_input::{Error, Ledger};
-use objects::{DIGEST_MARK, digest_line};
+use objects::DIGEST_MARK;
 use source::Source;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -59,10 +59,10 @@ pub(crate) fn render(ledger: &Ledger, request: &Request) -> Result<Rendering, Er
             )));
         }
         let digest = source.digest(Some(&text))?;
-        if stored.contains(&digest_line(&digest)) {
+        if digest.is_in(&stored, None) {
             text = generated::as_before(&text, &stored, || source.render())?;
         }
-        rendering.derived.header += &digest_line(&digest);
+        digest.add_to(&mut rendering.derived);
         rendering.derived.notes.extend(source.notes());
         rendering.texts.extend(source.further_inputs().map(|path| (path.to_owned(), String::new())));
         rendering.texts.insert(source.path().to_owned(), text);
@@ -95,7 +95,7 @@ pub(crate) fn check(folder: &Path) -> Result<Option<String>, Error> {
     };
     let ledger = Ledger::default();
     let shown = folder.display().to_string();
-    let changed = match request.and_then(|request| changed_sources(&ledger, &request, &stored)) {
+    let changed = match request.and_then(|request| changed_sources(&ledger, &request, folder, &stored)) {
         Ok(changed) if changed.is_empty() => return Ok(None),
         Ok(changed) => listed(&changed),
         Err(why) => {
@@ -115,7 +115,12 @@ pub(crate) fn check(folder: &Path) -> Result<Option<String>, Error> {
     )))
 }
 
-fn changed_sources(ledger: &Ledger, request: &Request, stored: &str) -> Result<Vec<String>, Error> {
+fn changed_sources(
+    ledger: &Ledger,
+    request: &Request,
+    folder: &Path,
+    stored: &str,
+) -> Result<Vec<String>, Error> {
     let mut digests = Vec::new();
     let sources = Source::named_in(ledger, request)?;
     for source in &sources {
@@ -127,6 +132,7 @@ fn changed_sources(ledger: &Ledger, request: &Request, stored: &str) -> Result<V
     if let Some(path) = &request.upgrade_to {
         digests.extend(upgrade::digest(Path::new(path))?.map(|digest| (path.clone(), digest)));
     }
-    digests.retain(|(_, digest)| !stored.contains(&digest_line(digest)));
+    let secret_digests = stored_secret_digests(folder);
+    digests.retain(|(_, digest)| !digest.is_in(stored, secret_digests.as_deref()));
     Ok(digests.into_iter().map(|(name, _)| name).collect())
 }

@@ -1,6 +1,6 @@
 //! Reads manifests as objects, and compares them field by field.
 
-use firedrill_drills::kubernetes::digest_of;
+use firedrill_drills::kubernetes::{Derived, digest_of};
 use firedrill_input::yaml::{self, Cursor, Style};
 use firedrill_input::{Error, Ledger, Place};
 use serde_json::Value;
@@ -10,7 +10,7 @@ use std::path::Path;
 /// The stored manifests begin with a comment for each of their sources.
 pub(super) const DIGEST_MARK: &str = "# Firedrill has written this file from an input with the digest";
 
-pub(super) fn digest_line(digest: &str) -> String {
+fn digest_line(digest: &str) -> String {
     format!("{DIGEST_MARK} {digest}.\n")
 }
 
@@ -99,10 +99,37 @@ pub(super) fn joined<'a>(objects: impl IntoIterator<Item = &'a Object>) -> Strin
     objects.into_iter().map(|it| it.text.as_str()).collect()
 }
 
-/// A password could be guessed from a digest that included the Secrets.
-pub(super) fn public_digest(objects: &[Object]) -> String {
-    let public = objects.iter().filter(|it| kind(&it.value) != "Secret");
-    digest_of(String::from_iter(public.map(|it| it.value.to_string())).as_bytes())
+/// Identifies the content of an input.
+pub(super) struct Digest {
+    pub public: String,
+    /// The digest of the Secrets is stored only beside them, because a password could be guessed from it.
+    secret: Option<String>,
+}
+
+impl Digest {
+    pub fn without_secrets(public: String) -> Digest {
+        Digest { public, secret: None }
+    }
+
+    pub fn of(objects: &[Object]) -> Digest {
+        let (secrets, others): (Vec<&Object>, Vec<&Object>) =
+            objects.iter().partition(|it| kind(&it.value) == "Secret");
+        let digest = |all: &[&Object]| {
+            digest_of(String::from_iter(all.iter().map(|it| it.value.to_string())).as_bytes())
+        };
+        Digest { public: digest(&others), secret: (!secrets.is_empty()).then(|| digest(&secrets)) }
+    }
+
+    pub fn add_to(&self, derived: &mut Derived) {
+        derived.header += &digest_line(&self.public);
+        derived.secret_digests.extend(self.secret.iter().flat_map(|it| [it, "\n"]));
+    }
+
+    /// Whether the stored manifests come from this input. Its Secrets count only if their digests are present.
+    pub fn is_in(&self, manifests: &str, secret_digests: Option<&str>) -> bool {
+        manifests.contains(&digest_line(&self.public))
+            && secret_digests.zip(self.secret.as_deref()).is_none_or(|(all, own)| all.contains(own))
+    }
 }
 
 /// A field in which two values differ. A missing field is null.

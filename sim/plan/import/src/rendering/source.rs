@@ -2,7 +2,7 @@
 
 use super::chart::{Chart, ValuesFile};
 use super::kustomization::Kustomization;
-use super::objects::{Object, items, kind, parse, public_digest, text_at};
+use super::objects::{Digest, Object, items, kind, parse, text_at};
 use super::tool::kubernetes_version;
 use super::tree::Changes;
 use firedrill_checkers::text::listed;
@@ -128,10 +128,10 @@ impl Source {
     }
 
     /// A kustomization always gives the same manifests, so these make its digest. `rendered` saves rendering them again.
-    pub(super) fn digest(&self, rendered: Option<&str>) -> Result<String, Error> {
+    pub(super) fn digest(&self, rendered: Option<&str>) -> Result<Digest, Error> {
         match (self, rendered) {
-            (Source::Chart(chart), _) => Ok(chart.digest()),
-            (_, Some(text)) => Ok(public_digest(&parse(text, self.path())?)),
+            (Source::Chart(chart), _) => Ok(Digest::without_secrets(chart.digest())),
+            (_, Some(text)) => Ok(Digest::of(&parse(text, self.path())?)),
             (_, None) => self.digest(Some(&self.render()?)),
         }
     }

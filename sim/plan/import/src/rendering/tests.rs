@@ -3,7 +3,7 @@
 use super::export::clean_exports;
 use super::generated::{as_before, as_installed};
 use super::kustomization::Kustomization;
-use super::objects::{kind, name, parse};
+use super::objects::{Digest, Object, kind, name, parse};
 use super::source::Source;
 use super::upgrade::{next_release, requested_passwords};
 use firedrill_drills::Request;
@@ -226,4 +226,22 @@ fn a_chart_knows_the_definitions_of_the_inputs_before_it() {
     };
     assert_eq!(known(["kinds.yaml", "kv"]), ["example.org/v1/Store", "example.org/v1"]);
     assert!(known(["kv", "kinds.yaml"]).is_empty());
+}
+
+#[test]
+fn a_changed_secret_is_noticed_but_leaves_no_trace_in_the_public_digest() {
+    let secret = |setting: &str| live("Secret", "kv", json!({"stringData": {"redis.conf": setting}}));
+    let mut derived = Derived::default();
+    let digest = |setting: &str| Digest::of(&[Object::of(secret(setting))]);
+    digest("appendonly yes").add_to(&mut derived);
+    let folder = folder_with(&[("real/secrets.yaml.digests", &derived.secret_digests)]);
+    let changed = |setting: &str, drills: &Path| {
+        let mut request = Request::default();
+        request.from.push(folder.path().join("live.json"));
+        std::fs::write(&request.from[0], secret(setting).to_string()).unwrap();
+        super::changed_sources(&Ledger::default(), &request, drills, &derived.header).unwrap().len()
+    };
+    assert_eq!(changed("appendonly yes", folder.path()), 0);
+    assert_eq!(changed("appendonly no", folder.path()), 1);
+    assert_eq!(changed("appendonly no", &folder.path().join("fresh-clone")), 0);
 }

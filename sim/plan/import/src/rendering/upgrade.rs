@@ -4,7 +4,7 @@ use super::chart::{Chart, ValuesFile, without_passwords};
 use super::export::{self, clean_exports};
 use super::generated::as_installed;
 use super::kustomization::Kustomization;
-use super::objects::{Object, digest_line, joined, kind, name, namespace, parse};
+use super::objects::{Digest, Object, joined, kind, name, namespace, parse};
 use super::source::{Source, has_values};
 use super::tree::Changes;
 use base64::Engine;
@@ -29,7 +29,9 @@ pub(crate) fn next_release(
         return Ok(());
     };
     let installed = String::from_iter(files.iter().flat_map(|(_, text)| [text, "\n---\n"]));
-    derived.header.extend(digest(path)?.as_deref().map(digest_line));
+    if let Some(digest) = digest(path)? {
+        digest.add_to(derived);
+    }
     let charts = Vec::from_iter(
         sources.iter().filter_map(|it| if let Source::Chart(it) = it { Some(it) } else { None }),
     );
@@ -94,12 +96,13 @@ fn replaces(new: &Object, old: &Object) -> bool {
 }
 
 /// Returns the digest of what `--upgrade-to` names, unless each run reads that itself.
-pub(super) fn digest(path: &Path) -> Result<Option<String>, Error> {
+pub(super) fn digest(path: &Path) -> Result<Option<Digest>, Error> {
     Ok(match Renderer::of(path) {
-        Some(Renderer::Helm) => Some(Chart::at(path, "")?.digest()),
+        Some(Renderer::Helm) => Some(Digest::without_secrets(Chart::at(path, "")?.digest())),
         Some(Renderer::Kustomize) => Some(Source::Kustomization(Kustomization::at(path)?).digest(None)?),
         None if has_values(path) => {
-            Some(digest_of(without_passwords(&text::read(&Ledger::default(), path)?).as_bytes()))
+            let values = without_passwords(&text::read(&Ledger::default(), path)?);
+            Some(Digest::without_secrets(digest_of(values.as_bytes())))
         }
         None if path.is_file() => export::digest(path)?,
         None => None,
