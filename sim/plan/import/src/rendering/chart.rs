@@ -129,19 +129,46 @@ impl Chart {
         let set = self.set.iter().map(|it| HelmOptions::masked(it));
         let mut all = Vec::from_iter([self.release.clone(), self.namespace.clone()].into_iter().chain(set));
         all.extend(self.values.iter().map(|it| without_passwords(&it.text)));
+        let is_read = self.read_by_templates();
         for path in &self.files {
             let name = path.strip_prefix(&self.path).unwrap_or(path).to_string_lossy();
             // The other files at the top are mostly notes, results and values that this rendering does not use.
             let is_at_top = !name.is_empty() && !name.contains('/');
             let counts =
                 !is_at_top || ["Chart.yaml", "values.yaml"].contains(&&*name) || name.ends_with(".conf");
-            if counts && !name.starts_with('.') {
+            if counts && !name.starts_with('.') || is_at_top && is_read(&name) {
                 let bytes = std::fs::read(path).unwrap_or_default();
-                all.push(name.into_owned());
-                all.push(str::from_utf8(&bytes).map_or_else(|_| digest_of(&bytes), without_passwords));
+                let public = |text| file_without_passwords(&name, text);
+                all.push(name.to_string());
+                all.push(str::from_utf8(&bytes).map_or_else(|_| digest_of(&bytes), public));
             }
         }
         digest_of(all.join("\0").as_bytes())
+    }
+
+    /// Returns a test for the files at the top that a template may read with `.Files`. A value can hold such a name.
+    fn read_by_templates(&self) -> impl Fn(&str) -> bool + use<> {
+        let is_source = |it: &&PathBuf| {
+            it.starts_with(self.path.join("templates")) || **it == self.path.join("values.yaml")
+        };
+        let own = self.files.iter().filter(is_source).filter_map(|it| std::fs::read_to_string(it).ok());
+        let given = self.values.iter().map(|it| it.text.clone()).chain(self.set.iter().cloned());
+        let text = Vec::from_iter(own.chain(given)).join("\n");
+        let lines =
+            Vec::from_iter(text.lines().filter(|it| !it.trim_start().starts_with('#') || it.contains("{{")));
+        let text = lines.join("\n");
+        // A pattern that is computed, or that has Helm's own syntax, may match any file.
+        let pattern = |rest: &str| {
+            let (literal, _) = rest.trim_start().strip_prefix('"')?.split_once('"')?;
+            glob::Pattern::new(literal).ok().filter(|it| !it.as_str().contains('{'))
+        };
+        let patterns = Vec::from_iter(text.split(".Files.Glob").skip(1).map(pattern));
+        let has_files = text.contains(".Files");
+        move |name| {
+            let mut words = text.split(|c: char| c.is_whitespace() || "\"'`=,[]{}".contains(c));
+            has_files && words.any(|word| word == name)
+                || patterns.iter().any(|it| it.as_ref().is_none_or(|it| it.matches(name)))
+        }
     }
 }
 
@@ -155,7 +182,11 @@ pub(super) fn show(what: &str, chart: &Path) -> Result<String, Error> {
 }
 
 pub(super) fn without_passwords(text: &str) -> String {
+    file_without_passwords("", text)
+}
+
+fn file_without_passwords(name: &str, text: &str) -> String {
     let mut passwords = Passwords::default();
-    passwords.learn_text(text);
+    passwords.learn_file(name, text);
     passwords.hide(&text::with_line_feeds(text))
 }

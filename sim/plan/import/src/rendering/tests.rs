@@ -1,5 +1,6 @@
 //! Tests the parts that need neither Helm nor `kubectl`. The case `kubernetes/sources` runs those.
 
+use super::chart::Chart;
 use super::export::clean_exports;
 use super::generated::{as_before, as_installed};
 use super::kustomization::Kustomization;
@@ -244,4 +245,26 @@ fn a_changed_secret_is_noticed_but_leaves_no_trace_in_the_public_digest() {
     assert_eq!(changed("appendonly yes", folder.path()), 0);
     assert_eq!(changed("appendonly no", folder.path()), 1);
     assert_eq!(changed("appendonly no", &folder.path().join("fresh-clone")), 0);
+}
+
+#[test]
+fn a_file_at_the_top_of_a_chart_counts_if_a_template_reads_it() {
+    let counts = |call: &str, name: &str| {
+        let [one, other] = ["first-text", "second-text"].map(|text| {
+            let folder = folder_with(&[
+                ("Chart.yaml", "name: kv\n"),
+                ("values.yaml", "# See README.md\nscript: setup.sh\n"),
+                ("templates/files.yaml", &format!("data: {{{{ {call} }}}}\n")),
+                (name, text),
+            ]);
+            Chart::at(folder.path(), "lab").unwrap().digest()
+        });
+        one != other
+    };
+    assert!(counts(r#".Files.Get "init.sql""#, "init.sql"));
+    assert!(counts(".Files.Get .Values.script", "setup.sh"));
+    assert!(counts(r#".Files.Glob "*.sql""#, "init.sql"));
+    assert!(counts(".Files.Glob .Values.pattern", "init.sql"));
+    assert!(!counts(r#".Files.Glob "*.sql""#, "README.md"));
+    assert!(!counts(r#".Files.Get "password""#, "password"));
 }
