@@ -55,7 +55,17 @@ impl Derived {
 /// Returns the manifests that a folder of drills keeps, with their Secrets.
 #[doc(hidden)]
 pub fn stored_manifests(drills: &Path) -> String {
-    let texts = STORED.iter().filter_map(|name| std::fs::read_to_string(drills.join(COPIES).join(name)).ok());
+    stored_text(drills, STORED)
+}
+
+/// Does the same as [`stored_manifests`] for the release of `--upgrade-to`.
+#[doc(hidden)]
+pub fn stored_upgrade(drills: &Path) -> String {
+    stored_text(drills, STORED_UPGRADE)
+}
+
+fn stored_text(drills: &Path, names: [&str; 2]) -> String {
+    let texts = names.iter().filter_map(|name| std::fs::read_to_string(drills.join(COPIES).join(name)).ok());
     with_line_feeds(&String::from_iter(texts))
 }
 

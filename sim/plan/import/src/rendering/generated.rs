@@ -63,6 +63,16 @@ pub(super) fn as_before(
     Ok(all.map_or_else(|| fresh.to_owned(), joined))
 }
 
+/// Does the same as [`as_installed`], and takes the fields that stay new from the `earlier` text of the same release.
+pub(super) fn as_upgraded_before(
+    first: &str,
+    second: &str,
+    installed: &str,
+    earlier: &str,
+) -> Result<String, Error> {
+    as_before(&as_installed(first, second, installed)?, earlier, || as_installed(second, first, installed))
+}
+
 /// Gives the generated fields of a new release the values that are installed, as `lookup` does in a real upgrade.
 /// A generated annotation is meant to replace the pods, so it stays new, unless it is the checksum of unchanged Secrets.
 pub(super) fn as_installed(first: &str, second: &str, installed: &str) -> Result<String, Error> {

@@ -2,7 +2,7 @@
 
 use super::chart::Chart;
 use super::export::clean_exports;
-use super::generated::{as_before, as_installed};
+use super::generated::{as_before, as_installed, as_upgraded_before};
 use super::kustomization::Kustomization;
 use super::objects::{Digest, Object, kind, name, parse};
 use super::source::Source;
@@ -267,4 +267,21 @@ fn a_file_at_the_top_of_a_chart_counts_if_a_template_reads_it() {
     assert!(counts(".Files.Glob .Values.pattern", "init.sql"));
     assert!(!counts(r#".Files.Glob "*.sql""#, "README.md"));
     assert!(!counts(r#".Files.Get "password""#, "password"));
+}
+
+#[test]
+fn an_unchanged_upgrade_keeps_its_generated_values() {
+    let upgrade = |random: u32, installed: u32, earlier: &str| {
+        as_upgraded_before(
+            &rendering(random, 5),
+            &rendering(random + 1, 5),
+            &rendering(installed, 3),
+            earlier,
+        )
+        .unwrap()
+    };
+    let stored = upgrade(2, 1, "");
+    assert_ne!(upgrade(4, 1, ""), stored);
+    assert_eq!(upgrade(4, 1, &stored), stored);
+    assert_eq!(upgrade(4, 9, &stored), upgrade(4, 9, ""));
 }

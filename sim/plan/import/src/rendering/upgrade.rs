@@ -2,7 +2,7 @@
 
 use super::chart::{Chart, ValuesFile, without_passwords};
 use super::export::{self, clean_exports};
-use super::generated::as_installed;
+use super::generated::as_upgraded_before;
 use super::kustomization::Kustomization;
 use super::objects::{Digest, Object, joined, kind, name, namespace, parse};
 use super::source::{Source, has_values};
@@ -10,7 +10,7 @@ use super::tree::Changes;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use firedrill_drills::Request;
-use firedrill_drills::kubernetes::{Derived, digest_of};
+use firedrill_drills::kubernetes::{Derived, digest_of, stored_manifests, stored_upgrade};
 use firedrill_drills::settings::Renderer;
 use firedrill_input::{Error, Ledger, Place, text, yaml};
 use regex_lite::Regex;
@@ -59,7 +59,9 @@ pub(crate) fn next_release(
             return Ok(());
         }
     };
-    let new = upgraded(new, &installed, derived)?;
+    let is_unchanged = stored_manifests(&request.out).starts_with(&derived.header);
+    let earlier = if is_unchanged { stored_upgrade(&request.out) } else { String::new() };
+    let new = upgraded(new, &installed, &earlier, derived)?;
     derived.upgrade = Some(with_other_inputs(&new, Some(&old.given), files, derived)?);
     Ok(())
 }
@@ -139,7 +141,12 @@ fn cleaned_export(path: &Path, installed: &str, derived: &mut Derived) -> Result
 }
 
 /// Without a cluster, `lookup` finds nothing. Some charts then refuse an upgrade and ask for their passwords.
-fn upgraded(mut chart: Chart, installed: &str, derived: &mut Derived) -> Result<String, Error> {
+fn upgraded(
+    mut chart: Chart,
+    installed: &str,
+    earlier: &str,
+    derived: &mut Derived,
+) -> Result<String, Error> {
     let render = |chart: &Chart, is_upgrade| chart.render(&Changes::new(), is_upgrade);
     let mut first = render(&chart, true);
     while let Err(error) = &first
@@ -157,7 +164,7 @@ fn upgraded(mut chart: Chart, installed: &str, derived: &mut Derived) -> Result<
             chart.given.display()
         ));
     }
-    as_installed(&first, &render(&chart, is_upgrade)?, installed)
+    as_upgraded_before(&first, &render(&chart, is_upgrade)?, installed, earlier)
 }
 
 /// Returns a value for `--set` for each password that an error asks for, with a command that reads it from a Secret.
