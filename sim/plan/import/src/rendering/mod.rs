@@ -130,7 +130,13 @@ fn changed_sources(
         digests.extend(export::digest(path)?.map(|digest| (path.display().to_string(), digest)));
     }
     if let Some(path) = &request.upgrade_to {
-        digests.extend(upgrade::digest(Path::new(path))?.map(|digest| (path.clone(), digest)));
+        // Plain manifests have a digest only if the drills keep them, and that one follows those of the inputs.
+        let is_stored = stored.matches(DIGEST_MARK).count() > digests.len();
+        let digest = match upgrade::digest(Path::new(path))? {
+            None if is_stored => Some(upgrade::digest_of_manifests(Path::new(path))?),
+            other => other,
+        };
+        digests.extend(digest.map(|digest| (path.clone(), digest)));
     }
     let secret_digests = stored_secret_digests(folder);
     digests.retain(|(_, digest)| !digest.is_in(stored, secret_digests.as_deref()));

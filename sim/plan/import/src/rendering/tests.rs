@@ -166,21 +166,25 @@ fn folder_with(files: &[(&str, &str)]) -> tempfile::TempDir {
 
 #[test]
 fn an_upgrade_keeps_the_inputs_that_it_does_not_replace() {
-    let object = |kind: &str, name: &str| format!("---\nkind: {kind}\nmetadata: {{name: {name}}}\n");
+    let object =
+        |kind: &str, name: &str| format!("---\napiVersion: v1\nkind: {kind}\nmetadata: {{name: {name}}}\n");
     let space = object("Namespace", "lab");
     let export = format!("{space}---\n{}\n", live("Store", "main", json!({})));
-    let folder = folder_with(&[("next.yaml", &export)]);
+    let folder =
+        folder_with(&[("export.yaml", &export), ("plain.yaml", &(space.clone() + &object("Store", "main")))]);
     let files = [
         (PathBuf::from("operator"), space + &object("Deployment", "operator")),
         (PathBuf::from("v1"), object("Store", "main") + &object("Service", "dropped")),
     ];
-    let mut derived = Derived::default();
-    derived.inputs.extend(files.iter().map(|(path, _)| path.clone()));
-    let mut request = Request::default();
-    request.upgrade_to = Some(folder.path().join("next.yaml").display().to_string());
-    next_release(&Ledger::default(), &request, &[], &files, &mut derived).unwrap();
-    let objects = parse(&derived.upgrade.unwrap(), Path::new("")).unwrap();
-    assert_eq!(Vec::from_iter(objects.iter().map(|it| name(&it.value))), ["lab", "main", "operator"]);
+    for next in ["export.yaml", "plain.yaml"] {
+        let mut derived = Derived::default();
+        derived.inputs.extend(files.iter().map(|(path, _)| path.clone()));
+        let mut request = Request::default();
+        request.upgrade_to = Some(folder.path().join(next).display().to_string());
+        next_release(&Ledger::default(), &request, &[], &files, &mut derived).unwrap();
+        let objects = parse(&derived.upgrade.unwrap(), Path::new("")).unwrap();
+        assert_eq!(Vec::from_iter(objects.iter().map(|it| name(&it.value))), ["lab", "main", "operator"]);
+    }
 }
 
 #[test]

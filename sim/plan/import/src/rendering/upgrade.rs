@@ -16,8 +16,8 @@ use firedrill_input::{Error, Ledger, Place, text, yaml};
 use regex_lite::Regex;
 use std::path::{Path, PathBuf};
 
-/// Sets the manifests of the next release, unless `--upgrade-to` names an image or plain manifests. `files` have the
-/// manifests of the present release.
+/// Sets the manifests of the next release, unless `--upgrade-to` names an image or a file that each run reads itself.
+/// `files` have the manifests of the present release.
 pub(crate) fn next_release(
     ledger: &Ledger,
     request: &Request,
@@ -54,7 +54,10 @@ pub(crate) fn next_release(
             (chart, Chart { values, ..chart.clone() })
         }
         None => {
-            let new = cleaned_export(path, &installed, derived)?;
+            let new = match cleaned_export(path, &installed, derived)? {
+                None => manifests_to_store(path, files, derived)?,
+                export => export,
+            };
             derived.upgrade = new.map(|new| with_other_inputs(&new, None, files, derived)).transpose()?;
             return Ok(());
         }
@@ -66,9 +69,27 @@ pub(crate) fn next_release(
     Ok(())
 }
 
+/// Returns the text of plain manifests if the drills keep several inputs, because those that stay must be appended.
+fn manifests_to_store(
+    path: &Path,
+    files: &[(PathBuf, String)],
+    derived: &mut Derived,
+) -> Result<Option<String>, Error> {
+    let stored = files.iter().filter(|(path, text)| derived.is_stored(path) && !text.is_empty());
+    if stored.count() < 2 || !path.is_file() {
+        return Ok(None);
+    }
+    digest_of_manifests(path)?.add_to(derived);
+    text::read(&Ledger::default(), path).map(Some)
+}
+
+pub(super) fn digest_of_manifests(path: &Path) -> Result<Digest, Error> {
+    Ok(Digest::of(&parse(&text::read(&Ledger::default(), path)?, path)?))
+}
+
 /// Appends the stored inputs that a new release does not replace. The drills keep all of them in one file, and an upgrade
 /// deletes what the new release lacks of that file. Unless `replaced` names the input, a shared object shows it.
-pub(super) fn with_other_inputs(
+fn with_other_inputs(
     new: &str,
     replaced: Option<&Path>,
     files: &[(PathBuf, String)],
