@@ -59,7 +59,7 @@ fn after_edit(edit: &str) -> String {
 #[test]
 fn neither_a_definition_nor_the_operator_gets_the_change_of_a_data_node() {
     assert_eq!(after("probe fail 12", OPERATOR), "Nowhere");
-    assert_eq!(after("podAntiAffinity", OPERATOR), "Nowhere");
+    assert_eq!(after("Keep the pods apart", OPERATOR), "Nowhere");
     assert_eq!(after("appendonly yes", OPERATOR), OPERATOR.replace("appendonly no", "appendonly yes"));
 }
 
@@ -85,15 +85,15 @@ fn pods_get_a_required_anti_affinity() {
               topologyKey: kubernetes.io/hostname
 ";
     let with = |affinity: &str| SET.replace("      containers", &format!("{affinity}      containers"));
-    assert_eq!(after("podAntiAffinity", SET), with(required));
+    assert_eq!(after("Keep the pods apart", SET), with(required));
     let preferred = "      affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
           - weight: 1
             podAffinityTerm: {labelSelector: {matchLabels: {app: db}}, topologyKey: kubernetes.io/hostname}
 ";
-    assert_eq!(after("podAntiAffinity", &with(preferred)), with(required));
-    assert_eq!(after("podAntiAffinity", &with(&required.replace("Anti", ""))), with(required));
+    assert_eq!(after("Keep the pods apart", &with(preferred)), with(required));
+    assert_eq!(after("Keep the pods apart", &with(&required.replace("Anti", ""))), with(required));
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn an_affinity_for_a_zone_or_for_other_pods_is_not_reversed() {
     };
     let edited = |terms: &str| {
         let affinity = format!("      affinity:\n{}      containers", rule(terms));
-        after("podAntiAffinity", &SET.replace("      containers", &affinity))
+        after("Keep the pods apart", &SET.replace("      containers", &affinity))
     };
     let zone = term("db", "topology.kubernetes.io/zone");
     let text = edited(&zone);
