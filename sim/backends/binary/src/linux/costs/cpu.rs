@@ -95,6 +95,7 @@ impl Linux {
             let time = API_BYTE * length as u32;
             account.pending += time;
             account.pending_for_api += time;
+            account.endless_loop.count_exchanged(length);
         }
     }
 

@@ -7,24 +7,29 @@ use crate::linux::true_time::TrueTime;
 use std::time::Duration;
 
 /// The extra time that each request of an endless loop takes.
-pub(super) const DELAY: Duration = Duration::from_millis(400);
+pub(super) const DELAY: Duration = Duration::from_millis(600);
 const WINDOW: Duration = Duration::from_secs(2);
 /// The steps of a failover or a rollout end sooner than this many windows.
 const WINDOWS_OF_LOOP: u32 = 5;
-/// A container that only watches the changes of a loop sends less than this in a window.
-const BYTES_OF_LOOP: usize = 16_000;
-/// The renewal of a lease sends less than this in a window.
-const BYTES_AT_REST: usize = 3_000;
+/// A container that only watches the changes of a loop sends less than one in this many bytes of its traffic.
+const SHARE_OF_WATCHER: usize = 70;
+/// A container that only renews its lease exchanges fewer bytes in a window.
+const BYTES_AT_REST: usize = 12_000;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct EndlessLoop {
     window_began: TrueTime,
-    /// The bytes that the container has sent to the API server in the present window.
+    /// The bytes that the container has exchanged with the API server in the present window, and the part that it has sent.
+    exchanged: usize,
     sent: usize,
     busy_windows: u32,
 }
 
 impl EndlessLoop {
+    pub(super) fn count_exchanged(&mut self, bytes: usize) {
+        self.exchanged += bytes;
+    }
+
     pub(super) fn count_sent(&mut self, bytes: usize) {
         self.sent += bytes;
     }
@@ -39,9 +44,10 @@ impl EndlessLoop {
         if length < WINDOW {
             return;
         }
-        let sent = std::mem::take(&mut self.sent) / length.div_duration_f32(WINDOW) as usize;
-        let goes_on =
-            if self.is_running() { sent >= BYTES_AT_REST } else { is_busy && sent >= BYTES_OF_LOOP };
+        let exchanged = std::mem::take(&mut self.exchanged);
+        let drives_loop = std::mem::take(&mut self.sent) * SHARE_OF_WATCHER > exchanged && is_busy;
+        let is_at_rest = exchanged < BYTES_AT_REST * length.div_duration_f32(WINDOW) as usize;
+        let goes_on = !is_at_rest && (drives_loop || self.is_running());
         self.busy_windows = if goes_on { self.busy_windows.saturating_add(1) } else { 0 };
         self.window_began = now;
     }
@@ -52,10 +58,11 @@ mod tests {
     use super::*;
 
     /// Returns for each window whether the loop counts as endless after it.
-    fn states(windows: &[(usize, bool)]) -> Vec<bool> {
+    fn states(windows: &[(usize, usize, bool)]) -> Vec<bool> {
         let mut found = EndlessLoop::default();
-        let after = |((bytes, is_busy), number): (&(usize, bool), u32)| {
-            found.count_sent(*bytes);
+        let after = |((exchanged, sent, is_busy), number): (&(usize, usize, bool), u32)| {
+            found.count_exchanged(*exchanged);
+            found.count_sent(*sent);
             found.advance(TrueTime::default() + WINDOW * number, *is_busy);
             found.is_running()
         };
@@ -64,13 +71,14 @@ mod tests {
 
     #[test]
     fn a_loop_is_endless_after_ten_busy_seconds_and_until_it_rests() {
-        let windows = [&[(50_000, true); 5][..], &[(8_000, false), (1_000, false)]].concat();
+        let windows =
+            [&[(500_000, 20_000, true); 5][..], &[(60_000, 2_000, false), (3_000, 1_000, false)]].concat();
         assert_eq!(states(&windows), [false, false, false, false, true, true, false]);
     }
 
     #[test]
     fn neither_a_watcher_nor_a_calm_writer_is_a_loop() {
-        assert!(!states(&[(2_000, true); 9]).contains(&true));
-        assert!(!states(&[(50_000, false); 9]).contains(&true));
+        assert!(!states(&[(500_000, 2_000, true); 9]).contains(&true));
+        assert!(!states(&[(50_000, 20_000, false); 9]).contains(&true));
     }
 }
