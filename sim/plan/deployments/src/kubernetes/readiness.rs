@@ -97,7 +97,10 @@ pub(super) fn await_pods(
         let now = world.now();
         let Some(Obstacle { what, why, node, is_only_unready }) = obstacle(cluster_of(world), manifests)
         else {
-            if now >= waited_at + settled_after {
+            // A run knows from its discovery which pods will come.
+            let has_all_pods =
+                config.has_stored_roles() && cluster_of(world).slots().iter().all(|it| !it.pod.is_null());
+            if now >= waited_at + if has_all_pods { SETTLED_AFTER } else { settled_after } {
                 return Ok(None);
             }
             continue;
