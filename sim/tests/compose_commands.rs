@@ -18,7 +18,7 @@ fn a_compose_file_starts_nothing_without_real_and_each_refusal_names_the_next_st
         ("list compose.yaml", "firedrill new --from compose.yaml --real"),
         ("run sentinel/primary-crash --rto 5s", "need a Compose file"),
         ("new --from compose.yaml redis.conf --real --out results", "give only Compose files"),
-        ("new --from values.yaml --real --out results", "helm template"),
+        ("new --from values.yaml --real --out results", "firedrill test CHART VALUES"),
     ] {
         folder.says(line, 2, &[words]);
     }

@@ -65,6 +65,7 @@ int main(void) {
     T(close(last));
     int pid = 0;
     T(fscanf(fopen("/proc/self/stat", "r"), "%d", &pid) + (pid == getpid()));
+    for (int descriptor = 3; descriptor < 50; descriptor++) close(descriptor);
     const char *filters[] = {"0x31\n", "017", "+3", "0xffff", "zz", "-1", "0x100000000", "08"};
     for (int i = 0; i < 8; i++) {
         int filter = open("/proc/self/coredump_filter", O_WRONLY | O_CREAT | O_TRUNC, 0600);
