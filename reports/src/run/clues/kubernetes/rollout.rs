@@ -48,10 +48,11 @@ struct Harm<'a> {
 
 impl Harm<'_> {
     /// Whether writes were lost that had had time to reach every copy by then. A failover alone loses only newer ones.
-    /// A loss that had ended before belongs to an earlier step.
+    /// A short loss that had ended before belongs to an earlier step.
     fn has_lost_older_than(&self, at: SimTime) -> bool {
-        self.oldest_loss.is_some_and(|oldest| oldest.0 + SECOND_US < at.0)
-            && self.newest_loss.is_some_and(|newest| newest.0 + SECOND_US >= at.0)
+        let Some((oldest, newest)) = self.oldest_loss.zip(self.newest_loss) else { return false };
+        let is_of_earlier_failover = newest.0 + SECOND_US < at.0 && newest.0 <= oldest.0 + SECOND_US;
+        oldest.0 + SECOND_US < at.0 && !is_of_earlier_failover
     }
 }
 

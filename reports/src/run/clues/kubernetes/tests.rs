@@ -265,6 +265,7 @@ fn a_pod_that_was_ready_without_its_data_explains_only_the_loss_of_old_writes() 
          Kubernetes therefore went on, and deleted db-1 at 14.0 s. The container has no readiness probe."
     );
     assert_eq!(rollout().position_of(ClueKind::EarlyReadiness), None);
+    assert_eq!(rollout().loses(9..10).position_of(ClueKind::EarlyReadiness), None);
     let mut lagging = rollout();
     lagging.records.history.operations[10].completed = Some(at(13));
     assert_eq!(lagging.loses(10..11).position_of(ClueKind::EarlyReadiness), None);
