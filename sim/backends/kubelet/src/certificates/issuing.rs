@@ -15,8 +15,11 @@ const CERTIFICATE: &str = "CERTIFICATE";
 const KNOWN: &str = "secretName issuerRef commonName subject dnsNames ipAddresses uris emailAddresses isCA usages duration \
     privateKey secretTemplate additionalOutputFormats renewBefore renewBeforePercentage revisionHistoryLimit encodeUsagesInRequest";
 
+/// Certificates in DER, with the key of the first.
+type SigningChain = (Vec<Vec<u8>>, Key);
+
 /// Returns the certificates of an authority, with its own first, and its key.
-fn chain_of(authority: &Authority, date: Duration) -> Result<Option<(Vec<Vec<u8>>, Key)>, String> {
+fn chain_of(authority: &Authority, date: Duration) -> Result<Option<SigningChain>, String> {
     match authority {
         Authority::SelfSigned => Ok(None),
         Authority::StandIn => {

@@ -111,7 +111,8 @@ fn prime_from(bytes: &[u8]) -> Number {
 /// Returns the inverse of the public exponent for an even modulus.
 fn private_exponent(modulus: &[u64]) -> Number {
     let rest = divide(modulus, EXPONENT).1;
-    let factor = (1..EXPONENT).find(|it| (it * rest + 1) % EXPONENT == 0).expect("the exponent is a prime");
+    let factor =
+        (1..EXPONENT).find(|it| (it * rest + 1).is_multiple_of(EXPONENT)).expect("the exponent is a prime");
     let mut multiple = product(modulus, &[factor]);
     multiple[0] |= 1;
     divide(&multiple, EXPONENT).0

@@ -45,6 +45,7 @@ pub struct Topology {
 
 /// The software that starts and stops the members.
 #[derive(Clone, Debug, Default)]
+#[allow(clippy::large_enum_variant, reason = "the variant is released, and a deployment has only one")]
 pub enum PlatformKind {
     Compose,
     /// Only a first start fills in the facts.
