@@ -76,26 +76,22 @@ fn is_error(text: &str) -> bool {
     has_any(text, &FATAL) || has_any(text, &ERROR)
 }
 
-/// Collects the texts that a line in JSON has for people, at any depth.
-fn messages_in<'a>(value: &'a serde_json::Value, found: &mut Vec<&'a str>) {
-    let Some(fields) = value.as_object() else { return };
-    let texts = MESSAGE_KEYS.iter().filter_map(|key| fields.get(*key)?.as_str());
-    // A program that passes on the log of another one calls each such line "record".
-    found.extend(texts.filter(|text| !text.is_empty() && !fields.contains_key(*text)));
-    fields.values().for_each(|inner| messages_in(inner, found));
+/// Returns the texts that a line in JSON has for people. A long line may have been cut, so it is searched and not parsed. Its escapes
+/// stay, because decoding them could reveal a password that the masking has missed.
+fn messages_in(line: &str) -> Vec<&str> {
+    let text_of = |key: &&str| {
+        let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
+        let mut ends = rest.match_indices('"').map(|(at, _)| at);
+        Some(&rest[..ends.find(|at| !rest[..*at].ends_with('\\')).unwrap_or(rest.len())])
+    };
+    // A program that passes on the log of another one has the name of that entry as its own message.
+    let is_message = |text: &&str| !text.is_empty() && !line.contains(&format!("\"{text}\":{{"));
+    MESSAGE_KEYS.iter().filter_map(text_of).filter(is_message).collect()
 }
 
 /// Removes the date and the process id with which a line begins, and cuts a long line. Of a line in JSON, only the message remains.
 fn quoted(text: &str) -> String {
-    // An escape can hide a password from the masking, and decoding would reveal it.
-    let line = if text.contains("\\u") {
-        Default::default()
-    } else {
-        serde_json::from_str(text).unwrap_or_default()
-    };
-    let mut messages = Vec::new();
-    messages_in(&line, &mut messages);
-    let message = messages.join(": ");
+    let message = if text.starts_with('{') { messages_in(text).join(": ") } else { String::new() };
     let text = if message.is_empty() { text } else { &message };
     let is_stamp = |word: &str| {
         word == "UTC"
@@ -387,7 +383,7 @@ mod tests {
 
     #[test]
     fn a_line_in_json_is_quoted_by_its_message() {
-        let own = r#"{"level":"error","ts":"2026-01-01T00:03:06Z","msg":"cannot run","error":"lease lost"}"#;
+        let own = r#"{"level":"error","ts":"2026-01-01T00:03:06Z","msg":"cannot run","error":"lease lost","stack":"cut"#;
         let passed_on =
             r#"{"level":"info","msg":"record","record":{"user":"app","message":"it is read-only"}}"#;
         assert_eq!([own, passed_on].map(quoted), ["cannot run: lease lost", "it is read-only"]);
