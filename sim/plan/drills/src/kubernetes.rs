@@ -22,7 +22,7 @@ pub use {crate::folder::helm::HelmOptions, firedrill_deployments::installed::Ins
 
 /// The files below the folder of the copies that keep rendered manifests, and those that came through a pipe.
 const STORED: [&str; 2] = ["manifests.yaml", "secrets.yaml"];
-/// The same for the release of `--upgrade-to`.
+/// The files that keep the manifests and the Secrets of `--upgrade-to`.
 const STORED_UPGRADE: [&str; 2] = ["upgrade.yaml", "secrets.yaml.upgrade"];
 /// A password could be guessed from the digest of a Secret, so git ignores this file together with the Secrets.
 const SECRET_DIGESTS: &str = "secrets.yaml.digests";

@@ -38,7 +38,7 @@ pub(in crate::run::clues) fn clues(scene: &Scene, outage: Option<&Outage>, lost:
     evicted.or_else(without_majority).into_iter().chain(early).collect()
 }
 
-/// What the clients of one shard have suffered.
+/// The outage and the loss that the clients of one shard have suffered.
 #[derive(Clone, Copy)]
 struct Harm<'a> {
     outage: Option<&'a Outage>,

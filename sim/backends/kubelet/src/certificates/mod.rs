@@ -32,7 +32,7 @@ pub struct StandIn {
 /// The entries of a Secret.
 type Files = std::collections::BTreeMap<String, Vec<u8>>;
 
-/// What signs a certificate.
+/// The issuer that signs a certificate.
 #[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "only a build with TLS signs"))]
 enum Authority {
     SelfSigned,

@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// What a rollout must reach, and in which time.
+/// The state that a rollout must reach, and the time that it has for that.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Terms {
     pub(super) timeout: Duration,
