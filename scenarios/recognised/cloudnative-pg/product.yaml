@@ -20,12 +20,12 @@ fencing: 40 + smartShutdownTimeout if probes_liveness_isolationCheck_enabled and
 switchover: >-
   kubectl get $RESOURCE --output jsonpath='{range .status.instancesStatus.healthy[*]}{@}{"\n"}{end}' | grep -vxm 1 $POD > successor;
   kubectl patch $RESOURCE --subresource status --type merge --patch "{\"status\": {\"phase\": \"Switchover in progress\",
-  \"targetPrimary\": \"$(cat successor)\", \"targetPrimaryTimestamp\": \"$(date -u +%Y-%m-%dT%H:%M:%S.000000Z)\"}}"
+  \"targetPrimary\": \"$(cat successor)\", \"targetPrimaryTimestamp\": \"$(date --utc +%Y-%m-%dT%H:%M:%S.000000Z)\"}}"
 # With `primaryUpdateStrategy: supervised`, the operator waits for a person before the primary's turn. Both commands give that consent.
 operator:
   restart: >-
     kubectl patch $RESOURCE --type merge --patch "{\"spec\": {\"primaryUpdateStrategy\": \"unsupervised\"},
-    \"metadata\": {\"annotations\": {\"kubectl.kubernetes.io/restartedAt\": \"$(date -u +%Y-%m-%dT%H:%M:%SZ)\"}}}"
+    \"metadata\": {\"annotations\": {\"kubectl.kubernetes.io/restartedAt\": \"$(date --utc +%Y-%m-%dT%H:%M:%SZ)\"}}}"
   upgrade: >-
     kubectl patch $RESOURCE --type merge --patch '{"spec": {"imageName": "$IMAGE", "imageCatalogRef": null, "primaryUpdateStrategy": "unsupervised"}}'
   finished: kubectl wait $RESOURCE --for jsonpath='{.status.phase}=Cluster in healthy state'
