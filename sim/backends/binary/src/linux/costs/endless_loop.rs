@@ -11,6 +11,8 @@ pub(super) const DELAY: Duration = Duration::from_millis(600);
 const WINDOW: Duration = Duration::from_secs(2);
 /// The steps of a failover or a rollout end sooner than this many windows.
 const WINDOWS_OF_LOOP: u32 = 5;
+/// One turn of a delayed loop can be longer than a window, so only this many quiet ones end it.
+const WINDOWS_OF_REST: u32 = 3;
 /// A container that only watches the changes of a loop sends less than one in this many bytes of its traffic.
 const SHARE_OF_WATCHER: usize = 70;
 /// A container that only renews its lease exchanges fewer bytes in a window.
@@ -23,6 +25,7 @@ pub(super) struct EndlessLoop {
     exchanged: usize,
     sent: usize,
     busy_windows: u32,
+    quiet_windows: u32,
 }
 
 impl EndlessLoop {
@@ -46,8 +49,13 @@ impl EndlessLoop {
         }
         let exchanged = std::mem::take(&mut self.exchanged);
         let drives_loop = std::mem::take(&mut self.sent) * SHARE_OF_WATCHER > exchanged && is_busy;
-        let is_at_rest = exchanged < BYTES_AT_REST * length.div_duration_f32(WINDOW) as usize;
-        let goes_on = !is_at_rest && (drives_loop || self.is_running());
+        let windows = length.div_duration_f32(WINDOW) as u32;
+        let is_quiet = exchanged < BYTES_AT_REST * windows as usize;
+        self.quiet_windows = if is_quiet { self.quiet_windows.saturating_add(windows) } else { 0 };
+        let goes_on = match self.is_running() {
+            true => self.quiet_windows < WINDOWS_OF_REST,
+            false => drives_loop && !is_quiet,
+        };
         self.busy_windows = if goes_on { self.busy_windows.saturating_add(1) } else { 0 };
         self.window_began = now;
     }
@@ -71,9 +79,9 @@ mod tests {
 
     #[test]
     fn a_loop_is_endless_after_ten_busy_seconds_and_until_it_rests() {
-        let windows =
-            [&[(500_000, 20_000, true); 5][..], &[(60_000, 2_000, false), (3_000, 1_000, false)]].concat();
-        assert_eq!(states(&windows), [false, false, false, false, true, true, false]);
+        let slow_turn = [(3_000, 1_000, false), (60_000, 2_000, false)];
+        let windows = [&[(500_000, 20_000, true); 5][..], &slow_turn, &[(3_000, 1_000, false); 3]].concat();
+        assert_eq!(states(&windows), [&[false; 4][..], &[true; 5], &[false]].concat());
     }
 
     #[test]
