@@ -76,7 +76,7 @@ impl Excuses {
             p.product { "Firedrill search" }
             h1.wrap { "Failures that need an operator" }
             p.soft {
-                "These failures of " (name) " are no findings, because " code { "needs_operator" } " excuses them. To get them as findings with a replay, put "
+                "These failures of " (name) " are not reported as bugs, because " code { "needs_operator" } " excuses them. To get them as bugs with a reproducer, put "
                 code { "needs_operator: []" } " into " code { "search.yaml" } "."
             }
             @for excuse in &self.0 {

@@ -96,11 +96,11 @@ impl Folder {
             Some(_) => {
                 return Err(occupied(
                     path,
-                    "holds a merged search, or one with another system, program, description, build, --crashes, --seed or --partition",
+                    "contains a merged search, or one with another system, program, description, build, --crashes, --seed or --partition",
                 ));
             }
             None if has_numbered_files(path) => {
-                return Err(occupied(path, "has numbered files that findings would overwrite"));
+                return Err(occupied(path, "has numbered files that this search would overwrite"));
             }
             None => new,
         };
@@ -214,13 +214,13 @@ fn in_order(folders: &[PathBuf]) -> Result<Vec<(&PathBuf, Search)>, Error> {
     let mut parts =
         folders.iter().map(|path| Ok((path, stored(path)?))).collect::<Result<Vec<_>, Error>>()?;
     parts.compact_sort_by_key(|(_, search)| search.part);
-    let help = "help: name each part once, and make all with the same arguments but for K in `--partition slice:K/N`";
+    let help = "help: name each part once, and run all parts with the same arguments except for K in `--partition slice:K/N`";
     let identity = |search: &Search| search.part.map(|part| (part.of, search.seed, search.inputs.clone()));
     let wanted = parts.last().and_then(|(_, last)| identity(last));
     for (at, (path, search)) in parts.iter().enumerate() {
         if wanted.is_none() || identity(search) != wanted || at > 0 && parts[at - 1].1.part == search.part {
             return Err(Error::BadInput(format!(
-                "{} is not a further part of the same search\n  {help}",
+                "{} is not another part of the same search\n  {help}",
                 path.display()
             )));
         }

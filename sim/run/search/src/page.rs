@@ -45,10 +45,10 @@ pub(crate) fn of(
     let cause =
         finding.crash_site.as_ref().and_then(CrashSite::cause).map_or(cause, |own| vec![printable(&own)]);
     let content = html! {
-        p.product { "Firedrill finding" }
-        h1.wrap { "Finding: " (printable(&finding.rule.symptom)) }
+        p.product { "Firedrill bug report" }
+        h1.wrap { "Suspected bug: " (printable(&finding.rule.symptom)) }
         p.soft { (scenario.name) ", seed " (finding.plan.seed) @if !software.is_empty() { ", on " (software) } ". It breaks " code { (finding.rule.expect) } "." }
-        @if let Some(caveat) = finding.caveat() { p.unsure { "This finding is " (caveat) "." } }
+        @if let Some(caveat) = finding.caveat() { p.unsure { "This bug is " (caveat) "." } }
         pre { @for line in finding.evidence.lines() { (printable(line)) "\n" } }
         p.wrap { b { "Cause: " } (cause.join(" ")) }
         (link(timeline))
@@ -67,7 +67,7 @@ pub(crate) fn of(
         (moments(story.lines.into_iter().map(|line| (line.at, line.text))))
         h2 { "The servers' logs" }
         p.soft {
-            "After each fault and each heal, a node's lines of one kind are shown once."
+            "After each fault and each heal, similar log lines of a node are shown only once."
             @if log.len() > LOG_MAX { " Only the last " (LOG_MAX) " of them follow." }
         }
         (moments(log[log.len().saturating_sub(LOG_MAX)..].iter().cloned()))

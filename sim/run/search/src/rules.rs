@@ -27,11 +27,11 @@ pub(crate) mod symptoms {
     pub const HOLES: &str = "a write is lost although a later one has survived";
     pub const OLD_LOSS: &str = "old writes are lost";
     pub const NOT_LINEARIZABLE: &str = "the history is not linearizable";
-    pub const BROKEN_TRANSACTIONS: &str = "transactions break a consistency model that is promised";
+    pub const BROKEN_TRANSACTIONS: &str = "transactions violate a promised consistency model";
     pub const NO_RECOVERY: &str = "writes still fail long after the last fault";
     pub const COPIES_DIFFER: &str = "the copies still differ long after the last fault";
     pub const DIGESTS_DIFFER: &str = "the copies have different digests of their data";
-    pub const NOT_WHOLE: &str = "the system is not whole long after the last fault";
+    pub const NOT_WHOLE: &str = "the system has not fully recovered long after the last fault";
     pub const NO_TAKEOVER: &str = "a healthy majority does not take over in time";
     pub const SLOW_SWITCHOVER: &str = "a switchover stops writes for too long";
     pub const SLOW_INTERRUPTION: &str = "an interrupted switchover stops writes for too long";

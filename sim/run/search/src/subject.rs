@@ -85,8 +85,9 @@ impl Subject {
             };
             description.rules.extend(scenario.expect.iter().map(rule));
         } else {
-            left_out
-                .push("the scenario's faults and expectations: the search draws its own faults".to_owned());
+            left_out.push(
+                "the scenario's faults and expectations: the search generates its own faults".to_owned(),
+            );
         }
         let statistics = description.rules.extract_if(.., |rule| needs_many_runs(&rule.expect));
         left_out

@@ -27,7 +27,7 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     fields.insert("at".to_owned(), json!(Span::default()));
     let fault = serde_json::from_value(json!({ &kind: fields })).map_err(D::Error::custom)?;
     if fields_of(&fault).is_none() {
-        return Err(D::Error::custom(format!("a search draws no fault `{kind}` with these fields")));
+        return Err(D::Error::custom(format!("a search generates no fault `{kind}` with these fields")));
     }
     Ok(fault)
 }

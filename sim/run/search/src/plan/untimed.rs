@@ -74,7 +74,7 @@ pub(crate) fn with_times(mut fault: Fault, at: At, duration: Span) -> Fault {
         Fault::Reset(reset) => reset.at = at,
         Fault::Damage(damage) => damage.at = at,
         Fault::Upgrade(upgrade) => upgrade.at = at,
-        other => unreachable!("a search draws no fault `{}`", other.kind()),
+        other => unreachable!("a search generates no fault `{}`", other.kind()),
     }
     fault
 }

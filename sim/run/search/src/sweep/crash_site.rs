@@ -87,7 +87,7 @@ impl CrashSite {
         self.error.as_ref()?;
         let call = self.last_calls.last()?;
         Some(format!(
-            "{} crashed just after the call “{} {}”, and then failed on the files that this had left.",
+            "{} crashed just after the call “{} {}”, and then failed on the files that the crash had left behind.",
             self.node, call.call, call.path
         ))
     }
