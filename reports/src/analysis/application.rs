@@ -34,7 +34,7 @@ pub(crate) fn returns(it: &Application) -> String {
         Span { ms: 0.0, censored: false } => format!("{first}, and no check of {name} failed"),
         // The probes of the database and the checks have their own intervals, so either can be the first to succeed.
         Span { ms, censored: false } if is_database_back && it.database.is_some_and(|it| ms < it.ms) => {
-            format!("{first}, and {name} no later")
+            format!("{first}, and {name} was back no later")
         }
         _ if is_database_back => format!("{first}, and {name} {}", back(own)),
         Span { ms, censored: true } => format!("{first}, and {name} was not back within {}", length(ms)),
@@ -64,7 +64,10 @@ mod tests {
             said(0.0, 60.0, 150.0, true),
             "the fault was over after 60.0 s, and web was not back within 2 min 30 s"
         );
-        assert_eq!(said(3.2, 3.2, 2.7, false), "the database was back after 3.2 s, and web no later");
+        assert_eq!(
+            said(3.2, 3.2, 2.7, false),
+            "the database was back after 3.2 s, and web was back no later"
+        );
         assert_eq!(said(0.0, 0.0, 0.0, false), "the database stayed available, and no check of web failed");
     }
 }

@@ -10,7 +10,7 @@ const SENTENCES: [(&str, &str); 36] = [
     ("rto.longest", "the longest outage lasted {}"),
     ("rpo.longest", "the acknowledged writes of {} were lost"),
     ("split_brain.lost_writes", "two primaries acknowledged writes, of which some were lost: {}"),
-    ("reads.unwritten", "reads returned a value that nobody wrote: {}"),
+    ("reads.unwritten", "reads returned a value that was never written: {}"),
     ("application.outage", "the application's longest outage lasted {}"),
     ("restore.least_time", "the restore took {} even with little data"),
     ("rto.write_gap", "no write was kept for {}"),
@@ -32,7 +32,7 @@ const SENTENCES: [(&str, &str); 36] = [
     ("properties.failed", "checks of the project itself failed: {}"),
     ("linearizable", "clients saw results that no single server could have given"),
     ("transactions.broken", "transactions showed forbidden anomalies: {}"),
-    ("converged", "at the end, the copies did not agree or took no writes"),
+    ("converged", "at the end, the copies did not agree or accepted no writes"),
     ("whole", "the deployment did not regain its redundancy"),
     (
         "sentinels.primaries",

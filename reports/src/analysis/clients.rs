@@ -33,7 +33,7 @@ pub(crate) fn because(hindrance: &FailoverBlocker) -> String {
     };
     match at {
         FailoverRequirement::Replicas => "no replica was up".to_owned(),
-        FailoverRequirement::Majority => format!("{down} of {of} {all} were down, and the rest is no majority"),
+        FailoverRequirement::Majority => format!("{down} of {of} {all} were down, and the rest are not a majority"),
         FailoverRequirement::Suspicion if *voters == Voters::Sentinels && *of == 0 => "there are no sentinels".to_owned(),
         FailoverRequirement::Suspicion => "no other node suspected the primary".to_owned(),
         FailoverRequirement::Verdict => format!("too few {all} agreed that the primary was down"),
@@ -42,18 +42,17 @@ pub(crate) fn because(hindrance: &FailoverBlocker) -> String {
         }
         FailoverRequirement::Election => format!("no {one} got the votes of a majority"),
         FailoverRequirement::Choice if *voters == Voters::Coordinators => {
-            "no replica was fit to be promoted (ASYNC ones only without `sync_failover_only`)".to_owned()
+            "no replica was eligible for promotion (ASYNC ones only without `sync_failover_only`)".to_owned()
         }
         FailoverRequirement::Time => "the primary was back before it was declared down".to_owned(),
         FailoverRequirement::Reason => "the primary was up".to_owned(),
         FailoverRequirement::Confirmation => "the primary was up, but too few replicas confirmed its writes".to_owned(),
-        FailoverRequirement::Choice => "no replica was fit to be promoted".to_owned(),
+        FailoverRequirement::Choice => "no replica was eligible for promotion".to_owned(),
         FailoverRequirement::Promotion => {
-            "the chosen replica did not take the role: it refused the order, or did not answer".to_owned()
+            "the chosen replica did not take the role: it refused the command, or did not answer".to_owned()
         }
         FailoverRequirement::Tilt => {
-            "too many sentinels were in TILT: for 30 s after a stall (slow look-ups of names, a slow disk) or a jump of the clock \
-             they do not act"
+            "too many sentinels were in TILT: they do not act for 30 s after a stall (slow DNS lookups, a slow disk) or a clock jump"
                 .to_owned()
         }
         FailoverRequirement::Priority => "`replica-priority` 0 forbids it for each replica that was up".to_owned(),
@@ -62,14 +61,14 @@ pub(crate) fn because(hindrance: &FailoverBlocker) -> String {
                 .to_owned()
         }
         FailoverRequirement::Candidacy => {
-            "no replica stood for election: each may never stand (`cluster-replica-no-failover`), or had been without \
+            "no replica stood for election: each was barred from it (`cluster-replica-no-failover`), or had been without \
              its primary for longer than `cluster-replica-validity-factor` allows (0 sets no limit)"
                 .to_owned()
         }
     }
 }
 
-/// `no replica was promoted: 2 of 3 sentinels were down, and the rest is no majority`, if that is why a run had no service.
+/// `no replica was promoted: 2 of 3 sentinels were down, and the rest are not a majority`, if that is why a run had no service.
 pub fn why_unserved(m: &Measurement) -> Option<String> {
     let lost = why_lost(m.rpo.writes.unwrap_or(0), m.rpo.causes.storage, true);
     if let Some(why) = lost
@@ -125,7 +124,7 @@ fn by_failover(lost: u64, causes: &LossCauses) -> Option<&'static str> {
     if is_by_stale_primary(lost, causes) {
         Some("the old primary went on acknowledging writes while it was replaced")
     } else if causes.unreplicated * 2 > lost {
-        Some("the promoted replica had not got these writes yet")
+        Some("the promoted replica had not received these writes yet")
     } else {
         None
     }
@@ -191,8 +190,8 @@ pub(crate) fn all_waited(s: &ScenarioSummary, all: &AllWaited) -> String {
     };
     let but = match (all.cut_off, all.clients) {
         (0, _) => "",
-        (_, 1) => " that was not cut off",
-        _ => " that were not cut off",
+        (_, 1) => " that was not isolated",
+        _ => " that were not isolated",
     };
     let back = match s.recovery().max.filter(|recovery| *recovery > 0.0 && s.recovery().censored == 0) {
         Some(recovery) => format!(", though the service was back after {}", ms(recovery)),
@@ -271,7 +270,7 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
     if let Some(wait) = &clients.longest_wait_ms
         && wait.max - known > WORTH_SAYING_MS.max(known / 10.0)
     {
-        out.push(format!("one client got no answer for {}, further requests included", largest(wait)));
+        out.push(format!("one client got no answer for {}, including its later requests", largest(wait)));
     }
     if let Some((seed, from)) = clients.first_unprovoked {
         out.push(format!(
@@ -297,14 +296,14 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
     out
 }
 
-/// `in 3 of 3 runs nothing written before survived`, and why.
+/// `in 3 of 3 runs no earlier write survived`, and why.
 pub(crate) fn nothing_left(s: &ScenarioSummary) -> Option<String> {
     let why = why_lost(s.rpo.writes_total, s.rpo.causes.storage, true);
     let empty = why.map_or_else(String::new, |why| format!(": {why}"));
     let runs = s.rpo.runs_with_nothing_left;
     let counted = s.runs - s.inert.min(s.runs);
     let said =
-        || format!("in {} of {} nothing written before survived{empty}", count(runs), plural(counted, "run"));
+        || format!("in {} of {} no earlier write survived{empty}", count(runs), plural(counted, "run"));
     (runs > 0).then(said)
 }
 
@@ -332,7 +331,7 @@ fn left_undone(s: &ScenarioSummary, left: &UnfinishedWork, when: &str) -> String
     format!("{when} in {} of {runs} (seed {}): {what}", count(left.runs), left.seed)
 }
 
-/// `no replica was promoted in 3 of 5 runs: 2 of 3 sentinels were down, and the rest is no majority`
+/// `no replica was promoted in 3 of 5 runs: 2 of 3 sentinels were down, and the rest are not a majority`
 pub(crate) fn not_promoted(s: &ScenarioSummary) -> Option<String> {
     let without = s.clients.runs_without_promotion;
     let counted = s.runs - s.inert.min(s.runs);
@@ -417,7 +416,7 @@ mod tests {
             m.rpo.causes.storage = 2_639;
         });
         let empty = ": a server came back without its data and was the primary";
-        let all = "in 3 of 3 runs nothing written before survived".to_owned();
+        let all = "in 3 of 3 runs no earlier write survived".to_owned();
         assert_eq!(remarks(&summarise(&lines)), [all + empty]);
         lines.iter_mut().for_each(|line| line.measurement.rpo.everything = false);
         let unsaved = "7,917 lost writes were not on disk yet when their server went down";
@@ -473,7 +472,7 @@ mod tests {
             m.failover.hindrance = of(FailoverRequirement::Majority, Voters::Primaries, 2);
         });
         let note = |lines: &[RunLine]| remarks(&summarise(lines)).concat();
-        let majority = "2 of 3 primaries were down, and the rest is no majority";
+        let majority = "2 of 3 primaries were down, and the rest are not a majority";
         let told = note(&lines);
         assert!(told.contains(&format!("in 3 of 3 runs: {majority}; writes were not served")), "{told}");
         lines[0].measurement.failover.hindrance = of(FailoverRequirement::Election, Voters::Sentinels, 1);
@@ -498,7 +497,10 @@ mod tests {
     #[test]
     fn a_client_that_hangs_longer_than_the_probes_is_reported() {
         let wait = |ms| remarks(&summarise(&runs(|m| m.clients.longest_wait = span(ms, false))));
-        assert_eq!(wait(930_000.0), ["one client got no answer for 15 min 30 s, further requests included"]);
+        assert_eq!(
+            wait(930_000.0),
+            ["one client got no answer for 15 min 30 s, including its later requests"]
+        );
         assert!(wait(17_400.0).is_empty());
     }
 
@@ -516,7 +518,7 @@ mod tests {
         assert_eq!(remarks(&s(4, 0, 930_000.0)), [format!("all 4 clients waited 15 min 30 s {back}")]);
         assert_eq!(
             remarks(&s(1, 2, 40_000.0)),
-            [format!("the only client that was not cut off waited 40.0 s {back}")]
+            [format!("the only client that was not isolated waited 40.0 s {back}")]
         );
         assert!(remarks(&s(4, 0, 17_400.0)).is_empty());
     }

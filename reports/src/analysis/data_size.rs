@@ -31,13 +31,13 @@ pub(crate) fn length(work: &Work) -> String {
 /// Continues the words "tested with".
 fn amount(data: &TestedData) -> String {
     let size = match (data.data_size, data.held, data.files) {
-        (Some(size), ..) => format!("a sample that stands for {} of data on each node", data_size(size)),
+        (Some(size), ..) => format!("a sample that represents {} of data on each node", data_size(size)),
         (_, Some(held), _) => format!("{} of data", data_size(held)),
         (_, _, Some(files)) => format!("{} of data on disk", data_size(files)),
         _ => "the amount of data that the deployment has after its start".to_owned(),
     };
     let declared =
-        data.write_rate.map(|rate| format!(", which stand for {}/s in calculations", data_size(rate)));
+        data.write_rate.map(|rate| format!(", which represent {}/s in calculations", data_size(rate)));
     let rate =
         if data.writes_per_second < 2.0 { data.writes_per_second } else { data.writes_per_second.round() };
     format!("{size} and {} small writes a second{}", number(rate), declared.unwrap_or_default())

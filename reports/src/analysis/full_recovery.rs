@@ -5,7 +5,7 @@ use crate::result::ScenarioSummary;
 use crate::text::{LOG_LINE, count, ms, plural};
 use firedrill_checkers::record::roll_calls::describe;
 
-/// Returns words that follow "whole again", or `None` if the runs did not measure that.
+/// Returns words that follow "full recovery", or `None` if the runs did not measure that.
 pub(crate) fn when(s: &ScenarioSummary) -> Option<String> {
     let whole = s.whole.as_ref()?;
     let mark = super::data_size::mark_of_full_recovery(s);

@@ -73,7 +73,7 @@ pub(crate) fn warnings(campaign: &Campaign, properties: &Properties) -> Vec<Stri
     if properties.unreached() > 0 {
         all.push(
             "These runs say nothing about the properties that were never reached or never true. Run more drills and seeds, \
-             or expect `properties.unreached.min == 0` to demand them."
+             or expect `properties.unreached.min == 0` to require them."
                 .to_owned(),
         );
     }
@@ -89,7 +89,7 @@ pub(crate) fn warnings(campaign: &Campaign, properties: &Properties) -> Vec<Stri
     let unfinished = Vec::from_iter(unfinished.map(|command| command.name.as_str()));
     if !unfinished.is_empty() {
         all.push(format!(
-            "These test commands never ran to their end: {}. More seeds give them further chances.",
+            "These test commands never finished: {}. More seeds give them further chances.",
             unfinished.join(", ")
         ));
     }

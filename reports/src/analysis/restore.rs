@@ -9,12 +9,12 @@ pub(crate) fn outcome(it: &Restore) -> String {
     let data = match it.age {
         _ if it.has_failed => return "the restore failed".to_owned(),
         _ if it.is_past_point => {
-            return "the restored data went past the moment that was asked for".to_owned();
+            return "the restored data went past the requested time".to_owned();
         }
-        None => "what came back could not be read".to_owned(),
-        Some(age) if age.censored => "no write came back".to_owned(),
+        None => "the restored data could not be read".to_owned(),
+        Some(age) if age.censored => "no write was restored".to_owned(),
         Some(age) if it.is_to_point => {
-            format!("the restored data ended {} before the moment that was asked for", length(age.ms))
+            format!("the restored data ended {} before the requested time", length(age.ms))
         }
         Some(age) if age.ms < it.cycle_ms => {
             format!(

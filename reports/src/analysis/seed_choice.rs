@@ -24,7 +24,7 @@ fn why(reason: SeedReason) -> &'static str {
         SeedReason::NearLimit => "for a result near a limit",
         SeedReason::Baseline => "for a difference from the baseline",
         SeedReason::Advice => "to measure advice",
-        SeedReason::OtherPosition => "because another seed places the victims differently",
+        SeedReason::OtherPosition => "because another seed places the fault's targets differently",
     }
 }
 
@@ -58,7 +58,7 @@ mod tests {
         campaign.cover.seed_choice = Some(SeedChoice { is_complete: true, repeated });
         campaign.cover.provenance = Some(Default::default());
         let words = in_words(&campaign).unwrap();
-        assert!(words.starts_with("The verdicts rest on 4 runs."), "{words}");
+        assert!(words.starts_with("The verdicts are based on 4 runs."), "{words}");
         assert!(words.ends_with("--runs 3 runs all seeds. Repeated for a short race: short-cut."), "{words}");
 
         let screen = screen::Screen { style: Style::Plain, width: 100, next: None };

@@ -59,7 +59,7 @@ pub(crate) fn warning(container: &ComparedContainer, watched_ms: f64) -> String 
     stated.truncate(if rises.is_empty() { 2 } else { 1 });
     stated.extend(rises.into_iter().take(2 - stated.len()));
     let sentences = stated.into_iter().map(|change| format!(". It {}", evidence(change, watched_ms)));
-    format!("{} has changed for good{}", container.name, String::from_iter(sentences))
+    format!("{} has changed permanently{}", container.name, String::from_iter(sentences))
 }
 
 /// The comparisons of all drills of a campaign.
@@ -82,7 +82,7 @@ impl Results<'_> {
         for signal in self.drills.iter().flat_map(|(_, own, _)| &own.signals) {
             let (list, words) = match signal {
                 Signal::Sent(other) | Signal::Received(other) => (&mut peers, peer(other)),
-                Signal::Exit => (&mut others, "exits of programs"),
+                Signal::Exit => (&mut others, "process exits"),
                 Signal::File => (&mut others, "written files"),
                 _ => (&mut others, "log lines"),
             };

@@ -87,7 +87,7 @@ pub fn text_within(width: usize, rows: &[Row], style: Style) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    let mut table = Table::new(&["asked for:", "recovery", "largest loss"]);
+    let mut table = Table::new(&["objectives:", "recovery", "largest loss"]);
     for row in rows {
         let cell = |kept: &TargetResult| {
             let mood = match kept.met {
@@ -112,9 +112,9 @@ pub(crate) fn verdict(rows: &[Row]) -> String {
         rows.iter().filter(|row| !row.keeps_all()).map(|row| printable(&row.scenario)).collect();
     let kept = rows.len() - misses.len();
     match misses.len() {
-        0 if kept == 1 => "It keeps what was asked for.".to_owned(),
-        0 => format!("All {kept} keep what was asked for."),
-        _ => format!("{kept} of {} keep what was asked for; not {}.", rows.len(), misses.join(", ")),
+        0 if kept == 1 => "It meets its objectives.".to_owned(),
+        0 => format!("All {kept} meet their objectives."),
+        _ => format!("{kept} of {} meet their objectives; not {}.", rows.len(), misses.join(", ")),
     }
 }
 
@@ -125,7 +125,7 @@ pub fn markdown(rows: &[Row]) -> String {
     }
     let text = |text: &str| printable(text).replace('|', "\\|");
     let head =
-        format!("\n{}\n\n| asked for | recovery | largest loss | why |\n|---|---|---|---|\n", verdict(rows));
+        format!("\n{}\n\n| objectives | recovery | largest loss | why |\n|---|---|---|---|\n", verdict(rows));
     let line = |row: &Row| {
         let recovery = row.recovery.text();
         let loss = row.loss.text();
@@ -186,7 +186,7 @@ mod tests {
         assert!(text.contains("met: 31.0 s of 45.0 s") && text.contains("(2 of 3 runs over)"), "{text}");
         assert!(text.contains("why: because of async") && !text.contains("because of quorum"), "{text}");
         assert!(text.contains("MISSED: 46.0 s of 45.0 s"), "{text}");
-        assert!(text.ends_with("1 of 3 keep what was asked for; not async, slow.\n"), "{text}");
+        assert!(text.ends_with("1 of 3 meet their objectives; not async, slow.\n"), "{text}");
     }
 
     #[test]

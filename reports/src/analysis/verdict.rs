@@ -10,12 +10,8 @@ const NAMED_MAX: usize = 3;
 
 const REGRESSED: &str = "worse than the baseline";
 const UNPAIRED: &str = "too little was compared with the baseline";
-const ONLY_MEASURED: &str = "nothing had to hold";
+const ONLY_MEASURED: &str = "no expectation was set";
 const FURTHER_FAILURE: &str = "No: a seed failed that ran for the comparison";
-
-fn noun(campaign: &Campaign) -> &'static str {
-    if campaign.cover.are_drills { "drill" } else { "scenario" }
-}
 
 /// Leaves out the scenarios that a stopped campaign did not reach.
 pub(crate) fn those_that_ran(campaign: &Campaign) -> Vec<&ScenarioSummary> {
@@ -59,7 +55,7 @@ impl LastLine {
         } else {
             (("ERROR", Mood::Bad), "; then the command failed")
         };
-        let partial = if self.is_partial { "  (stopped before its end)" } else { "" };
+        let partial = if self.is_partial { "  (stopped early)" } else { "" };
         format!("{}  {}{but}   exit {exit}{partial}", style.of(mood, word), self.results)
     }
 }
@@ -107,7 +103,7 @@ impl<'a> Conclusion<'a> {
             change: campaign.comparison.as_ref().map(|comparison| comparison.verdict),
             may_have_regressed: campaign.comparison.as_ref().is_some_and(|comparison| comparison.is_unsure()),
             is_only_measured: scenarios.iter().all(|s| s.only_measured()),
-            damage: expected_damage(&scenarios, noun(campaign)),
+            damage: expected_damage(&scenarios, campaign.noun()),
             all_show_damage: scenarios.iter().all(|s| s.expected_damage().is_some()),
             scenarios,
         }
@@ -166,7 +162,7 @@ impl<'a> Conclusion<'a> {
         if has_regressed && self.accepted > 0 {
             format!("No: {REGRESSED}")
         } else if self.campaign.partial && !has_regressed {
-            "Not known: it has not run to its end".to_owned()
+            "Unknown: the test run did not finish".to_owned()
         } else if self.campaign.has_further_failure() {
             FURTHER_FAILURE.to_owned()
         } else if self.may_have_regressed {
@@ -248,7 +244,7 @@ impl<'a> Conclusion<'a> {
 
     /// Returns the word by which the user knows the scenarios.
     pub fn noun(&self) -> &'static str {
-        noun(self.campaign)
+        self.campaign.noun()
     }
 
     fn word(&self) -> (&'static str, Mood) {

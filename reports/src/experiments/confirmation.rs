@@ -19,7 +19,7 @@ pub struct Confirmation {
     pub software: String,
     /// How many runs it made.
     pub runs: u64,
-    /// Whether the result holds; `null`: the runs do not tell.
+    /// Whether the result is confirmed; `null`: the runs do not tell.
     pub holds: Option<bool>,
     /// The figures behind that, in words.
     pub details: Vec<String>,
@@ -42,9 +42,9 @@ impl Confirmation {
     /// The verdict and its figures.
     pub fn sentence(&self) -> String {
         let verdict = match self.holds {
-            Some(true) => "the result holds",
-            Some(false) => "the result does NOT hold",
-            None => "it is open whether the result holds",
+            Some(true) => "the result is confirmed",
+            Some(false) => "the result is NOT confirmed",
+            None => "the confirmation is inconclusive",
         };
         let software = if self.software.is_empty() { "the real program" } else { &self.software };
         format!("{verdict} on {software} ({}): {}", plural(self.runs, "run"), self.details.join("; "))

@@ -217,7 +217,7 @@ impl Hunt {
             let _ = writeln!(out, "* {}{}", band.words(), printable(&with_changes(&band.changes)));
         }
         if self.partial {
-            let _ = writeln!(out, "\n{}", style.unsure("interrupted: worse may exist"));
+            let _ = writeln!(out, "\n{}", style.unsure("interrupted: a worse run may exist"));
         }
         out
     }
@@ -265,12 +265,12 @@ impl Hunt {
         let body = html! {
             p.product { "Firedrill hunt" }
             h1 { (self.headline()) } "\n"
-            @if self.partial { p.unsure { "The hunt was interrupted: worse may exist." } "\n" }
+            @if self.partial { p.unsure { "The hunt was interrupted: a worse run may exist." } "\n" }
             @for (at, band) in self.bands.iter().enumerate() {
                 figure {
                     div.chart.insight tabindex="0" { (PreEscaped(self.drawing(at, band))) }
                     figcaption {
-                        "Each point is the median of the runs with this length, the line their range. "
+                        "Each point is the median of the runs with this length, and the line is their range. "
                         "Red: as dangerous as the worst run" (with_changes(&band.changes)) "."
                     }
                 }
@@ -378,7 +378,9 @@ mod tests {
             "{}",
             hunt.headline()
         );
-        assert!(hunt.to_text(Style::Plain).contains("never") && hunt.to_html().contains("worse may exist"));
+        assert!(
+            hunt.to_text(Style::Plain).contains("never") && hunt.to_html().contains("a worse run may exist")
+        );
         hunt.looked_for = "split_brain".to_owned();
         assert!(hunt.headline().ends_with("split-brain for 17.0 s"), "{}", hunt.headline());
     }

@@ -165,7 +165,7 @@ impl Shrink {
             "\n"
             @if self.partial { p.unsure { "The search was interrupted: a smaller failure may exist." } "\n" }
             (self.bars())
-            h2 { "How little it takes" } "\n"
+            h2 { "The smallest failure" } "\n"
             table {
                 thead { tr { th {} th.n { "before" } th.n { "after" } } }
                 tbody {

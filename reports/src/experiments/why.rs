@@ -159,9 +159,9 @@ impl Why {
                 format!("Decided {at} {:.3} s: {what}", point.ms / 1_000.0)
             }
             (None, _) if self.partial => "Interrupted before the deciding event was found".to_owned(),
-            (None, None) => "The deciding event was not sought".to_owned(),
+            (None, None) => "The search for the deciding event was skipped".to_owned(),
             (None, Some(first)) if first.part() > 0.8 => {
-                "It was decided from the beginning: neither chance nor an earlier end of the faults averts it"
+                "It was decided from the beginning: neither other random delays nor an earlier end of the faults prevents it"
                     .to_owned()
             }
             (None, _) => "No single event decided it".to_owned(),
@@ -174,7 +174,7 @@ impl Why {
             return "Add `--runs 2` to search for that event, with about 80 further runs.".to_owned();
         }
         let (how, at) = match self.differs {
-            BranchVariation::Chance => ("the run goes on with other random delays", "from"),
+            BranchVariation::Chance => ("the run continues with other random delays", "from"),
             BranchVariation::FaultsEnd => ("all faults end", "at"),
         };
         let Some((before, after)) = self.jump() else {
@@ -273,7 +273,7 @@ impl Why {
         for tick in round_ticks(end, 6).into_iter().filter(|tick| (begin..=end).contains(tick)) {
             drawing.text("num mid", x.at(tick), HEIGHT - 24.0, &ms(tick));
         }
-        drawing.text("num mid", WIDTH / 2.0, HEIGHT - 6.0, "moment from which the run goes on differently");
+        drawing.text("num mid", WIDTH / 2.0, HEIGHT - 6.0, "moment from which the run continues differently");
         let mut path = String::new();
         for (at, share) in self.curve.iter().enumerate() {
             let letter = if at == 0 { 'M' } else { 'L' };

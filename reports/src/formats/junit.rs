@@ -139,7 +139,7 @@ fn seeds(failures: &[&FailureLine], message: &str) -> String {
     let seen = first.first_seen.iter().map(|seen| format!("first seen: {seen}"));
     let steps =
         seen.chain(first.shrink().map(|shrink| format!("shrink: {shrink}"))).map(|line| printable(&line));
-    let capsule = first.capsule.iter().map(|capsule| format!("capsule: {}", printable(capsule)));
+    let capsule = first.capsule.iter().map(|capsule| format!("reproducer: {}", printable(capsule)));
     let other = |failure: &&FailureLine| {
         let capsule = failure.capsule.as_ref().map_or(String::new(), |capsule| format!("   # {capsule}"));
         format!("also: {}{}", printable(&failure.replay), printable(&capsule))
@@ -167,7 +167,7 @@ fn unexplained(s: &ScenarioSummary) -> TestCaseStatus {
 /// The campaign did not end well although every scenario did: nothing selected, interrupted.
 fn stopped(campaign: &Campaign) -> TestSuite {
     let mut suite = TestSuite::new("campaign");
-    let message = format!("the campaign ended with exit code {}", campaign.exit());
+    let message = format!("the test run ended with exit code {}", campaign.exit());
     let compared = campaign.comparison.as_ref().map_or(String::new(), |c| c.lines().join("\n"));
     let text = format!("{message}\n{compared}");
     add_case(&mut suite, "campaign", not_passed(NonSuccessKind::Error, "campaign", &message, &text));

@@ -142,13 +142,13 @@ mod tests {
     #[test]
     fn a_scenario_of_which_nothing_was_expected_says_so() {
         let mut campaign = gallery(1);
-        assert!(!screen(&campaign, 100).contains("nothing had to hold"));
+        assert!(!screen(&campaign, 100).contains("there are no expectations"));
         campaign.scenarios[0].summary.expectations.clear();
         let text = screen(&campaign, 100);
-        assert!(text.contains("nothing had to hold") && text.contains("measured, "), "{text}");
+        assert!(text.contains("there are no expectations") && text.contains("measured, "), "{text}");
         campaign.scenarios.truncate(1);
         let text = screen(&campaign, 100);
-        assert!(text.contains("\nMEASURED  1 scenario, and nothing had to hold   exit 0"), "{text}");
+        assert!(text.contains("\nMEASURED  1 scenario, and no expectation was set   exit 0"), "{text}");
     }
 
     #[test]

@@ -217,7 +217,8 @@ impl Cause {
     pub fn sentences(&self) -> Vec<String> {
         match self.clues.as_slice() {
             [] => vec![
-                "The cause is unknown: the run shows none of the signs that Firedrill looks for.".to_owned(),
+                "The cause is unknown: the run shows none of the symptoms that Firedrill looks for."
+                    .to_owned(),
             ],
             _ => {
                 let unknown = self.symptoms.iter().filter(|symptom| self.best_for(**symptom).is_none());

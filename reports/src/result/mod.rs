@@ -200,7 +200,7 @@ impl Verdict {
             Verdict::TargetMissed => "target missed",
             Verdict::Stuck => "no recovery",
             Verdict::Safety => "safety broken",
-            Verdict::CanaryMissed => "canary not caught",
+            Verdict::CanaryMissed => "bug not caught",
             Verdict::Nondeterministic => "not deterministic",
         }
     }
@@ -652,10 +652,10 @@ impl PhasesSummary {
     /// Name, meaning and figures of each phase, in order.
     pub fn named(&self) -> [(&'static str, &'static str, Option<PhaseSummary>); 5] {
         [
-            ("detect", "fault until the primary was judged dead", self.detect),
-            ("elect", "until the right to fail over was won", self.elect),
-            ("fence", "until the old primary was harmless", self.fence),
-            ("promote", "until the new primary would take writes", self.promote),
+            ("detect", "fault until the primary was declared down", self.detect),
+            ("elect", "until the election was won", self.elect),
+            ("fence", "until the old primary was fenced", self.fence),
+            ("promote", "until the new primary accepted writes", self.promote),
             ("redirect", "until a client's write was acknowledged", self.redirect),
         ]
     }
@@ -999,6 +999,11 @@ impl fmt::Debug for RecordLoader {
 }
 
 impl Campaign {
+    /// Returns the word for one of its scenarios. A user who has asked for drills reads "drill".
+    pub(crate) fn noun(&self) -> &'static str {
+        if self.cover.are_drills { "drill" } else { "scenario" }
+    }
+
     /// Returns the properties of all runs together, if any program has used an Antithesis SDK.
     pub(crate) fn properties(&self) -> Option<firedrill_checkers::record::properties::Properties> {
         let mut each =

@@ -63,7 +63,7 @@ impl SeedSummary {
         let choice = campaign.cover.seed_choice.as_ref()?;
         let runs = campaign.scenarios.iter().map(|result| result.summary.runs).sum();
         let note = format!(
-            "The verdicts rest on {}. A drill got its second and third seed only where they could differ; --runs 3 runs all seeds.",
+            "The verdicts are based on {}. A drill got its second and third seed only where they could differ; --runs 3 runs all seeds.",
             plural(runs, "run")
         );
         Some(SeedSummary { runs, note, repeated: choice.repeated.clone() })

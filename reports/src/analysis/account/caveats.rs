@@ -13,9 +13,9 @@ const FAILURES: [(&str, &[&str]); 12] = [
     ("a killed process", &[FaultKind::Crash.name()]),
     ("power loss", &[FaultKind::HostCrash.name(), FaultKind::Failover.name()]),
     ("a frozen process", &[FaultKind::Pause.name(), FaultKind::Suspend.name()]),
-    ("a network cut", &[FaultKind::Cut.name()]),
-    ("a cut of single links", &[PARTIAL_CUT]),
-    ("a one-way cut", &[ONE_WAY_CUT]),
+    ("a network partition", &[FaultKind::Cut.name()]),
+    ("the failure of single links", &[PARTIAL_CUT]),
+    ("a one-way partition", &[ONE_WAY_CUT]),
     ("a slow or lossy network", &[FaultKind::Slow.name()]),
     ("a slow or failing disk", &[FaultKind::Disk.name()]),
     ("a disk that hangs", &[STUCK_DISK]),
@@ -48,7 +48,7 @@ impl Account<'_> {
             (false, false) => return None,
         };
         Some(format!(
-            "{objectives} was given, so {figures} only measured, and a pass rests on Firedrill's default limits."
+            "{objectives} was given, so {figures} only measured, and a pass is based on Firedrill's default limits."
         ))
     }
 
@@ -112,7 +112,7 @@ impl Account<'_> {
         let names = &self.campaign.cover.unlike_linux;
         (!names.is_empty()).then(|| {
             format!(
-                "Confirm {} with --real: under a one-way cut or heavy packet loss, Linux stalls connections, but the model does not.",
+                "Confirm {} with --real: under a one-way partition or heavy packet loss, Linux stalls connections, but the model does not.",
                 some_scenarios(names)
             )
         })

@@ -11,8 +11,9 @@ pub(crate) fn confidence(campaign: &Campaign) -> Vec<String> {
     if runs == 0 {
         return Vec::new();
     }
+    let noun = campaign.noun();
     let mut sentences =
-        vec![format!("The results rest on {} of {}.", plural(runs, "run"), plural(scenarios, "scenario"))];
+        vec![format!("The results are based on {} of {}.", plural(runs, "run"), plural(scenarios, noun))];
     let conclusive = || summaries().map(conclusive_runs);
     let Some(fewest) = conclusive().filter(|runs| *runs > 0).min() else {
         sentences.push(
@@ -21,9 +22,9 @@ pub(crate) fn confidence(campaign: &Campaign) -> Vec<String> {
         return sentences;
     };
     sentences.push(match rule_of_three(fewest) {
-        1.0 => format!("With only {} of a scenario, a worse outcome may well exist.", plural(fewest, "conclusive run")),
+        1.0 => format!("With only {} of a {noun}, a worse outcome may well exist.", plural(fewest, "conclusive run")),
         chance => format!(
-            "After {} conclusive runs of a scenario, the chance of a worse outcome is below {} (95 % confidence).",
+            "After {} conclusive runs of a {noun}, the chance of a worse outcome is below {} (95 % confidence).",
             count(fewest),
             percent(chance)
         ),
@@ -39,7 +40,7 @@ pub(crate) fn confidence(campaign: &Campaign) -> Vec<String> {
     if let lacking @ 1.. = conclusive().filter(|runs| *runs == 0).count() as u64 {
         sentences.push(format!(
             "That chance is unknown for {} without conclusive evidence.",
-            plural(lacking, "scenario")
+            plural(lacking, noun)
         ));
     }
     sentences

@@ -30,7 +30,8 @@ impl<'a> Account<'a> {
                 "Writes had not recovered when a run of {name} ended, so its outage lasts {time}."
             ));
         }
-        let mut sentences = vec![format!("The longest recovery took {time}, in the scenario {name}.")];
+        let noun = self.campaign.noun();
+        let mut sentences = vec![format!("The longest recovery took {time}, in the {noun} {name}.")];
         // The recovery time of such a drill can be a little longer than its gap, because it counts from the fault.
         if shown_gap(result).is_some() {
             sentences.push("There it counts as the gap between two writes that were kept.".to_owned());
@@ -75,7 +76,7 @@ impl<'a> Account<'a> {
         let all = self.summaries().filter_map(|s| Some((s.outage_of_one_client()?, &s.name)));
         let (longest, name) = all.max_by(|a, b| a.0.ms.total_cmp(&b.0.ms))?;
         Some(format!(
-            "In {name}, one client could reach the deployment, but kept no write for {}.",
+            "In {name}, one client could reach the deployment, but none of its writes was kept for {}.",
             outage_in_words(longest)
         ))
     }
@@ -93,7 +94,7 @@ impl<'a> Account<'a> {
             it.age.filter(|age| !age.censored && !it.has_failed).map_or(f64::INFINITY, |age| age.ms)
         };
         let (worst, name) = all.max_by(|a, b| age(a.0).total_cmp(&age(b.0)))?;
-        Some(format!("In the scenario {name}, {}.", restore::outcome(worst)))
+        Some(format!("In the {} {name}, {}.", self.campaign.noun(), restore::outcome(worst)))
     }
 
     pub(super) fn slowest_application(&self) -> Option<String> {
@@ -102,7 +103,8 @@ impl<'a> Account<'a> {
             .filter_map(|s| Some((s.application.as_ref()?, s.application.as_ref()?.delay?, &s.name)));
         let (worst, _, name) =
             all.max_by(|(_, a, _), (_, b, _)| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)))?;
-        Some(format!("The application lagged most in the scenario {name}: {}.", application::returns(worst)))
+        let noun = self.campaign.noun();
+        Some(format!("The application lagged most in the {noun} {name}: {}.", application::returns(worst)))
     }
 }
 

@@ -41,8 +41,9 @@ impl<'a> Account<'a> {
         let mut sentences = Vec::new();
         if let Some(s) = self.largest_loss() {
             sentences.push(format!(
-                "The largest data loss was {}, in the scenario {}.",
+                "The largest data loss was {}, in the {} {}.",
                 loss_in_words(s),
+                self.campaign.noun(),
                 s.name
             ));
             sentences.extend(self.other_total_losses(s));
@@ -87,7 +88,7 @@ impl<'a> Account<'a> {
         else {
             return Some(match ran().all(|s| self.campaign.cover.without_roles.contains(&s.name)) {
                 true => {
-                    "Split-brain could not be observed, because no node says that it alone is the primary."
+                    "Split-brain could not be observed, because no node reports that it is the only primary."
                         .to_owned()
                 }
                 false => "There were never two primaries that accepted writes (split-brain).".to_owned(),
@@ -95,21 +96,22 @@ impl<'a> Account<'a> {
         };
         let time = seconds(s.split_brain.ms_max);
         let name = &s.name;
+        let noun = self.campaign.noun();
         if s.lost_to_alternating_primaries().is_some() {
             let loss = s.lost_to_split_brain();
             return Some(format!(
-                "Two primaries acknowledged writes (split-brain) in the scenario {name}{loss}."
+                "Two primaries acknowledged writes (split-brain) in the {noun} {name}{loss}."
             ));
         }
         Some(match damage::runs_with_two_primaries(&s.split_brain) {
             _ if damage::is_unused(&s.split_brain) => {
                 format!(
-                    "A second primary was writable for {time} in the scenario {name}, but no client wrote to it."
+                    "A second primary was writable for {time} in the {noun} {name}, but no client wrote to it."
                 )
             }
-            0 => format!("Two machines held one address (split-brain) for {time} in the scenario {name}."),
+            0 => format!("Two machines held one address (split-brain) for {time} in the {noun} {name}."),
             _ => format!(
-                "Two primaries accepted writes (split-brain) for {time} in the scenario {name}{}.",
+                "Two primaries accepted writes (split-brain) for {time} in the {noun} {name}{}.",
                 s.lost_to_split_brain()
             ),
         })
@@ -124,6 +126,7 @@ impl<'a> Account<'a> {
             return Some(without_anomalies(&Vec::from_iter(ran())));
         }
         affected.compact_sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
+        let noun = self.campaign.noun();
         let mut named = std::collections::BTreeSet::new();
         let mut sentences = Vec::new();
         let mut others = Vec::new();
@@ -131,9 +134,7 @@ impl<'a> Account<'a> {
             let known = named.len();
             named.extend(s.anomalies.keys().map(Some).chain((s.linearizable.violated > 0).then_some(None)));
             match named.len() > known {
-                true => {
-                    sentences.push(format!("Consistency in the scenario {}: {}.", s.name, s.consistency()))
-                }
+                true => sentences.push(format!("Consistency in the {noun} {}: {}.", s.name, s.consistency())),
                 false => others.push(&s.name),
             }
         }

@@ -61,7 +61,7 @@ const ANOMALIES: [Anomaly; 12] = [
     Anomaly {
         key: "unwritten_reads",
         count: |m| m.reads.unwritten,
-        words: ["read of a value that nobody wrote", "reads of values that nobody wrote"],
+        words: ["read of a value that was never written", "reads of values that were never written"],
     },
     Anomaly {
         key: "runs_with_unequal_copies",
@@ -76,7 +76,7 @@ const ANOMALIES: [Anomaly; 12] = [
     Anomaly {
         key: "broken_backups",
         count: |m| m.backup.as_ref().map_or(0, |it| it.broken_total),
-        words: ["broken rule of backups", "broken rules of backups"],
+        words: ["broken backup rule", "broken backup rules"],
     },
     Anomaly {
         key: "broken_invariants",

@@ -49,7 +49,7 @@ fn planted() -> Vec<(Value, &'static str)> {
         (json!({ "split_brain": { "grade": 2, "ms": 12_300.0, "shared_address": address } }), "address"),
         (json!({ "linearizable": violated }), "not linearizable"),
         (json!({ "reads": { "stale": 5, "staleness_max_ms": 30_400.0 } }), "5 stale reads, up to 30.4 s old"),
-        (json!({ "reads": { "unwritten": 2 } }), "2 reads of values that nobody wrote"),
+        (json!({ "reads": { "unwritten": 2 } }), "2 reads of values that were never written"),
         (json!({ "reads": { "probe_stale": 1 } }), "1 stale read"),
         (json!({ "reads": { "dirty": 1, "probe_dirty": 1 } }), "2 reads of data that was later lost"),
         (json!({ "sessions": sessions }), "2 reads that broke a session guarantee"),
@@ -63,7 +63,7 @@ fn planted() -> Vec<(Value, &'static str)> {
         (json!({ "extra": { "digests": 2.0 } }), "nodes disagree at the end"),
         (json!({ "restore": { "holes": 3 } }), "3 holes in the restored data"),
         (json!({ "application": { "violations": 2 } }), "2 answers that broke an invariant"),
-        (json!({ "backup": { "broken_total": 1 } }), "1 broken rule of backups"),
+        (json!({ "backup": { "broken_total": 1 } }), "1 broken backup rule"),
     ]
 }
 

@@ -50,7 +50,7 @@ pub(super) fn answer(account: &Account<'_>) -> Answer {
 
     let mood = if is_known { mood_of_measured_loss(&scenarios) } else { Mood::Unsure };
     if mood == Mood::Plain {
-        lines.push("All of it within what the scenarios allow.".to_owned());
+        lines.push("All of that is within the allowed limits.".to_owned());
     }
     Answer { question: "What was lost?", short, lines, mood }
 }

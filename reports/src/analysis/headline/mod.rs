@@ -48,7 +48,8 @@ pub(crate) fn verdict(campaign: &Campaign, account: &Account<'_>) -> Answer {
     let mut lines = conclusion.details();
     lines.extend(account.stopped_early());
     if conclusion.unreached() > 0 {
-        lines.push(format!("{} did not run.", plural(conclusion.unreached(), "further scenario")));
+        let further = format!("further {}", campaign.noun());
+        lines.push(format!("{} did not run.", plural(conclusion.unreached(), &further)));
     }
     // A limit that Firedrill chose is no reason for a green answer.
     let is_unjudged =

@@ -50,7 +50,7 @@ fn longest_recovery(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> (S
     };
     let slowest = &result.summary;
     if slowest.recovery().samples == 0 {
-        lines.push("That is the longest time between two writes that were kept, because no fault struck from which to count.".to_owned());
+        lines.push("That is the longest time between two writes that were kept, because no fault was injected from which to count.".to_owned());
     }
     lines.extend(distribution(slowest));
 
@@ -62,7 +62,7 @@ fn longest_recovery(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> (S
         let no_answer = up_to_largest(longest);
         short = format!("{} without an answer; recovery took {}", capitalised(&no_answer), outage_of(result));
         if s.name != slowest.name {
-            lines.push(format!("Clients were without an answer for {no_answer} in {}.", s.name));
+            lines.push(format!("Clients got no answer for {no_answer} in {}.", s.name));
         }
     }
     lines.extend(answers_that_did_not_last(scenarios));
@@ -85,7 +85,7 @@ fn distribution(s: &ScenarioSummary) -> Vec<String> {
     if let Some((name, phase)) = longest_phase(s)
         && let Some(share) = phase.share
     {
-        lines.push(format!("Most of it in {name}: {} of that scenario's recovery time.", percent(share)));
+        lines.push(format!("The longest phase is {name}, with {} of that recovery time.", percent(share)));
     }
     lines
 }

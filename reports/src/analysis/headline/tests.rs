@@ -49,7 +49,7 @@ fn without_a_recovery_the_longest_gap_says_how_long_clients_were_out() {
     };
     assert_eq!(gap(&mut campaign, 7_550.0), "7.5 s");
     assert_eq!(gap(&mut campaign, 52.0), "Under 0.1 s", "that is how far probes are apart");
-    assert!(answers(&campaign)[1].lines.iter().any(|line| line.contains("no fault struck")));
+    assert!(answers(&campaign)[1].lines.iter().any(|line| line.contains("no fault was injected")));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn the_longest_time_without_an_answer_is_that_of_all_scenarios() {
     let name = campaign.scenarios[1].summary.name.clone();
     let outage = &answers(&campaign)[1];
     assert_eq!(outage.short, "Up to 7.90 s without an answer; recovery took 11.3 s");
-    let line = format!("Clients were without an answer for up to 7.90 s in {name}.");
+    let line = format!("Clients got no answer for up to 7.90 s in {name}.");
     assert!(outage.lines.contains(&line), "{:?}", outage.lines);
 }
 
@@ -177,7 +177,7 @@ fn a_loss_within_what_a_scenario_allows_is_plain_and_one_beyond_it_is_red() {
         scenario.rpo = RpoSummary { writes_max: Some(2), runs_with_loss: 1, ..RpoSummary::default() };
         scenario.expectations = vec![expectation];
         let answer = loss::answer(&Account::of(&campaign_of([scenario])));
-        (answer.mood, answer.lines.iter().any(|line| line.contains("within what the scenarios allow")))
+        (answer.mood, answer.lines.iter().any(|line| line.contains("within the allowed limits")))
     };
     assert_eq!(lost(Judgement::Ok), (Mood::Plain, true));
     assert_eq!(lost(Judgement::Broken), (Mood::Bad, false));

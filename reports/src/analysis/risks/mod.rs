@@ -28,7 +28,7 @@ impl ScenarioSummary {
             Some(why) => format!("the accepted risk {risk} does not apply, because {why}."),
             None if it.applies && scenarios > 1 => format!("they fail, which is accepted: {risk}."),
             None if it.applies => format!("it fails, which is accepted: {risk}."),
-            None => format!("the accepted risk {risk} did not show in these runs."),
+            None => format!("the accepted risk {risk} did not occur in these runs."),
         })
     }
 }

@@ -92,7 +92,7 @@ fn of_recovery(result: &ScenarioResult, row: &Row<'_>, detail: Detail) -> Vec<La
 fn of_clients(s: &ScenarioSummary, detail: Detail) -> Vec<Labelled> {
     let mut all = Vec::new();
     if let Some(client) = s.outage_of_one_client() {
-        all.push(("one client", format!("kept no write for {}", waited(&client))));
+        all.push(("one client", format!("had no write kept for {}", waited(&client))));
     }
     let has_waited = s.clients.longest_wait_ms.is_some_and(|wait| wait.max >= WORTH_SAYING_MS);
     // Time before the first answer is part of the recovery only.
@@ -123,7 +123,7 @@ fn of_data(s: &ScenarioSummary) -> Vec<Labelled> {
     }
     all.push(("consistency", s.consistency()));
     if let Some(when) = full_recovery::when(s) {
-        all.push(("whole again", when));
+        all.push(("full recovery", when));
     }
     if let Some(backup) = &s.backup {
         all.push(("backups", backup.words()));

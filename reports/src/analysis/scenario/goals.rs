@@ -10,9 +10,9 @@ pub fn asked_for(s: &ScenarioSummary) -> Option<String> {
     let word = |kept| if kept { "met" } else { "missed" };
     let mut out = match s.recovery().target {
         Some(target) => {
-            format!("Asked for: recovery in {} ({})", ms(target), word(!over_target(s.recovery())))
+            format!("Objective: recovery in {} ({})", ms(target), word(!over_target(s.recovery())))
         }
-        None => "Asked for: recovery in no given time".to_owned(),
+        None => "Objective: any recovery time".to_owned(),
     };
     out.push_str(&format!(
         ", at most {} lost ({}: up to {} in a run)",

@@ -11,7 +11,7 @@ const SEEDS_SHOWN: usize = 6;
 
 /// The note of a scenario that only measured.
 const UNCLAIMED: &str =
-    "nothing had to hold; say what must: \"expect\": [\"rto.max <= 10s\", \"rpo.writes_max == 0\"]";
+    "there are no expectations; add some: \"expect\": [\"rto.max <= 10s\", \"rpo.writes_max == 0\"]";
 
 /// The note of a scenario that passed although writes were lost.
 const UNJUDGED: &str = "no expectation is about lost writes; to forbid them: \"rpo.writes_max == 0\"";
@@ -49,7 +49,7 @@ impl ScenarioSummary {
         } else if self.only_lacks_application() {
             "no recovery of the application"
         } else if self.only_lacks_redundancy() {
-            "not whole again"
+            "not fully recovered"
         } else {
             self.verdict.phrase()
         }
@@ -128,7 +128,7 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
         }
     }
     if let Some(first) = s.backup.as_ref().and_then(|backup| backup.first_broken.as_ref()) {
-        out.push(format!("first broken rule of backups: {first}"));
+        out.push(format!("first broken backup rule: {first}"));
     }
     out.extend(s.notes.iter().cloned());
     if s.failures_total > 0 {

@@ -152,7 +152,7 @@ const METRICS: [Metric; 21] = [
     },
     Metric {
         name: "rto.redundancy",
-        label: "time until replicas are in step",
+        label: "time until replicas are in sync",
         floor: NOISE_MS,
         get: |m| span(m.rto.redundancy),
     },
@@ -200,7 +200,7 @@ const METRICS: [Metric; 21] = [
     },
     Metric {
         name: "whole.after",
-        label: "time until whole again",
+        label: "time to full recovery",
         floor: COARSE_MS,
         get: |m| span(m.whole.as_ref()?.after),
     },
@@ -218,13 +218,13 @@ const METRICS: [Metric; 21] = [
     },
     Metric {
         name: "restore.rto",
-        label: "time of a restore",
+        label: "restore time",
         floor: COARSE_MS,
         get: |m| span(m.restore.as_ref()?.total_time()),
     },
     Metric {
         name: "restore.loss",
-        label: "loss of a restore",
+        label: "data loss of a restore",
         floor: COARSE_MS,
         get: |m| span(m.restore.as_ref()?.worst_loss()),
     },
@@ -605,7 +605,7 @@ impl ScenarioComparison {
         } else if !self.newly_failing.is_empty() {
             let broken = self.newly_broken.join("`, `");
             out.push(format!(
-                "CHANGED    {name}: `{broken}` is no upper limit and no longer holds: {failing}"
+                "CHANGED    {name}: `{broken}` is not an upper limit and no longer passes: {failing}"
             ));
         }
         if !self.further_failing.is_empty() {

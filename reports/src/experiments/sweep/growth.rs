@@ -90,13 +90,13 @@ impl Growth {
         let mut finding = match decisive.map(|(bytes, limit, name)| (bytes, ms(limit), name)) {
             None => "no scenario limits the recovery time (`--rto` sets yours)".to_owned(),
             Some((None, limit, _)) => {
-                format!("the RTO of {limit} holds at every tested size, up to {}", data_size(largest))
+                format!("the RTO of {limit} is met at every tested size, up to {}", data_size(largest))
             }
             Some((Some(0), limit, name)) => {
                 format!("{name} misses the RTO of {limit} already at {}", data_size(smallest))
             }
             Some((Some(bytes), limit, name)) => format!(
-                "the RTO of {limit} holds up to about {}, beyond which {name} misses it",
+                "the RTO of {limit} is met up to about {}, beyond which {name} misses it",
                 data_size(bytes)
             ),
         };

@@ -161,7 +161,7 @@ pub struct Sweep {
     pub worst: Option<Worst>,
     /// All values gave the same figures: other settings or scenarios show more.
     pub no_difference: bool,
-    /// Every run had a failover that was wanted: only other scenarios show which settings are too hasty.
+    /// Every run had a failover that was wanted: only other scenarios show which settings are too aggressive.
     pub only_failures: bool,
     /// It was interrupted: some runs are missing.
     pub partial: bool,
@@ -645,7 +645,7 @@ fn cut(text: &str, width: usize) -> String {
 /// Reasons for an inconclusive verdict that are shown.
 const DOUBTS_SHOWN: usize = 4;
 
-const ONLY_FAILURES: &str = "every run needed a failover, so nothing shows which values are too hasty: add a scenario that should have none, such as a short pause";
+const ONLY_FAILURES: &str = "every run needed a failover, so nothing shows which values are too aggressive: add a scenario that should have none, such as a short pause";
 const NO_DIFFERENCE: &str = "these values make no difference in these scenarios: vary another setting, or add scenarios that depend on this one";
 
 /// The share of events that so many runs still allow, with 95 % confidence. Without any event the bound is exact: the rule of

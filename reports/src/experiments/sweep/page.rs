@@ -92,7 +92,7 @@ fn headline(sweep: &Sweep) -> (String, Vec<String>) {
 
 fn caption(sweep: &Sweep) -> &'static str {
     if sweep.best.is_some() {
-        "Nearer to the lower left corner is better. Large and ticked: the setting to take. Filled: no other setting is better in \
+        "Nearer to the lower left corner is better. Large and ticked: the recommended setting. Filled: no other setting is better in \
          one figure and worse in none. Hollow: another one is, so it got no further runs. Select a dot for its figures."
     } else {
         "Dots are medians, bars reach from the shortest to the longest run. Select a dot for its figures."

@@ -131,7 +131,7 @@ fn plain_name(name: &str) -> &str {
         .map_or(("", name), |(kind, field)| (kind.rsplit('.').next().unwrap_or(kind), field))
     {
         ("pause" | "suspend", "for") => "length of the stall",
-        ("cut", "for") => "length of the network cut",
+        ("cut", "for") => "length of the partition",
         (_, "for") => "length of the fault",
         (_, "restart_after") => "time until the restart",
         (_, "target") => "nodes that fail",

@@ -34,7 +34,8 @@ impl Terminal<'_> {
         }
         let more: u64 = groups.iter().skip(FAILURES_MAX).map(|(_, others)| 1 + others.len() as u64).sum();
         if more > 0 {
-            writeln!(out, "{} did not pass; --full shows all", plural(more, "more scenario"))?;
+            let noun = format!("more {}", self.campaign.noun());
+            writeln!(out, "{} did not pass; --full shows all", plural(more, &noun))?;
         }
         if groups.is_empty() { Ok(()) } else { writeln!(out) }
     }

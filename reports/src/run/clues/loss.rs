@@ -124,8 +124,8 @@ impl Lost {
             .iter()
             .find(|it| it.what == Absence::Cut && it.from < self.last && self.first < it.until);
         let (kind, when) = match cut {
-            Some(cut) if self.last <= cut.until => (ClueKind::StalePrimary, " while it was cut off"),
-            Some(_) => (ClueKind::StalePrimary, ", during its cut and after it"),
+            Some(cut) if self.last <= cut.until => (ClueKind::StalePrimary, " while it was isolated"),
+            Some(_) => (ClueKind::StalePrimary, ", during its partition and after it"),
             None if self.last > promoted => (ClueKind::StalePrimary, ""),
             None => (ClueKind::NotReplicated, ""),
         };

@@ -175,7 +175,9 @@ impl Outage {
             let left = group.iter().filter(|lane| self.absence(lane).is_none()).count();
             let text = match group.len() {
                 1 => format!("{}, and it was the only {noun}", away.text),
-                all => format!("{}, which left {left} of {all} {nouns}, and that is no majority", away.text),
+                all => {
+                    format!("{}, which left {left} of {all} {nouns}, and that is not a majority", away.text)
+                }
             };
             clues.push(Clue { text, ..away });
         }
@@ -209,7 +211,7 @@ impl Outage {
             return Vec::new();
         };
         let text = format!(
-            "{}. {} stayed the primary, but took no writes until {}",
+            "{}. {} stayed the primary, but accepted no writes until {}",
             away.text,
             primary.name,
             self.end()
@@ -435,7 +437,7 @@ impl Outage {
             (Some(_), Some(first), _) | (Some(_), None, Some(first)) if self.is_in_second_half(first.at) => {
                 let text = match return_of(primary).filter(|back| *back < first.at) {
                     Some(back) => format!(
-                        "{} was back at {} but took no writes, and {} suspected it only at {}",
+                        "{} was back at {} but accepted no writes, and {} suspected it only at {}",
                         old.name,
                         time(back),
                         scene.name(first.by),

@@ -79,7 +79,7 @@ impl Place<'_> {
     pub fn event(&self) -> String {
         let words = match self.fate {
             Fate::LostPower => "lost power",
-            Fate::CutOff => "was cut off",
+            Fate::CutOff => "was isolated",
             Fate::Drained => "was drained",
         };
         format!("{words} at {}", time(self.at))

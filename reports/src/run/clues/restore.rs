@@ -34,7 +34,7 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
 fn unfenced(scene: &Scene) -> Option<Clue> {
     let at = scene.records.runbooks.iter().find(|it| it.cycle.is_none() && it.error.is_none())?.ended?;
     let text = format!(
-        "The operator's commands ended at {}, and did not stop the old primary from taking writes",
+        "The operator's commands ended at {}, and did not stop the old primary from accepting writes",
         time(at)
     );
     let has_two = scene.measured.split_brain.grade >= 2 && scene.measured.restore.is_none();

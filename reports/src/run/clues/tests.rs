@@ -132,7 +132,7 @@ impl Run {
 #[test]
 fn a_lost_majority_names_its_members_and_only_a_single_machine_counts_as_shared() {
     let mut run = Run::new(&[0, 2, 3], 62);
-    let majority = "which left 1 of 3 arbiters, and that is no majority.";
+    let majority = "which left 1 of 3 arbiters, and that is not a majority.";
     assert_eq!(
         run.cause(Symptom::Outage),
         format!("vote-1 and vote-2 shared the machine that lost power at 10.0 s, {majority}")

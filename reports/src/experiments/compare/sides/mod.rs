@@ -117,7 +117,7 @@ impl NewlyFailing {
         match counts {
             true => format!("Only B breaks `{broken}`: {scenario}, {seeds}"),
             false => format!(
-                "B breaks `{broken}` ({scenario}, {seeds}). An expectation that is no upper limit does not count against B"
+                "B breaks `{broken}` ({scenario}, {seeds}). An expectation that is not an upper limit does not count against B"
             ),
         }
     }
@@ -248,7 +248,7 @@ impl Sides {
             out += &table.text(width, style);
             out.push('\n');
         }
-        let parts = self.parts_at.as_ref().map(|parts| format!("They part at: {}", parts.sentence()));
+        let parts = self.parts_at.as_ref().map(|parts| format!("They diverge at: {}", parts.sentence()));
         let fails = self.newly_failing.iter().map(NewlyFailing::sentence);
         let lost = self.losses.iter().map(Losses::sentence);
         let left_out = self.left_out().map(Unpaired::sentence);
@@ -300,7 +300,7 @@ impl Sides {
         let known = || self.metrics.iter().filter(|metric| metric.interval.is_some());
         let metric =
             known().find(|metric| metric.standing() == self.standing()).or_else(|| known().next())?;
-        Some(format!("B less A, median with 95 % confidence: {} {}", metric.label, metric.interval_text()?))
+        Some(format!("B minus A, median with 95 % confidence: {} {}", metric.label, metric.interval_text()?))
     }
 
     /// What was not compared; after an interrupt that says nothing of the two.

@@ -27,7 +27,7 @@ pub fn page(sides: &Sides, about: &[String]) -> String {
         @for unpaired in sides.left_out() { p { (unpaired.sentence()) } "\n" }
         @for newly in &sides.newly_failing { p { (newly.sentence()) } "\n" }
         @for losses in &sides.losses { p { (losses.sentence()) } "\n" }
-        @if let Some(parts) = &sides.parts_at { p { "They part at: " (parts.sentence()) } "\n" }
+        @if let Some(parts) = &sides.parts_at { p { "They diverge at: " (parts.sentence()) } "\n" }
         div.slopes {
             @for (number, metric) in changed.iter().take(PICTURES_MAX).enumerate() {
                 figure {

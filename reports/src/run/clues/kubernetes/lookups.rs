@@ -113,10 +113,10 @@ impl Series<'_> {
         match self.failure {
             LookupFailure::LostServer(node) => format!(
                 "a pod of CoreDNS on {node} could not be reached. Firedrill assumes that it runs there, \
-                 so give the hint `dns_pods: 0` if CoreDNS runs on other nodes than your pods"
+                 so set `dns_pods: 0` if CoreDNS runs on other nodes than your pods"
             ),
-            LookupFailure::CutOff => "their node was cut off from the control plane".to_owned(),
-            LookupFailure::Silence | LookupFailure::ServerFailure => "the DNS was down".to_owned(),
+            LookupFailure::CutOff => "their node was partitioned from the control plane".to_owned(),
+            LookupFailure::Silence | LookupFailure::ServerFailure => "the DNS server was down".to_owned(),
             LookupFailure::NoSuchName => {
                 let pod = hidden_pod(scene, self.in_outage[0]).unwrap_or_default();
                 format!("{pod} was running but not ready, and a headless Service names only its ready pods")

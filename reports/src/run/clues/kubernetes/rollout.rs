@@ -105,7 +105,7 @@ fn evicted_together(scene: &Scene, group: &[&Lane], harm: Harm, least: usize) ->
         "The drains".to_owned()
     };
     let text = format!(
-        "{drains} evicted {}, before any of them had a successor that was ready, so {} of {} pods were away at one time. {permission}",
+        "{drains} evicted {}, before any of them had a successor that was ready, so {} of {} pods were unavailable at the same time. {permission}",
         listed(&Vec::from_iter(away.iter().map(named))),
         away.len(),
         group.len()

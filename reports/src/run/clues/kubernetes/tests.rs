@@ -174,7 +174,7 @@ fn a_partition_takes_all_pods_of_its_node_unless_it_isolates_only_one() {
     };
     assert_eq!(
         cause(&["db-1", "vote-1", "vote-2"]),
-        "vote-1 and vote-2 shared node-1 when it was cut off at 10.0 s, which left 1 of 3 arbiters, and that is no majority."
+        "vote-1 and vote-2 shared node-1 when it was isolated at 10.0 s, which left 1 of 3 arbiters, and that is not a majority."
     );
     assert_eq!(cause(&["db-1"]), "db-1 was cut off from 10.0 s on, but db-2 did not take over.");
 }
@@ -231,7 +231,7 @@ fn a_fault_of_the_dns_comes_before_its_consequences() {
     let cause = run.fails_to_resolve(11..55, "db", &LookupFailure::ServerFailure).cause(Symptom::Outage);
     assert_eq!(
         cause,
-        "From 11.0 s to 54.0 s, 88 DNS lookups by db-2 failed, first for db, because the DNS was down."
+        "From 11.0 s to 54.0 s, 88 DNS lookups by db-2 failed, first for db, because the DNS server was down."
     );
 }
 
@@ -303,7 +303,7 @@ fn evictions_are_named_with_their_budget_only_if_they_overlap() {
     assert_eq!(
         run(15).cause(Symptom::Loss),
         "The drains evicted db-1 at 10.0 s and db-2 at 15.0 s, before any of them had a successor that was ready, \
-         so 2 of 2 pods were away at one time. The disruption budget db allows that with `maxUnavailable: 2`."
+         so 2 of 2 pods were unavailable at the same time. The disruption budget db allows that with `maxUnavailable: 2`."
     );
     assert_eq!(run(25).position_of(ClueKind::EvictedTogether), None);
 }
