@@ -75,7 +75,7 @@ fn read(file: &Path, bases_left: usize) -> Result<Value, LoadError> {
     let Some(base) = system["from"].as_str().map(|name| folder.join(name)) else { return Ok(system) };
     let too_many = || {
         unreadable(std::io::Error::other(format!(
-            "`from` leads in a circle, or through more than {BASES_MAX} files"
+            "`from` forms a cycle, or leads through more than {BASES_MAX} files"
         )))
     };
     let mut base = read(&base, bases_left.checked_sub(1).ok_or_else(too_many)?)?;

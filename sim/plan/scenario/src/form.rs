@@ -21,7 +21,7 @@ pub fn schema() -> String {
     let mut schema = form().clone();
     list_old_names(&mut schema);
     if let Some(system) = schema.pointer_mut("/properties/system") {
-        let file = "Name of a system, with its defaults; or of a file beside this one that holds it, for several scenarios.";
+        let file = "The name of a system, which takes its defaults, or of a file beside this one that defines a system for several scenarios.";
         let about = "The system of the file `from`, into which the other keys are merged as in RFC 7396.";
         let changed = json!({ "type": "object", "required": ["from"], "description": about });
         *system = json!({ "anyOf": [system.take(), { "type": "string", "description": file }, changed] });

@@ -87,7 +87,7 @@ pub struct Scenario {
     /// The network between the machines.
     #[serde(default)]
     pub network: Network,
-    /// Nodes that share a machine, as one list for each machine. A fault that cuts off, stops or slows the machine of
+    /// Nodes that share a machine, as one list for each machine. A fault that isolates, stops or slows the machine of
     /// one node affects them all. By default every node has its own machine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub machines: Vec<Vec<String>>,
@@ -292,7 +292,7 @@ pub struct Link {
 pub struct Disks {
     /// The time that a sync takes.
     pub sync: Latency,
-    /// What a power loss may take from real programs and from your own servers. The default is `ext4`. The models have no
+    /// Which data of real programs and of your own servers a power loss may discard. The default is `ext4`. The models have no
     /// files, so they skip a scenario with `strict`.
     #[serde(skip_serializing_if = "is_ext4")]
     pub mode: DiskMode,
@@ -363,7 +363,7 @@ impl Scenario {
         form::rename_old(&mut remedy, form::form());
         merge(&mut merged, &remedy);
         let text = serde_json::to_string_pretty(&merged).expect("a value is JSON");
-        load_text(&text, &format!("{} with its remedy", self.name)).map(|loaded| Some(loaded.scenario))
+        load_text(&text, &format!("{} with its fix", self.name)).map(|loaded| Some(loaded.scenario))
     }
 }
 

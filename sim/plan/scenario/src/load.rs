@@ -30,9 +30,7 @@ pub struct Loaded {
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// The file cannot be read.
-    #[error(
-        "cannot read {path}: {source}\n  help: `firedrill list --plain` names the scenarios that are there"
-    )]
+    #[error("cannot read {path}: {source}\n  help: `firedrill list --plain` lists the available scenarios")]
     Missing { path: String, source: std::io::Error },
     /// The file is not a valid scenario.
     #[error("{0}")]
@@ -203,7 +201,7 @@ fn deserialize<T: DeserializeOwned>(text: &str, path: &str) -> Result<T, LoadErr
         bad(path, text, line, column, place, help_for(&what), what)
     })?;
     deserializer.end().map_err(|error| {
-        let what = "something follows the end of the scenario".to_owned();
+        let what = "there is text after the end of the scenario".to_owned();
         let noticed = columns_as_characters(text, error.line(), error.column());
         let help = help_for_other_formats(text, noticed);
         bad(path, text, noticed.0, noticed.1, String::new(), help, what)
@@ -231,7 +229,7 @@ fn help_for_other_formats(text: &str, (line, column): (usize, usize)) -> Option<
     } else if here.starts_with("//") || here.starts_with("/*") || here.starts_with('#') {
         "JSON has no comments: say it in `story` or `note`, or leave it out"
     } else if here.starts_with('\'') {
-        "texts stand in double quotes"
+        "strings need double quotes"
     } else if first.starts_with("---") || (!first.starts_with(['{', '[', '"']) && first.contains(':')) {
         "this looks like YAML, and scenarios are JSON: convert it, with `yq -o json` for example"
     } else if !first.starts_with('{') {
@@ -273,9 +271,7 @@ fn help_for(what: &str) -> Option<String> {
     let allowed: Vec<&str> = names.collect();
     if allowed.contains(&"lettuce") && !allowed.iter().any(|name| wrong.starts_with(name)) {
         let own = "`closes_on_timeout`, `resends`, `connect_timeout` and others say how it behaves";
-        return Some(format!(
-            "these libraries are known. Leave `library` out for another one: beside it, {own}"
-        ));
+        return Some(format!("these libraries are known. For another one, leave `library` out; {own}"));
     }
     let release = release_meant(wrong).filter(|name| allowed.contains(&name.as_str()));
     let name = release.or_else(|| nearest(wrong, allowed.iter().copied()).map(str::to_owned))?;

@@ -62,7 +62,7 @@ mod tests {
         let one = r#""racks": {"r1": ["data-1"], "r2": ["data-2"]}"#;
         for (places, target, said) in [
             (one, "rack:r3", "did you mean `rack:r"),
-            (one, "rack:zone:zone-1", "is no target"),
+            (one, "rack:zone:zone-1", "matches no target"),
             (r#""zones": {}"#, "rack:primary", "say in `racks`"),
             (r#""racks": {"a": ["data-1"], "b": ["data-1"]}"#, "data-1", "is in rack `a` already"),
             (

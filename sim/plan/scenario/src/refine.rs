@@ -30,7 +30,7 @@ pub(super) fn refine(mut diagnosis: Diagnosis, text: &str) -> Diagnosis {
         };
         let known = form_at(object).map(keys).unwrap_or_default();
         if object.is_empty() && name == "capsule" {
-            diagnosis.what = "this is the capsule of a run, not a scenario".to_owned();
+            diagnosis.what = "this is the reproducer (capsule) of a run, not a scenario".to_owned();
             diagnosis.help = Some("run it again with `firedrill replay`".to_owned());
         } else if !known.is_empty() {
             diagnosis.help = renamed(&name, &known, object)
@@ -85,8 +85,8 @@ fn place_of(name: &str, object: &str) -> Option<String> {
     });
     let place = places.next()?;
     Some(match places.next() {
-        None => format!("`{name}` stands in `{place}`"),
-        Some(other) => format!("`{name}` stands in `{place}` and in `{other}`"),
+        None => format!("`{name}` belongs in `{place}`"),
+        Some(other) => format!("`{name}` belongs in `{place}` or in `{other}`"),
     })
 }
 

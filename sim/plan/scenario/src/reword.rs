@@ -18,7 +18,7 @@ fn expected(kind: &str) -> &str {
         "i8" | "i16" | "i32" | "i64" => "a whole number",
         "f32" | "f64" => "a number",
         "a boolean" => "true or false",
-        "a string" => "a text in double quotes",
+        "a string" => "a string in double quotes",
         "a sequence" => "a list in [ ]",
         _ if kind == "a map" || kind.starts_with("struct ") => "an object in { }",
         _ => kind,
@@ -54,7 +54,7 @@ mod tests {
         assert_eq!(said::<u8>("300"), "expected a whole number from 0 to 255; found 300");
         assert_eq!(said::<bool>("1.5"), "expected true or false; found 1.5");
         assert_eq!(said::<Vec<u8>>("{}"), "expected a list in [ ]; found an object");
-        assert_eq!(said::<String>("null"), "expected a text in double quotes; found null");
+        assert_eq!(said::<String>("null"), "expected a string in double quotes; found null");
         assert_eq!(reworded("missing field `name`"), "missing field `name`");
     }
 }

@@ -127,7 +127,7 @@ pub enum InvalidCause {
 
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidRisk {
-    #[error("`until` is `{0}`: write a day such as 2027-03-31")]
+    #[error("`until` is `{0}`: write a date such as 2027-03-31")]
     Until(String),
     #[error("an accepted risk needs a `reason`")]
     NoReason,

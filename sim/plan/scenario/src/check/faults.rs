@@ -16,15 +16,15 @@ pub(super) fn check(scenario: &Scenario, view: &View) -> Checked {
             return Err(Invalid::new(place, what).help(help));
         }
         refuse_if(matches!(fault, Fault::Certificates(_)) && scenario.network.tls.is_none(), || {
-            Invalid::new(&place, "there are no certificates: streams are plain")
-                .help("say `\"tls\": {}` in `network`")
+            Invalid::new(&place, "there are no certificates, because the network does not use TLS")
+                .help("set `\"tls\": {}` in `network`")
         })?;
         refuse_if(fault.readdresses() && !scenario.system.follows_addresses(), || {
             let system = scenario.system.name();
             Invalid::new(
                 format!("{place}.new_address"),
                 format!(
-                    "nodes of the system `{system}` keep their addresses: changed ones are not modelled there"
+                    "nodes of the system `{system}` keep their addresses, because its model has no address changes"
                 ),
             )
             .help("leave it out; the node then comes back with the address that it had")
@@ -53,7 +53,10 @@ fn check_targets(place: &str, at: usize, fault: &Fault, view: &View) -> Checked 
         let place = format!("{place}.{field}");
         for part in text.split('+') {
             refuse_if(part == "same" && at == 0, || {
-                Invalid::new(&place, "`same` means the targets of the fault before, and this is the first")
+                Invalid::new(
+                    &place,
+                    "`same` means the targets of the previous fault, but this is the first fault",
+                )
             })?;
             if part == firedrill_simulator::view::CAUSE.0 && view.named(part).is_none() {
                 refuse_if(trigger.is_none() || field == "at.by", || {
@@ -97,13 +100,18 @@ fn check_rename(place: &str, rename: &Rename, view: &View, scenario: &Scenario) 
     if rename.zone != EVERYWHERE {
         for zone in rename.zone.split('+') {
             refuse_if(!zones.iter().any(|known| known == zone), || {
-                unknown(&format!("{place}.zone"), format!("`{zone}` is no zone of this system"), zone, &zones)
+                unknown(
+                    &format!("{place}.zone"),
+                    format!("`{zone}` is not a zone of this system"),
+                    zone,
+                    &zones,
+                )
             })?;
         }
     }
     let name = &rename.name;
     refuse_if(!names.contains(name), || {
-        unknown(&format!("{place}.name"), format!("`{name}` is no host name of this system"), name, names)
+        unknown(&format!("{place}.name"), format!("`{name}` is not a host name of this system"), name, names)
     })
 }
 
@@ -118,17 +126,19 @@ fn check_repetition(place: &str, fault: &Fault) -> Checked {
     match fault.repeats() {
         (TIMES_MAX.., _) => Err(Invalid::new(
             format!("{place}.times"),
-            format!("a fault begins fewer than {TIMES_MAX} times"),
+            format!("a fault must begin fewer than {TIMES_MAX} times"),
         )),
         (_, Some(every)) if every.0.is_zero() => {
-            Err(Invalid::new(format!("{place}.every"), "it cannot begin again at the same moment"))
+            Err(Invalid::new(format!("{place}.every"), "a fault cannot repeat at the same moment"))
         }
-        (0, _) => Err(Invalid::new(format!("{place}.times"), "a fault that never begins tries nothing")),
+        (0, _) => Err(Invalid::new(format!("{place}.times"), "a fault that never begins tests nothing")),
         (1, None) | (2.., Some(_)) => Ok(()),
-        (1, Some(_)) => Err(Invalid::new(format!("{place}.every"), "how often is not said")
-            .help("say how many `times` it begins in all")),
-        (2.., None) => Err(Invalid::new(format!("{place}.times"), "how long after each other is not said")
-            .help("say with `every` how long after each other it begins")),
+        (1, Some(_)) => Err(Invalid::new(format!("{place}.every"), "the number of repetitions is missing")
+            .help("set `times` to how often the fault begins in total")),
+        (2.., None) => {
+            Err(Invalid::new(format!("{place}.times"), "the time between the repetitions is missing")
+                .help("set `every` to the time from one start of the fault to the next"))
+        }
     }
 }
 

@@ -45,7 +45,7 @@ fn unsupported(fault: &Fault) -> Option<(&'static str, &'static str)> {
             return Some(("a change of a name", "change the Service with `kubectl` in a `command`"));
         }
         Fault::Cut(cut) if cut.shape != Shape::Split => {
-            return Some(("this `shape`", "combine cuts that name nodes in `target` and `from`"));
+            return Some(("this `shape`", "combine `cut` faults that name nodes in `target` and `from`"));
         }
         Fault::Dns(dns) if matches!(dns.harm, DnsHarm::Stale | DnsHarm::OwnNameMissing) => {
             return Some(("this `harm`", "raise `dns_cache` of the system"));

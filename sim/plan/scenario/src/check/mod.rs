@@ -54,7 +54,7 @@ pub(super) fn check(scenario: &Scenario, text: &str) -> Checked {
     let view = view_of(scenario);
     let hosts = view.all_hosts().len();
     refuse_if(hosts > HOSTS_MAX, || {
-        Invalid::new("system", format!("{hosts} machines are more than {HOSTS_MAX}"))
+        Invalid::new("system", format!("{hosts} machines exceed the limit of {HOSTS_MAX}"))
     })?;
     names::check(scenario, &view)?;
     check_times(scenario)?;
@@ -101,8 +101,11 @@ fn check_workload(scenario: &Scenario) -> Checked {
                 .help("use the workload `register`, whose keys are set, changed and removed"))
         }
         (Workload::Register(_), SystemConfig::Agent(agent)) if agent.options.writers == Writers::Anywhere => {
-            Err(Invalid::new("workload.register", "where every node takes writes there are lists only")
-                .help("use the workload `append`"))
+            Err(Invalid::new(
+                "workload.register",
+                "a system in which every node accepts writes supports only lists",
+            )
+            .help("use the workload `append`"))
         }
         (Workload::Queue(_), _) if scenario.probe.shard.is_some() => {
             Err(Invalid::new("probe.shard", "probes write to the queue, whichever shard has it")
@@ -145,7 +148,7 @@ fn check_bursts(kind: &str, load: &Load) -> Checked {
             .help("leave `pause` out, or set `operations` to 0")
     })?;
     refuse_if(bursts.transactions == 0 && bursts.demand.or(bursts.demand_of_replicas).is_some(), || {
-        Invalid::new(place("transactions"), "a demand is checked only in transactions")
+        Invalid::new(place("transactions"), "`demand` is checked only in transactions")
             .help("allow some transactions, or leave the demand out")
     })
 }
@@ -156,8 +159,8 @@ fn check_phases(kind: &str, load: &Load) -> Checked {
     for (at, phase) in load.phases.iter().enumerate() {
         let place = format!("workload.{kind}.phases[{at}].from");
         refuse_if(phase.from >= Span::secs(86_400), || {
-            Invalid::new(&*place, "a phase begins within the day")
-                .help("write a time below 24h; each day is like the first")
+            Invalid::new(&*place, "a phase must begin within the first day")
+                .help("write a time below 24h; the phases repeat every day")
         })?;
         refuse_if(before.is_some_and(|before| phase.from <= before), || {
             Invalid::new(&*place, "this phase begins before the one above it ends")
@@ -173,17 +176,17 @@ fn check_extent(scenario: &Scenario) -> Checked {
     let kind = scenario.workload.kind();
     let load = scenario.workload.load();
     refuse_if(scenario.duration < Span::secs(1), || {
-        Invalid::new("duration", "a run of less than a second shows nothing")
+        Invalid::new("duration", "a run must last at least a second")
     })?;
     refuse_if(load.clients == 0 || load.clients > 1_000, || {
         Invalid::new(format!("workload.{kind}.clients"), "a workload has between 1 and 1000 clients")
     })?;
     refuse_if(load.threads == 0 || load.threads > load.clients, || {
-        let text = "a process has at least one thread, and not more than there are clients";
+        let text = "a process needs at least one thread, and at most one for each client";
         Invalid::new(format!("workload.{kind}.threads"), text)
     })?;
     refuse_if(load.staying > load.clients.div_ceil(load.threads), || {
-        Invalid::new(format!("workload.{kind}.staying"), "more clients stay than there are client processes")
+        Invalid::new(format!("workload.{kind}.staying"), "`staying` exceeds the number of client processes")
     })?;
     refuse_if(load.keys == 0 || load.keys > KEYS_MAX, || {
         let what = format!("a workload uses between 1 and {KEYS_MAX} keys at a time");
@@ -235,7 +238,7 @@ fn check_latencies(scenario: &Scenario) -> Checked {
 
 fn check_expectations(scenario: &Scenario) -> Checked {
     refuse_if(matches!(scenario.system, SystemConfig::Own(_)) && super::logs::are_read(scenario), || {
-        Invalid::new("system", "faults and expectations cannot read the log of own code")
+        Invalid::new("system", "faults and expectations cannot read the log of the system `own`")
             .help("leave them out, or describe the server in the system `programs`")
     })?;
     for (list, name) in [(&scenario.expect, "expect"), (&scenario.caught_by, "caught_by")] {
@@ -257,7 +260,7 @@ fn check_expectations(scenario: &Scenario) -> Checked {
 fn check_pattern(place: &str, pattern: &str) -> Checked {
     regex_lite::Regex::new(pattern).map(drop).map_err(|error| {
         Invalid::new(place, format!("`{pattern}` is not a regular expression: {error}"))
-            .help("to match a sign such as + or (, put it in brackets: [+]")
+            .help("to match a character such as + or (, put it in brackets: [+]")
     })
 }
 

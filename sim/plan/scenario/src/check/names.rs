@@ -53,7 +53,7 @@ fn check_primary(scenario: &Scenario) -> Checked {
     if let Some(at) = needs_one
         && !firedrill_systems::servers::show_failovers(&scenario.system)
     {
-        return Err(Invalid::new(format!("faults[{at}]"), "no process says when it is the primary")
+        return Err(Invalid::new(format!("faults[{at}]"), "no process reports when it is the primary")
             .help("add the events `primary` and `replica` to its `log` or its `status`, or name a node"));
     }
     Ok(())
@@ -128,12 +128,12 @@ fn listed(known: &[String]) -> String {
         .take(LISTED_MAX)
         .map(|(first, last)| if first == last { (*first).to_owned() } else { format!("{first} to {last}") })
         .collect();
-    format!("known are: {}{more}", shown.join(", "))
+    format!("choose from: {}{more}", shown.join(", "))
 }
 
 fn check_mention(place: &str, Mention { name, known, is, .. }: &Mention) -> Checked {
     let there = known.iter().any(|known| known == name);
-    refuse_if(!there, || unknown(place, format!("`{name}` is no {is} of this system"), name, known))
+    refuse_if(!there, || unknown(place, format!("`{name}` matches no {is} of this system"), name, known))
 }
 
 fn check_shards(scenario: &Scenario, view: &View) -> Checked {
@@ -164,7 +164,7 @@ fn check_links(scenario: &Scenario, view: &View) -> Checked {
         for (side, name) in link.between.iter().enumerate() {
             if !known.contains(name) {
                 let place = format!("network.links[{at}].between[{side}]");
-                let what = format!("`{name}` is no zone or region of this system");
+                let what = format!("`{name}` is not a zone or region of this system");
                 return Err(unknown(&place, what, name, &known));
             }
         }
@@ -179,7 +179,7 @@ fn check_machines(scenario: &Scenario, view: &View) -> Checked {
         for (nth, name) in names.iter().enumerate() {
             let place = format!("machines[{at}][{nth}]");
             refuse_if(!known.contains(name), || {
-                unknown(&place, format!("`{name}` is no node of this system"), name, &known)
+                unknown(&place, format!("`{name}` is not a node of this system"), name, &known)
             })?;
             refuse_if(placed.contains(&name), || {
                 Invalid::new(&place, format!("`{name}` is on another machine already"))
@@ -200,12 +200,12 @@ fn check_places<'s>(field: &str, places: &'s Zones, view: &View) -> Result<Place
     let mut placed = BTreeMap::new();
     for (zone, names) in places {
         refuse_if(zone.is_empty() || zone.contains(['+', ':']), || {
-            Invalid::new(field, format!("`{zone}` is no name that a fault can have as its target"))
+            Invalid::new(field, format!("`{zone}` is not a valid name for the target of a fault"))
         })?;
         for (nth, name) in names.iter().enumerate() {
             let place = format!("{field}.{zone}[{nth}]");
             let Some(at) = known.iter().position(|known| known == name) else {
-                return Err(unknown(&place, format!("`{name}` is no node of this system"), name, &known));
+                return Err(unknown(&place, format!("`{name}` is not a node of this system"), name, &known));
             };
             for host in view.hosts_of(&[NodeIndex(at as u16)]) {
                 let (other, neighbour) = *placed.entry(host).or_insert((zone, name));
@@ -233,7 +233,8 @@ fn check_racks(scenario: &Scenario, view: &View, zones: &Placed<'_>) -> Checked 
         let other = names.iter().position(|name| zone(name) != zone(&names[0]));
         if let Some(at) = other {
             let what = format!("`{}` is in another zone than `{}`", names[at], names[0]);
-            return Err(Invalid::new(format!("racks.{rack}[{at}]"), what).help("a rack stands in one zone"));
+            return Err(Invalid::new(format!("racks.{rack}[{at}]"), what)
+                .help("all nodes of a rack must be in one zone"));
         }
     }
     Ok(())
@@ -288,7 +289,7 @@ mod tests {
     fn a_list_of_names_shows_series_as_ranges() {
         assert_eq!(
             listed(&names("data-1 data-2 data-3 probe-1 a b-2")),
-            "known are: data-1 to data-3, probe-1, a, b-2"
+            "choose from: data-1 to data-3, probe-1, a, b-2"
         );
         let many = names("a b c d e f g h i j k l m");
         assert!(listed(&many).ends_with("k, l; `firedrill list --words FILE` has all"));

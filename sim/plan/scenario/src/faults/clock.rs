@@ -32,10 +32,8 @@ impl Injectable for Clock {
     }
     fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
         let jumps = self.jump.unwrap_or_default() != self.jump_back.unwrap_or_default();
-        (!jumps && self.drift_ppm == 0).then_some((
-            "this fault leaves every clock as it is",
-            "say a `jump`, a `jump_back` or a `drift_ppm`",
-        ))
+        (!jumps && self.drift_ppm == 0)
+            .then_some(("this fault leaves every clock as it is", "set `jump`, `jump_back` or `drift_ppm`"))
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
         let targets = view.resolve(&self.target, random);

@@ -125,7 +125,7 @@ impl Injectable for HostCrash {
         let start = |node| self.data.start(view, node);
         let heal_after = self.restart_after.map(|span| span.draw(random));
         Plan {
-            label: format!("power lost under {}{}{}", named(view, &targets), away.label(), self.data.label()),
+            label: format!("power lost on {}{}{}", named(view, &targets), away.label(), self.data.label()),
             actions: (self.data.survivors().map(Action::Keep).into_iter())
                 .chain(hosts.iter().map(|host| Action::LoseHost(*host)))
                 .chain(self.data.survivors().map(|_| Action::Keep(Default::default())))
@@ -141,7 +141,7 @@ impl Injectable for HostCrash {
 
 /// What is wrong with a new address of a process that stays away.
 const NO_ADDRESS: (&str, &str) =
-    ("what never comes back gets no new address", "leave out `forever` or `new_address`");
+    ("a node that never comes back cannot get a new address", "leave out `forever` or `new_address`");
 
 /// The starts that follow: after the given time, else when all faults heal, else never.
 fn restarts(

@@ -13,7 +13,7 @@ fault! {
     pub struct Cut for {
         /// The nodes to isolate.
         pub target: String,
-        /// The nodes from which the target is cut off. The default is all other nodes. A repeated cut between `primary` and
+        /// The nodes from which the target is partitioned. The default is all other nodes. A repeated partition between `primary` and
         /// `replica` keeps its first two nodes, so that one link flaps.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub from: Option<String>,
@@ -73,10 +73,10 @@ impl Cut {
         match (self.times, self.every) {
             (0, _) => Some("`times` is 0: leave `times` out, or the whole fault if it should not begin"),
             (1, Some(_)) => {
-                Some("`every` needs `times`: say how often it begins in all, or leave `every` out")
+                Some("`every` needs `times`: say how often the fault begins in total, or leave `every` out")
             }
             (2.., None) => {
-                Some("`times` needs `every`: say how long after each other it begins, or leave `times` out")
+                Some("`times` needs `every`: give the time from one start to the next, or leave `times` out")
             }
             (1, None) | (2.., Some(_)) => None,
         }
@@ -138,7 +138,7 @@ impl Cut {
         match (self.shape, self.direction) {
             (Shape::Bridge, _) => format!("two halves reach each other only through {targets}"),
             (Shape::MajorityRing, _) => "each server reaches a majority, and no two the same one".to_owned(),
-            (Shape::Split, Direction::Both) => format!("{targets} cut from {from}"),
+            (Shape::Split, Direction::Both) => format!("{targets} partitioned from {from}"),
             (Shape::Split, Direction::Inbound) => format!("{targets} can send to {from}, but not receive"),
             (Shape::Split, Direction::Outbound) => format!("{targets} can receive from {from}, but not send"),
         }

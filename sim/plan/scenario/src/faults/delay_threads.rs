@@ -18,7 +18,7 @@ const ALL: Chance = Chance { ppm: 1_000_000 };
 
 fault! {
     /// Single threads of the target are held for a moment at system calls and locks, while all other threads, packets and
-    /// disks go on. This brings out races. It needs real programs.
+    /// disks go on. This exposes races. It needs real programs.
     #[non_exhaustive]
     pub struct DelayThreads for {
         /// The processes whose threads are held.
@@ -42,13 +42,13 @@ fault! {
         /// Each value gives other holds in a run that is otherwise the same.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub seed: Option<u64>,
-        /// Exactly these holds happen, in the place of those that `chance` and `longest` give. `firedrill shrink` writes this list.
+        /// Exactly these holds happen, instead of those that `chance` and `longest` give. `firedrill shrink` writes this list.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub only: Option<Vec<NamedHold>>,
     }
 }
 
-/// One hold of the first thread that reaches a point from a time on, while the fault lasts.
+/// One hold. It applies to the first thread that reaches a point after a given time, while the fault lasts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

@@ -24,9 +24,9 @@ fault! {
 pub enum DnsHarm {
     /// Each lookup takes this much longer.
     Slow(Span),
-    /// Each lookup fails at once, because the name server has no answer.
+    /// Each lookup fails at once, because the DNS server has no answer.
     Failing,
-    /// No name server responds, so each lookup fails after 10 s.
+    /// No DNS server responds, so each lookup fails after 10 s.
     Silent,
     /// Names resolve as they did when the fault began, as with a cache that is never refreshed.
     Stale,
@@ -41,7 +41,7 @@ impl Injectable for Dns {
     }
     fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
         let nothing = DnsHarm::Slow(Span::default()) == self.harm;
-        nothing.then_some(("this fault makes no look-up slower", "say how much longer one takes"))
+        nothing.then_some(("this fault makes no lookup slower", "say how much longer a lookup takes"))
     }
     fn needs_names(&self) -> Option<&'static str> {
         Some("harm")
@@ -58,7 +58,7 @@ impl Injectable for Dns {
             }
         };
         Plan {
-            label: format!("look-ups of names {how} at {}", named(view, &targets)),
+            label: format!("DNS lookups {how} at {}", named(view, &targets)),
             actions: view
                 .hosts_meant(&self.target, &targets)
                 .into_iter()

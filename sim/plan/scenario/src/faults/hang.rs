@@ -12,7 +12,7 @@ fault! {
     pub struct Hang for {
         /// The nodes on which the program hangs.
         pub target: String,
-        /// The file name of the program or script, with or without its ending, such as `patroni`.
+        /// The file name of the program or script, with or without its extension, such as `patroni`.
         pub program: String,
     }
 }

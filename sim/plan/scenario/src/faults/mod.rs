@@ -289,7 +289,7 @@ pub enum Keeps {
     /// Data nodes lose their data, as in a new pod with an `emptyDir`. Files that start scripts would regenerate are
     /// kept. With Sentinel, these hold what each node and sentinel knows about the others.
     VolumeLost,
-    /// A power loss takes back every change that the disk's mode lets it. This needs `host_crash` and real programs.
+    /// A power loss discards every change that the disk's mode allows it to. This needs `host_crash` and real programs.
     OnlySynced,
     /// As `only_synced`, but all creations, renames and removals survive. A new file without a sync is then empty.
     SyncedAndNames,
@@ -331,9 +331,8 @@ impl Keeps {
 
     /// Returns an error and its help, if a fault that leaves the power on cannot have this value.
     fn needs_power_loss(self) -> Option<(&'static str, &'static str)> {
-        self.survivors().map(|_| {
-            ("only a power loss takes back unsynced changes", "use `host_crash`, or leave out `data`")
-        })
+        self.survivors()
+            .map(|_| ("only a power loss discards unsynced changes", "use `host_crash`, or leave out `data`"))
     }
 
     /// What the fault's label says of it.

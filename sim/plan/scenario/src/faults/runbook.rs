@@ -69,7 +69,7 @@ fault! {
         /// The commands that run after that start, as in a `runbook`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub commands: Vec<String>,
-        /// The command that destroys a data node in the place of the kill. Kubernetes needs it.
+        /// The command that destroys a data node, instead of killing it. Kubernetes needs it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub destroy: Option<String>,
         /// The time from one backup to the next. A disaster just before a backup loses that much.
@@ -78,7 +78,7 @@ fault! {
         /// The time that a restore of the real data takes in addition. Without it, `restore.rto` is not measured.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub calculated: Option<Span>,
-        /// Asks for the state of this long ago. The commands find that moment in `RESTORE_TIME`, and the loss counts up to it.
+        /// Restores the state from this long ago. The commands find that moment in `RESTORE_TIME`, and the loss counts up to it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub back: Option<Span>,
         /// The time from the loss of the volumes until the operator begins.

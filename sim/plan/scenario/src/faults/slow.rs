@@ -51,7 +51,7 @@ impl Injectable for Slow {
         let chances = [self.loss, self.duplicate, self.reorder].iter().all(|chance| chance.ppm == 0);
         (spans && chances && self.bandwidth.is_none()).then_some((
             "this fault makes no link worse",
-            "say a `delay`, `jitter`, `loss`, `duplicate`, `reorder` or `bandwidth`",
+            "set `delay`, `jitter`, `loss`, `duplicate`, `reorder` or `bandwidth`",
         ))
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {

@@ -71,7 +71,7 @@ impl Injectable for Terminate {
         later.extend(targets.iter().map(|node| (restart, self.data.start(view, *node))));
         Plan {
             label: format!(
-                "{} asked to end (SIGTERM){}{}",
+                "{} asked to stop (SIGTERM){}{}",
                 named(view, &targets),
                 away.label(),
                 self.data.label()

@@ -155,7 +155,7 @@ impl JsonSchema for At {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let span = generator.subschema_for::<Span>();
         json_schema!({
-            "description": "A time (\"20s\"), a range the seed draws from (\"20s..21s\"), or an event.",
+            "description": "A time (\"20s\"), a range from which each seed picks a time (\"20s..21s\"), or an event.",
             "anyOf": [
                 { "type": "string", "pattern": PATTERN },
                 {
