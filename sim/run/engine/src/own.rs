@@ -105,7 +105,7 @@ impl Drill {
         let own = matches!(loaded.scenario.system, SystemConfig::Own(_));
         assert!(
             own,
-            "{name}: the system of own code is named `own`, not `{}`",
+            "{name}: the system for your own code must be `own`, not `{}`",
             loaded.scenario.system.name()
         );
         let client: Rc<dyn Fn(Env) -> C> = Rc::new(client);
@@ -219,7 +219,7 @@ impl Drill {
         let records = drive(scenario, setup, &mut world, seed);
         assert!(
             world.crashes().is_empty(),
-            "seed {seed}: own code panicked\n{}\nrepeat it with {}",
+            "seed {seed}: your code panicked\n{}\nrepeat it with {}",
             world.crashes().join("\n"),
             testing::replay_command(seed)
         );

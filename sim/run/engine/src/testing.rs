@@ -46,7 +46,7 @@ pub(crate) fn assert_holds(campaign: &Campaign, story: impl Fn(u64) -> String) {
     let failing = campaign.scenarios.iter().flat_map(|scenario| &scenario.summary.failures).next();
     let told =
         failing.map_or(String::new(), |failure| format!("seed {}:\n{}", failure.seed, story(failure.seed.0)));
-    panic!("the drill does not hold\n{}{told}", String::from_utf8_lossy(&table));
+    panic!("the drill did not pass\n{}{told}", String::from_utf8_lossy(&table));
 }
 
 /// Parses a list of seeds, and panics if it is invalid.
@@ -60,7 +60,7 @@ const SEED: &str = "FIREDRILL_SEED";
 /// Returns the seed that the user asked to replay with `FIREDRILL_SEED`.
 pub(crate) fn seed_to_replay() -> Option<u64> {
     let text = std::env::var(SEED).ok()?;
-    Some(text.parse().unwrap_or_else(|_| panic!("{SEED}={text} is no seed; write a number")))
+    Some(text.parse().unwrap_or_else(|_| panic!("{SEED}={text} is not a seed; write a number")))
 }
 
 /// Returns the command that replays a seed of the test that runs on this thread.

@@ -27,13 +27,13 @@ use Ability::{Approximated, Cannot, Exact};
 
 pub const TABLE: &[Row] = &[
     Row { fault: "process killed (SIGKILL)", kernel: Exact, turmoil: Exact, tcp: Exact },
-    Row { fault: "process asked to end (SIGTERM)", kernel: Exact, turmoil: Exact, tcp: Exact },
+    Row { fault: "process asked to stop (SIGTERM)", kernel: Exact, turmoil: Exact, tcp: Exact },
     Row {
         fault: "host loses power",
         kernel: Exact,
         turmoil: Exact,
         tcp: Approximated(
-            "other processes close their gates to it, it is killed, its files are cut to their last sync",
+            "its traffic is blocked, it is killed, and its files are truncated to their last sync",
         ),
     },
     Row { fault: "restart with data, without data", kernel: Exact, turmoil: Exact, tcp: Exact },
@@ -41,7 +41,7 @@ pub const TABLE: &[Row] = &[
     Row { fault: "stopped between decision and sends", kernel: Exact, turmoil: Exact, tcp: Exact },
     Row { fault: "virtual machine suspended", kernel: Exact, turmoil: Exact, tcp: Exact },
     Row {
-        fault: "link cut, one way or both",
+        fault: "link failed, one way or both",
         kernel: Approximated("a sender that receives nothing keeps delivering"),
         turmoil: Approximated("as the kernel, and streams never end (Linux: after 924 s)"),
         tcp: Approximated("as the kernel, and streams never end (Linux: after 924 s)"),
@@ -59,7 +59,7 @@ pub const TABLE: &[Row] = &[
         tcp: Approximated("a lost piece is late by one retransmission"),
     },
     Row {
-        fault: "datagrams lost, doubled, overtaken",
+        fault: "datagrams lost, duplicated, reordered",
         kernel: Exact,
         turmoil: Approximated("rounded to the tick of 1 ms; those in flight are lost if their sender dies"),
         tcp: Approximated("those that a slow link keeps are lost if their sender dies"),
@@ -81,7 +81,7 @@ pub const TABLE: &[Row] = &[
     Row { fault: "disk full", kernel: Exact, turmoil: Exact, tcp: Exact },
     Row {
         fault: "certificate expired, misnamed, rotated",
-        kernel: Approximated("rules and a round trip; a refused dialler learns it with the answer"),
+        kernel: Approximated("rules and a round trip; a refused client learns it with the answer"),
         turmoil: Exact,
         tcp: Exact,
     },
@@ -92,12 +92,12 @@ pub const TABLE: &[Row] = &[
         tcp: Cannot("machines keep their addresses"),
     },
     Row {
-        fault: "look-ups of names slow, failing, stale",
+        fault: "DNS lookups slow, failing, stale",
         kernel: Exact,
         turmoil: Cannot("names are looked up at once"),
         tcp: Cannot("names are looked up at once"),
     },
-    Row { fault: "name resolves otherwise", kernel: Exact, turmoil: Exact, tcp: Exact },
+    Row { fault: "name resolves differently", kernel: Exact, turmoil: Exact, tcp: Exact },
 ];
 
 /// The faults that the backend `binary` does not do exactly. They are no field of [`Row`], whose fields are a released interface.
@@ -107,11 +107,11 @@ const ON_BINARY: [(&str, Ability); 1] =
 /// The faults that the backend `docker` can produce.
 const ON_DOCKER: [(&str, Ability); 6] = [
     ("process killed (SIGKILL)", Approximated("the drill starts the container when its policy would")),
-    ("process asked to end (SIGTERM)", Exact),
-    ("host loses power", Approximated("the container is cut off and killed, and keeps its unsynced data")),
+    ("process asked to stop (SIGTERM)", Exact),
+    ("host loses power", Approximated("the container is isolated and killed, and keeps its unsynced data")),
     ("restart with data, without data", Exact),
     ("process stopped (SIGSTOP)", Exact),
-    ("link cut, one way or both", Exact),
+    ("link failed, one way or both", Exact),
 ];
 
 impl Row {

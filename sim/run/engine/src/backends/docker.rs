@@ -50,7 +50,7 @@ pub fn why_unfit(scenario: &Scenario) -> Option<String> {
     let has_cut = scenario.faults.iter().any(|fault| matches!(fault, Fault::Cut(_) | Fault::Restore(_)));
     let floats = || {
         (has_cut && moves_addresses(scenario))
-            .then(|| "a cut on Docker does not stop a floating address".to_owned())
+            .then(|| "a partition on Docker does not stop a floating address".to_owned())
     };
     scenario.faults.iter().find_map(of_fault).or(simulated).or_else(floats)
 }

@@ -12,7 +12,7 @@ const LONGEST_ELSEWHERE: Span = Span::secs(3_600);
 /// The reason why a backend cannot run a scenario, as a message for the user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unsupported {
-    #[error("own code is drilled from a test of its crate: see `firedrill manual own-servers`")]
+    #[error("the system `own` runs only from a test in your crate: see `firedrill manual own-servers`")]
     OwnCode,
     /// The scenario uses something that only real programs in virtual time have.
     #[error("{0}")]
@@ -96,7 +96,7 @@ impl Backend {
         } else if scenario.network.tls.is_some() && !cfg!(feature = "tls") {
             "TLS needs the feature `tls` of the crate firedrill".to_owned()
         } else if has_wire_form(&scenario.system) != Some(true) {
-            format!("the system `{}` has no wire form yet", scenario.system.name())
+            format!("the system `{}` cannot run on real sockets yet", scenario.system.name())
         } else {
             return None;
         };

@@ -46,7 +46,9 @@ pub enum CapsuleError {
     #[error("cannot read {path}: {source}")]
     Missing { path: String, source: std::io::Error },
     /// The file is not a capsule, or is truncated.
-    #[error("{0}\n  help: a capsule is a whole JSON file written by `firedrill run --out`; copy it again")]
+    #[error(
+        "{0}\n  help: a reproducer is a complete JSON file written by `firedrill run --out`; copy it again"
+    )]
     Bad(LoadError),
     /// The file has an unknown format version.
     #[error("{path}: {why}")]

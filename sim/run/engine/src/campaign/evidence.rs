@@ -262,7 +262,7 @@ impl Evidence {
                 "a program crashed (expect `crashes == 0` to forbid that, or `crashes <= 1` to allow it)";
             found.extend(self.crashes.describe(runs, what).map(Weakness::inconclusive));
         }
-        if let Some(note) = self.provoked_exits.describe(runs, "a fault made a program end") {
+        if let Some(note) = self.provoked_exits.describe(runs, "a fault made a process exit") {
             found.push(Weakness::only_note(note));
         }
         found
@@ -282,7 +282,7 @@ impl Evidence {
             ])));
         }
         if let Some(note) =
-            self.unhealthy_starts.describe(runs, "the deployment was not whole before any fault")
+            self.unhealthy_starts.describe(runs, "the deployment was not healthy before the first fault")
         {
             found.push(Weakness::inconclusive(note));
         }
@@ -341,7 +341,7 @@ impl Evidence {
         }
         if summary.truth_disagreements > 0 {
             let in_some = in_some_runs(summary.truth_disagreements, runs);
-            let note = format!("{in_some} the meter and the simulator's ground truth disagree");
+            let note = format!("{in_some} the measurement and the simulator's ground truth disagree");
             found.push(Weakness::inconclusive(note));
         }
         // An expectation about `stuck` judges these runs itself.

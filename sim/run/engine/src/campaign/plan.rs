@@ -64,12 +64,13 @@ impl Plan {
     /// Describes how another plan differs from this one, or returns `None` if they match.
     pub fn difference(&self, other: &Plan) -> Option<String> {
         if self.engine != other.engine {
-            return Some(format!("made by engine {}, this is {}", other.engine, self.engine));
+            return Some(format!("made by build {}, this is {}", other.engine, self.engine));
         }
         if self.jobs != other.jobs {
             return Some("other scenarios or seeds".to_owned());
         }
-        let name = |part: &Option<Part>| part.map_or("the whole".to_owned(), |part| part.to_string());
+        let name =
+            |part: &Option<Part>| part.map_or("the whole test run".to_owned(), |part| part.to_string());
         (self.part != other.part).then(|| format!("{}, this is {}", name(&other.part), name(&self.part)))
     }
 }
@@ -128,7 +129,9 @@ impl fmt::Display for Part {
 impl std::str::FromStr for Part {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let form = || format!("`{text}` is no part; write slice:K/N, the Kth of N parts, such as slice:1/4");
+        let form = || {
+            format!("`{text}` is not a valid part; write slice:K/N, the Kth of N parts, such as slice:1/4")
+        };
         let (number, of) = text.strip_prefix("slice:").and_then(|k| k.split_once('/')).ok_or_else(form)?;
         let Ok(number) = number.trim().parse() else { return Err(form()) };
         let Ok(of @ 1..) = of.trim().parse() else { return Err(form()) };

@@ -82,21 +82,23 @@ const FOLDERS: [(&str, &str); 6] = [
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// A file operation failed.
-    #[error("cannot {what} {path}: {source}\n  help: name another folder with --out, or make room there")]
+    #[error(
+        "cannot {what} {path}: {source}\n  help: name another folder with --out, or free some space there"
+    )]
     Io { what: &'static str, path: String, source: io::Error },
     /// The folder holds another campaign.
     #[error(
-        "{path} holds another campaign ({difference}); resume it with the same arguments, or name a new folder"
+        "{path} contains another test run ({difference}); resume it with the same arguments, or name a new folder"
     )]
     Other { path: String, difference: String },
     /// Another campaign is writing to the folder.
     #[error(
-        "another campaign is writing to {path}\n  help: wait until it has ended, or name another folder with --out"
+        "another test run is writing to {path}\n  help: wait until it has ended, or name another folder with --out"
     )]
     InUse { path: String },
     /// The folder holds no campaign.
     #[error(
-        "{path} holds no campaign: {why}\n  help: `firedrill run --out` makes one, in a folder of its own"
+        "{path} contains no test run: {why}\n  help: `firedrill run --out` makes one, in a folder of its own"
     )]
     NoCampaign {
         path: String,
@@ -209,7 +211,9 @@ impl Store {
     /// Adds the path and advice on resuming to an error from storing a result.
     pub fn explained(&self, error: io::Error) -> io::Error {
         let folder = self.folder.display();
-        let help = format!("help: what is in {folder} is kept; make room there and go on with --resume");
+        let help = format!(
+            "help: the results in {folder} are kept; free some space there and continue with --resume"
+        );
         io::Error::new(error.kind(), format!("{folder}/{RUNS}: {error}\n  {help}"))
     }
 

@@ -16,7 +16,7 @@ pub(super) fn check(text: &str, form: &str, newest: u32) -> Result<(), String> {
     let fields: BTreeMap<String, Field> = serde_json::from_str(text).unwrap_or_default();
     match fields.get(form) {
         Some(Field::Version(version)) if *version > newest => Err(format!(
-            "it is a {form} of version {version}, and this program reads up to {newest}: use a newer firedrill"
+            "it has version {version} of the format `{form}`, and this program reads up to {newest}: use a newer firedrill"
         )),
         _ => Ok(()),
     }
@@ -32,6 +32,6 @@ mod tests {
             assert_eq!(check(text, "capsule", 1), Ok(()), "{text}");
         }
         let refused = check(r#"{"new": {"a": []}, "capsule": 2}"#, "capsule", 1).expect_err("it is newer");
-        assert!(refused.contains("a capsule of version 2"), "{refused}");
+        assert!(refused.contains("version 2 of the format `capsule`"), "{refused}");
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn of_settings(scenario: &Scenario) -> Vec<String> {
     let clients = scenario.workload.load().clients;
     let crowd = scenario.faults.iter().filter_map(|fault| match fault {
         Fault::Cut(cut) if cut.with_clients > clients => Some(format!(
-            "A cut takes {} along, and the workload has {clients}: it takes them all.",
+            "A partition isolates {}, but the workload has only {clients}, so it isolates all of them.",
             plural(cut.with_clients as u64, "client")
         )),
         _ => None,
@@ -66,7 +66,7 @@ fn coarse_probe(scenario: &Scenario) -> Option<String> {
             "without `probe.resolution`, recovery times can be late by the deadline of {}",
             scenario.probe.deadline
         ),
-        false => format!("recovery times are good to about {every} ms"),
+        false => format!("recovery times are accurate to about {every} ms"),
     };
     (every * 100.0 > target).then(|| {
         format!(
@@ -122,8 +122,7 @@ fn cut_short(scenario: &Scenario) -> Vec<String> {
 
 fn claims_nothing(scenario: &Scenario) -> Option<String> {
     scenario.expect.is_empty().then(|| {
-        "`expect` is empty: the scenario passes if clients are served at the end, whatever else happens. Say what \
-         must hold, such as \"rto.max <= 10s\" or \"rpo.writes_max == 0\"."
+        "`expect` is empty: the scenario passes if clients are served at the end, whatever else happens. Add expectations, such as \"rto.max <= 10s\" or \"rpo.writes_max == 0\"."
             .to_owned()
     })
 }
@@ -160,8 +159,7 @@ fn turned_away(scenario: &Scenario) -> Option<String> {
     (0 < served && served < clients).then(|| {
         format!(
             "`max_connections` is {served}, and {clients} clients connect (those of the workload, and the probe that \
-             measures outages). A data node serves the first {served}, and turns the others away until one of them \
-             leaves."
+             measures outages). A data node serves the first {served}, and refuses the others until one of them disconnects."
         )
     })
 }

@@ -103,7 +103,7 @@ fn nearer(sweep: &Sweep, at: usize, call: &Call) -> Vec<Untested> {
     let mut found: Vec<Untested> =
         set.0.iter().filter_map(|(name, _)| beyond(sweep, at, name, call)).collect();
     if found.is_empty() {
-        let what = "which phase takes longest says what else to vary".to_owned();
+        let what = "the longest phase shows what else to vary".to_owned();
         found.push(Untested { what, command: format!("firedrill run {}", call.quoted_names()) });
     }
     found
@@ -160,7 +160,7 @@ fn disturbance(points: &Points, call: &Call) -> Option<Untested> {
     if !longer.names.contains(&stall) {
         longer.names.push(stall);
     }
-    let what = "a stall of 1s shows what a hasty setting costs".to_owned();
+    let what = "a stall of 1s shows what an aggressive setting costs".to_owned();
     Some(Untested { what, command: longer.command() })
 }
 

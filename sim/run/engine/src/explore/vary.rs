@@ -32,7 +32,7 @@ fn list(names: &[String]) -> String {
 fn hint(near: &[String], times: &[String]) -> String {
     match (near, times) {
         ([], []) => String::new(),
-        ([], times) => format!("\n  help: times that its system has: {}", list(times)),
+        ([], times) => format!("\n  help: its system has these time settings: {}", list(times)),
         (near, _) => format!("\n  help: did you mean {}?", list(near)),
     }
 }

@@ -59,7 +59,7 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail, program: &Path) -> i
             if let Some(stall) = starved {
                 let name = &scenario.name;
                 eprintln!(
-                    "{name}, seed {seed}: no evidence, the machine let a process stand still for {stall:.1?} (fewer --jobs help)"
+                    "{name}, seed {seed}: run discarded: the host stalled a process for {stall:.1?} (try fewer --jobs)"
                 );
             }
             let mut outcome = Outcome { records, trace: TraceHash::default(), events: Vec::new(), starved };

@@ -18,7 +18,7 @@ pub fn processes(scenario: &Scenario, network: u8) -> Vec<(String, SocketAddrV4)
 /// its certificates in `tls`.
 ///
 /// # Errors
-/// There is no such process, the system has no wire form, a port cannot be bound, or the folder not be used.
+/// There is no such process, the system cannot run on real sockets, a port cannot be bound, or the folder not be used.
 pub fn be_alone(
     scenario: &Scenario,
     name: &str,
@@ -67,7 +67,7 @@ pub fn be_alone_in(
 }
 
 pub(super) fn no_wire() -> io::Error {
-    io::Error::other("this system has no wire form")
+    io::Error::other("this system cannot run on real sockets")
 }
 
 fn resolver<S: System>(layout: &Layout<S>, zone: &str) -> Resolver {

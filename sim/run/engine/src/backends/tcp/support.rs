@@ -36,7 +36,7 @@ pub(in crate::backends) fn can_run(scenario: &Scenario, servers: &Servers) -> Re
     }
     match scenario.faults.iter().find_map(|fault| needs_a_model(fault, servers.persistence)) {
         Some(Refusal { fault, why, instead }) => Err(format!(
-            "{fault} cannot be done to real servers: {why}. {instead}, or run our nodes, without `run`"
+            "{fault} cannot be applied to real servers: {why}. {instead}, or run our nodes, without `run`"
         )),
         None => Ok(()),
     }
@@ -61,7 +61,11 @@ fn needs_a_model(fault: &Fault, persistence: Persistence) -> Option<Refusal> {
                 .any(|word| command.words.to_ascii_lowercase().starts_with(word)) =>
         {
             let why = "it only says how long a server is busy";
-            refuse(format!("the command `{}`", command.words), why, "Stop the server as long by `pause`")
+            refuse(
+                format!("the command `{}`", command.words),
+                why,
+                "Use `pause` to stop the server for that time",
+            )
         }
         Fault::Crash(_) | Fault::Terminate(_) | Fault::Command(_) | Fault::Cut(_) | Fault::Slow(_) => None,
         Fault::Pause(pause) if pause.hold_outputs => {
@@ -70,12 +74,12 @@ fn needs_a_model(fault: &Fault, persistence: Persistence) -> Option<Refusal> {
         }
         Fault::Pause(_) => None,
         Fault::HostCrash(_) if persistence == Persistence::LogEverySecond => {
-            let why = "this machine goes on, and stores what was not synced";
+            let why = "this machine keeps running, and stores what was not synced";
             let fault = "the fault `host_crash` with a log that is synced each second".to_owned();
             refuse(fault, why, "Set `persistence` to `log_always`")
         }
         Fault::HostCrash(_) => None,
-        Fault::Suspend(_) => refuse(whole(), "the clocks of a stopped process go on", "Use `pause`"),
+        Fault::Suspend(_) => refuse(whole(), "the clocks of a stopped process keep running", "Use `pause`"),
         Fault::Clock(_) => {
             let why = "all processes of this machine have the same clocks";
             refuse(whole(), why, "Leave it out")
@@ -85,7 +89,7 @@ fn needs_a_model(fault: &Fault, persistence: Persistence) -> Option<Refusal> {
             refuse(whole(), why, "Leave it out")
         }
         Fault::Dns(_) | Fault::Rename(_) => {
-            let why = "their look-ups of names cannot be seen";
+            let why = "their DNS lookups cannot be intercepted";
             refuse(whole(), why, "Leave it out")
         }
         Fault::Runbook(_) | Fault::Restore(_) => {

@@ -82,7 +82,8 @@ impl Health {
         let is_first_fault = self.record.spells.is_empty();
         let was_start_checked = self.was_healthy_at_start || !self.record.at_start.is_empty();
         if is_first_fault && !was_start_checked {
-            let what = "the first fault began before a roll call had ended, so let it begin later";
+            let what =
+                "the first fault began before the first recovery check had ended, so let it begin later";
             self.record.at_start.push(Problem::new("", what.to_owned()));
         }
         self.invalidate();
