@@ -16,7 +16,7 @@ struct Allocator;
 
 #[cold]
 fn without_memory() -> ! {
-    let message = "error: this machine gives Firedrill no more memory\n  help: raise `ulimit -v` and `ulimit -d`, or lower `--jobs`\n";
+    let message = "error: Firedrill has run out of memory\n  help: raise `ulimit -v` and `ulimit -d`, or lower `--jobs`\n";
     let _ = rustix::io::write(std::io::stderr(), message.as_bytes());
     std::process::exit(firedrill::cli::Exit::Io.code().into())
 }

@@ -112,7 +112,7 @@ const EVERYDAY_OF_TEST: [&str; 13] = [
 
 const ABOUT_TEST: &str =
     "Firedrill runs your real containers in virtual time, injects faults, and writes a report.
-Objectives, checks, hints and accepted risks can stand in firedrill.yaml. Options override them.
+Objectives, checks, settings and accepted risks can be kept in firedrill.yaml. Options override them.
 
 Examples:
   firedrill test --pull                               download missing images first

@@ -20,8 +20,7 @@ use support::{log, progress, signals, stdout};
 #[derive(Debug, Parser)]
 #[command(name = "firedrill", version, arg_required_else_help = true)]
 struct Cli {
-    /// Folder of scenarios that are given by name. Default: the folder `scenarios`, or the gallery inside the program
-    /// if there is none.
+    /// Folder of scenarios that are given by name. Default: the folder `scenarios`, or the built-in scenarios if there is none.
     #[arg(
         long,
         global = true, display_order = 100,
@@ -31,7 +30,7 @@ struct Cli {
         value_name = "DIR"
     )]
     scenarios: std::path::PathBuf,
-    /// Say more. -v describes each drill of a deployment and what was assumed; for other runs it logs faults and role
+    /// Print more detail. -v describes each drill of a deployment and what was assumed; for other runs it logs faults and role
     /// changes. -vv logs these and the notes of nodes, and -vvv also messages.
     #[arg(short, long, global = true, display_order = 100, action = clap::ArgAction::Count)]
     verbose: u8,
@@ -56,7 +55,7 @@ enum Command {
     Run(run::Args),
     /// Try several values of a setting, and name the best one.
     Sweep(sweep::Args),
-    /// Compare two settings, scenarios, builds or stored campaigns, seed by seed.
+    /// Compare two settings, scenarios, builds or stored results, seed by seed.
     Compare(compare::Args),
     /// Replay one run and print its timeline.
     Replay(replay::Args),
@@ -66,9 +65,9 @@ enum Command {
     Shrink(shrink::Args),
     /// Explain a failure, and find the event at which it was decided.
     Why(why::Args),
-    /// Join the parts of a campaign that several machines ran.
+    /// Join the parts of a test run that several machines ran.
     Merge(merge::Args),
-    /// Write the reports of a stored campaign.
+    /// Write the reports of a stored test run.
     Report(report::Args),
     /// Check a recorded history for linearizability.
     #[command(visible_alias = "check-history")]
@@ -84,7 +83,7 @@ enum Command {
     Validate(validate::Args),
     /// Print the JSON schema of scenario files, or of firedrill.yaml.
     Schema(schema::Args),
-    /// Check this machine, and that runs repeat and a planted bug is caught.
+    /// Check this machine, that runs are deterministic, and that a planted bug is caught.
     Doctor(doctor::Args),
     /// Reproduce known bugs of real servers, and test their fixes.
     #[command(name = "known-bugs", visible_alias = "museum")]

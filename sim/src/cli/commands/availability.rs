@@ -12,7 +12,7 @@ use firedrill_checkers::slo::{YEAR, YearEstimate, lost_in_words};
 use firedrill_reports::text::printable;
 use serde::Serialize;
 
-/// Arguments of `year`.
+/// Arguments of `availability`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Scenarios, each with its number of failures per year if it differs from --failures: `memgraph/main-killed=6`.
@@ -196,7 +196,7 @@ impl Year {
             None => ("without writes", "; lost writes were not measured in all scenarios".to_owned()),
         };
         format!(
-            "together {:.1} min a year {without}{}, {:.5} % available; {} % allows {:.1} min: {verdict}{lost}",
+            "in total {:.1} min a year {without}{}, {:.5} % available; {} % allows {:.1} min: {verdict}{lost}",
             self.outage_s_per_year / 60.0,
             if self.at_best { " or more" } else { "" },
             self.available_percent,

@@ -17,7 +17,7 @@ pub(crate) struct Args {
     /// The sections to measure. Default: all but `programs`, `drills`, `bugs`, `defects` and `causes`.
     #[arg(value_enum)]
     sections: Vec<Section>,
-    /// Runs of each figure of `speed`, of which the median counts.
+    /// `speed`: the number of runs for each figure, of which the median counts.
     #[arg(long, default_value_t = 9)]
     runs: u64,
     /// `programs`: the real program. Default: redis-server.
@@ -31,20 +31,20 @@ pub(crate) struct Args {
     /// `speed` and `programs`: these scenarios in place of the usual ones. `causes`: the scenarios to profile.
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
-    /// `checkers`: histories of 10^7 operations too.
+    /// `checkers`: also check histories of 10^7 operations.
     #[arg(long)]
     large: bool,
-    /// `checkers`: this many random small histories of each kind against the definition.
+    /// `checkers`: compare this many small random histories of each kind with the definition.
     #[arg(long, default_value_t = 0, value_name = "COUNT")]
     proof: u64,
-    /// `fuzz`: inputs for each parser.
+    /// `fuzz`: the number of inputs for each parser.
     #[arg(long, default_value_t = 1_000_000, value_name = "COUNT")]
     inputs: u64,
     #[command(flatten)]
     bugs: firedrill_bench::BugOptions,
     #[command(flatten)]
     defects: firedrill_bench::DefectOptions,
-    /// Measure only the memory that checking this history takes; `checkers` calls the program so, to get a fresh process.
+    /// Measure only the memory that checking this history takes. `checkers` uses this option to get a fresh process.
     #[arg(long, hide = true, value_name = "FILE")]
     memory_of: Option<std::path::PathBuf>,
 }

@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 /// Arguments of `check`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The history: JSON lines (their fields: `firedrill manual histories`), Jepsen's EDN, history.txt or jepsen.log, Porcupine's
-    /// logs; a folder of Jepsen's or Maelstrom's store, or a report of etcd's robustness tests; or the recorded run of a
-    /// campaign, compressed or not. `-` reads standard input.
+    /// The history: JSON lines (their fields: `firedrill manual histories`), Jepsen's EDN, history.txt or jepsen.log, Porcupine's logs; a
+    /// folder of Jepsen's or Maelstrom's store, or a report of etcd's robustness tests; or a run that Firedrill has recorded, compressed or
+    /// not. `-` reads standard input.
     history: PathBuf,
     /// What each key stores. Default: recognised from the operations.
     #[arg(long, value_enum)]
@@ -80,16 +80,16 @@ enum Kind {
 /// Meanings of a compare-and-set that failed without a reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum FailedCas {
-    /// The value was a different one (own lines, Porcupine's logs).
+    /// The value was a different one (Firedrill's JSON lines, Porcupine's logs).
     Mismatch,
-    /// Only that it did not happen (Jepsen, Knossos).
+    /// The operation did not happen, and nothing more is known (Jepsen, Knossos).
     Nothing,
 }
 
 /// Meanings of a read of nil.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum NilRead {
-    /// The key was empty (own lines, Porcupine's logs).
+    /// The key was empty (Firedrill's JSON lines, Porcupine's logs).
     Nothing,
     /// The result is unknown (Jepsen, Knossos).
     Unknown,
@@ -98,7 +98,7 @@ enum NilRead {
 /// Clients that may release a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ReleaseBy {
-    /// The one that acquired it (own lines).
+    /// The one that acquired it (Firedrill's JSON lines).
     Holder,
     /// Any client (Jepsen, Knossos).
     Anyone,
@@ -345,10 +345,12 @@ fn refuse_campaign(path: &Path) -> Result<(), Failure> {
     }
     let folder = path.display();
     let help = format!(
-        "check one of its recorded runs in {folder}/records, or print the campaign with `firedrill report {}`",
+        "check one of its recorded runs in {folder}/records, or print its results with `firedrill report {}`",
         shell_word(&folder.to_string())
     );
-    Err(Failure::BadInput(format!("{folder} is a campaign, not a history\n  help: {help}")))
+    Err(Failure::BadInput(format!(
+        "{folder} contains the results of a test run, not a history\n  help: {help}"
+    )))
 }
 
 fn torn(args: &Args, error: &std::io::Error) -> Failure {

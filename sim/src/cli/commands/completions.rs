@@ -9,7 +9,7 @@ use clap_complete::Shell;
 #[command(after_help = "bash: source <(firedrill completions bash)   zsh: the same, after compinit
 fish: firedrill completions fish | source")]
 pub(crate) struct Args {
-    /// Which shell.
+    /// The shell to print completions for.
     shell: Shell,
 }
 

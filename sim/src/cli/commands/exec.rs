@@ -20,7 +20,7 @@ pub(crate) struct Args {
     image: Option<String>,
     #[command(flatten)]
     sources: ImageArgs,
-    /// Replace the image's entry point. An empty text removes it.
+    /// Replace the image's entry point. An empty string removes it.
     #[arg(long, requires = "image", value_name = "PROGRAM")]
     entrypoint: Option<String>,
     /// Set a variable in the container. Can be repeated.
@@ -39,7 +39,7 @@ const EXAMPLES: &str = "Examples:
   firedrill exec --seed 2 -- python3 -c 'import random; print(random.random())'
   firedrill exec --image redis:7 -- redis-server --version
 Exit codes: that of the command, or 128 plus the number of the signal that ended it; 125 it cannot be simulated, or its
-  image is not available; 127 there is no such program; 74 this machine has trouble.";
+  image is not available; 127 there is no such program; 74 this machine has a problem.";
 
 /// The codes with which `env` and `timeout` report their own failures.
 const NOT_SIMULATED: u8 = 125;

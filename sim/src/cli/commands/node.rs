@@ -43,7 +43,7 @@ pub(crate) struct Args {
     /// With --of and --name: the addresses are in 10.N.0.0/16 instead, as for containers with fixed addresses.
     #[arg(long, requires = "name")]
     private: bool,
-    /// Stand in for this program, with its own flags after `--`.
+    /// Imitate this program, with its own flags after `--`.
     #[arg(long = "as", value_enum, value_name = "PROGRAM", conflicts_with_all = ["role", "listen", "config", "of"])]
     stand_in: Option<StandIn>,
     /// With --as: the flags of that program.
@@ -59,7 +59,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DIR", default_value = "node-data")]
     data: PathBuf,
     /// Folder with identity.pem (certificates and key) and trust.pem (authorities): streams are TLS 1.3, with certificates
-    /// on both sides, read anew when they change.
+    /// on both sides, reloaded when they change.
     #[arg(long, value_name = "DIR", conflicts_with = "config")]
     tls: Option<PathBuf>,
     /// Data node: the primary it follows at its first start.
@@ -81,10 +81,10 @@ pub(crate) struct Args {
     /// Sentinel: how many must agree that the primary is down.
     #[arg(long, default_value_t = 2)]
     quorum: u32,
-    /// Sentinel: silence after which the primary is suspected.
+    /// Sentinel: time without an answer after which the primary is suspected.
     #[arg(long, default_value_t = Span(Options::default().down_after.0))]
     down_after: Span,
-    /// Sentinel: limit of a failover.
+    /// Sentinel: timeout of a failover.
     #[arg(long, default_value_t = Options::default().failover_timeout)]
     failover_timeout: Span,
     /// Sentinel: program to run on each event of the level "warning".
@@ -93,10 +93,10 @@ pub(crate) struct Args {
     /// Sentinel: program to run when the primary's address changes.
     #[arg(long, value_name = "PROGRAM")]
     client_reconfig_script: Option<String>,
-    /// Print the configuration that these options make, for --config, and end.
+    /// Print the configuration that these options give, for --config, and exit.
     #[arg(long, conflicts_with = "of")]
     show_config: bool,
-    /// Take orders from standard input: a process of a run on the tcp backend.
+    /// Take commands from standard input, as a process of a run on the tcp backend.
     #[arg(long, hide = true)]
     drill: bool,
 }

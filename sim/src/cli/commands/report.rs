@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 /// Arguments of `report`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Folder of a campaign (of `run --out`).
+    /// Folder with the results of a test run, as `run --out` writes it.
     path: PathBuf,
     /// Output format. Default: the one that the extension of --output names, such as .html or .md, or else human.
     #[arg(long, value_enum)]
@@ -29,12 +29,12 @@ pub(crate) struct Args {
     /// Write to this file instead of stdout. With hgrm and html it can be a folder, for one file per scenario.
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Exit with 0 once the report is written, not with the exit code of the campaign.
+    /// Exit with 0 once the report is written, not with the exit code of the test run.
     #[arg(long)]
     exit_zero: bool,
 }
 
-/// Forms of a report.
+/// Formats of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Form {
     /// One screen for people; the whole table with --full.
@@ -99,9 +99,9 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         crate::cli::support::outputs::warn_of_stored_passwords(&jobs);
     }
     if let Some(later) = unfinished(&folder) {
-        eprintln!("note: {} has a later campaign, which is not complete", later.display());
+        eprintln!("note: {} has a later test run, which is not complete", later.display());
     }
-    if matches!(form, Form::Html | Form::Trace) {
+    if matches!(form, Form::Html | Form::Markdown | Form::Trace) {
         add_recorded_runs(&mut campaign, &folder);
     }
     if form == Form::Trace && campaign.scenarios.iter().all(|scenario| scenario.stored.is_empty()) {

@@ -26,12 +26,12 @@ const RUNS: (u64, u64) = (20, 8);
 /// Arguments of `shrink`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// A scenario, or a capsule.
+    /// A scenario, or a reproducer (capsule).
     name: String,
     /// The failing seed. Default: the first of the scenario's seeds that fails.
     #[arg(long)]
     seed: Option<u64>,
-    /// Where to look for the first that fails.
+    /// Seeds among which to look for the first that fails.
     #[command(flatten)]
     seeds: SeedArgs,
     #[command(flatten)]
@@ -42,7 +42,7 @@ pub(crate) struct Args {
     /// Output format.
     #[arg(long, value_enum, default_value_t)]
     format: Form,
-    /// Folder for the scenario file, the capsule and a page with the picture.
+    /// Folder for the scenario file, the reproducer and a page with the picture.
     #[arg(long, value_name = "DIR", default_value = ".")]
     out: PathBuf,
 }
@@ -71,7 +71,7 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
             print!("{}", terminal::fitted(&report.to_text(terminal::style())));
             let flags = crate::campaign::backend_flags(args.real.backend(), &loaded.scenario);
             println!("\nrun it again  firedrill run {}{flags}", shell_word(&report.file));
-            println!("see it        firedrill replay {}{flags}", shell_word(&report.capsule));
+            println!("replay it     firedrill replay {}{flags}", shell_word(&report.capsule));
         }
         Form::Json => stdout::data(&report.to_json()),
     }

@@ -27,10 +27,10 @@ pub(crate) struct Args {
     /// --real: also the files of a Compose project.
     #[arg(required = true)]
     names: Vec<String>,
-    /// A value of the scenarios and what to try: down_after=1s,2s,5s or down_after=1s..5s/1s. Repeat it for combinations.
+    /// A setting of the scenarios and the values to try: down_after=1s,2s,5s or down_after=1s..5s/1s. Repeat it for combinations.
     #[arg(long, required = true, value_name = "NAME=VALUE,VALUE..")]
     vary: Vec<Values>,
-    /// What the values are to meet, as an expectation of a scenario: 'rto.max <= 1s'. Repeat it for more. Default: the limits that
+    /// The target that the values must meet, written as an expectation: 'rto.max <= 1s'. Repeat it for more. Default: the limits that
     /// the scenarios themselves set.
     #[arg(long, value_name = "EXPECTATION", value_parser = expectation)]
     target: Vec<String>,
@@ -59,11 +59,11 @@ const EXAMPLES: &str = "Examples:
   firedrill sweep cluster/primary-killed --vary node_timeout=1s,2s,5s --target 'rto.max <= 3s'
       which of these recover within 3 s in every run
   firedrill sweep sentinel/primary-cut-off-with-a-client --vary cut.for=2s,4s,6s,10s,20s
-      which length of a network cut hurts most
+      which length of a partition hurts most
   firedrill sweep compose.yaml --real --drill machine-lost --vary DOWN_AFTER=1000,5000
       the values of a variable of a Compose file; image=redis:7,redis:8 tries images
   firedrill sweep compose.yaml --real --drill process-killed --rto 60s --vary data_size=1GiB,10GiB,30GiB
-      the size of the data up to which the recovery time objective holds
+      the size of the data up to which the recovery time objective is met
 Exit codes, as from `run`: 0 some values meet the target, or there is none; 3 none do (1 for a safety rule, 4 for progress);
   6 inconclusive, as with a fault that has no effect or is cut short.";
 

@@ -27,7 +27,7 @@ const RUNS: u64 = 10;
 /// Arguments of `why`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// A scenario, or a capsule.
+    /// A scenario, or a reproducer (capsule).
     name: String,
     /// The failing seed. Default: the first of the scenario's seeds that fails.
     #[arg(long)]
@@ -35,7 +35,7 @@ pub(crate) struct Args {
     /// Seeds among which to look for the first that fails.
     #[arg(long, conflicts_with = "seed")]
     seeds: Option<Seeds>,
-    /// How many runs go on from each moment, in the search for the deciding event. Default: 10 on a model. Real programs are searched
+    /// How many runs continue from each moment, in the search for the deciding event. Default: 10 on a model. Real programs are searched
     /// only with this option, because that takes up to 40 times as many runs.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     runs: Option<u64>,

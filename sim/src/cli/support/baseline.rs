@@ -42,7 +42,7 @@ pub(crate) fn read(path: &Path) -> Result<Vec<RunLine>, Failure> {
     let read = read_lines(text.as_bytes()).map_err(|error| bad(format!("is damaged: {error}")))?;
     match read.lines.len() {
         runs if read.torn => {
-            Err(bad(format!("is cut off in the middle of a line, after {}", plural(runs as u64, "run"))))
+            Err(bad(format!("is truncated in the middle of a line, after {}", plural(runs as u64, "run"))))
         }
         0 => Err(bad("contains no runs".to_owned())),
         _ => Ok(read
@@ -69,7 +69,7 @@ pub(crate) fn save(
     if missing > 0 {
         let runs = plural(missing as u64, "run");
         let are = if missing == 1 { "is" } else { "are" };
-        eprintln!("{} was not written: {runs} of this campaign {are} missing", path.display());
+        eprintln!("{} was not written: {runs} of this test run {are} missing", path.display());
         return Ok(());
     }
     let detection_ms = detection_of(jobs);
@@ -175,10 +175,9 @@ fn accept_new_risks(baseline: &mut Vec<RunLine>, now: &[RunLine], campaign: &mut
         if earlier.peek().is_some() && !earlier.any(RunLine::failed) {
             baseline.retain(|line| line.scenario != summary.name);
             baseline.extend(now.iter().filter(|line| line.scenario == summary.name).cloned());
-            summary.notes.push(
-                "it passed in the baseline, and its accepted risk takes the place of that comparison"
-                    .to_owned(),
-            );
+            summary
+                .notes
+                .push("it passed in the baseline, and its accepted risk replaces that comparison".to_owned());
         }
     }
 }
@@ -333,7 +332,7 @@ mod tests {
         let bytes = std::fs::read(&path).expect("it is there");
         std::fs::write(&path, &bytes[..bytes.len() - 20]).expect("it is written");
         let why = read(&path).expect_err("it is cut").to_string();
-        assert!(why.contains("cut off in the middle of a line, after 2 runs"), "{why}");
+        assert!(why.contains("truncated in the middle of a line, after 2 runs"), "{why}");
         std::fs::write(&path, "").expect("it is written");
         assert!(read(&path).expect_err("it is empty").to_string().contains("contains no runs"));
     }

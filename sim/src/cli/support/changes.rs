@@ -154,7 +154,7 @@ pub(crate) fn must_be_same_setup(
     match reasons.is_empty() {
         true => Ok(()),
         false => Err(Failure::BadInput(format!(
-            "this would be another run: {}\n  help: {help}",
+            "this would be a different run: {}\n  help: {help}",
             printable(&reasons.join("; "))
         ))),
     }

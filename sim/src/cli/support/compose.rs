@@ -34,7 +34,7 @@ pub(crate) struct ImportArgs {
     /// File with variables for a Compose project. Default: the .env beside the Compose file.
     #[arg(long, value_name = "FILE")]
     env_file: Vec<PathBuf>,
-    /// Namespace of the objects of manifests that name none, as in `helm install --namespace`. Default: default.
+    /// Namespace for objects in the manifests that name none, as in `helm install --namespace`. Default: default.
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
     /// File with values for a chart, as in `helm install`. Repeat it for more.
@@ -139,7 +139,7 @@ impl From<Error> for Failure {
 pub(crate) struct ComposeArgs {
     #[command(flatten)]
     import: ImportArgs,
-    /// Take only this standard drill, such as machine-lost. Repeat it for more.
+    /// Run only this standard drill, such as machine-lost. Repeat it for more.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     drill: Vec<String>,
     /// The detection time in the runs of `--baseline`, or 0. Short faults are sized for at least this time.
@@ -410,7 +410,7 @@ fn first_bytes(name: &str) -> Vec<u8> {
 pub(crate) fn needs_drills(name: &str, what: &str) -> Failure {
     let file = printable(&shell_word(name));
     Failure::Usage(format!(
-        "{what} needs scenarios, and {file} is none\n  help: `firedrill new --from {file} --real --out drills` writes the drills of a \
+        "{what} needs scenarios, and {file} is not one\n  help: `firedrill new --from {file} --real --out drills` writes the drills of a \
          Compose file or of manifests, and `firedrill run --out DIR` keeps them in DIR/{DRILLS}"
     ))
 }

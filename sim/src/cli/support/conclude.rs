@@ -142,7 +142,7 @@ fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     }
     if let Some(earlier) = store.earlier() {
         lines +=
-            &format!("kept     {} has the earlier campaign until this one is complete\n", earlier.display());
+            &format!("kept     {} has the earlier test run until this one is complete\n", earlier.display());
     }
     if (campaign.partial || is_stopped) && !resume.is_empty() {
         lines += &format!("resume   {resume}\n");

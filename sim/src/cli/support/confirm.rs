@@ -18,7 +18,7 @@ const MODEL_RUNS: u64 = 50;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Confirm {
-    /// Repeat the result on this real program, such as redis-server, and say whether it holds. Exit 6 if it does not.
+    /// Repeat the result on this real program, such as redis-server, to confirm it. Exit 6 if it is not confirmed.
     #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["real", "run", "backend"])]
     confirm: Option<String>,
 }

@@ -29,17 +29,17 @@ pub(crate) const CODES: [(u8, &str, &str); 18] = [
         "`doctor` missed its planted bug, or `known-bugs` could not show a bug or its fix.",
     ),
     (9, "nothing selected", "No scenario matches the names."),
-    (65, "invalid input", "A scenario, history, capsule or configuration file is invalid."),
+    (65, "invalid input", "A scenario, history, reproducer or configuration file is invalid."),
     (66, "missing input", "A file does not exist."),
     (70, "internal error", "Firedrill has a bug."),
     (
         74,
         "I/O error",
-        "A file cannot be written, a real process cannot start, or this machine has trouble, such as no ptrace or no space.",
+        "A file cannot be written, a real process cannot start, or this machine has a problem, such as no ptrace or no space.",
     ),
     (129, "terminal closed", "The program got SIGHUP."),
     (130, "Ctrl-C", "The program got SIGINT. The results so far are kept."),
-    (141, "broken pipe", "The reader of the output has gone."),
+    (141, "broken pipe", "The program that read the output has closed the pipe."),
     (143, "SIGTERM", "The program got SIGTERM. The results so far are kept."),
 ];
 
@@ -137,7 +137,7 @@ pub enum Failure {
     #[error("{0}")]
     Usage(String),
     /// A file that the user named cannot be written.
-    #[error("cannot write {}: {source}\n  help: name a file in a folder that exists and has room", path.display())]
+    #[error("cannot write {}: {source}\n  help: name a file in a folder that exists and has free space", path.display())]
     Unwritable { path: std::path::PathBuf, source: std::io::Error },
     /// A node could not begin: its port or its folder cannot be used.
     #[error("{0}")]

@@ -134,7 +134,7 @@ pub(crate) fn failing(
     };
     if let Some(capsule) = capsule {
         if seed.is_some() || seeds.is_some() {
-            let why = format!("{name} is a capsule, which has its own seed: leave --seed and --seeds out");
+            let why = format!("{name} is a reproducer, which has its own seed: leave --seed and --seeds out");
             return Err(Failure::Usage(why));
         }
         let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -197,7 +197,7 @@ fn first_failing(
             let flags = backend_flags(lab.backend(), scenario);
             format!("`firedrill run {} --seeds 1..1000{flags}` looks for a seed that does", shell_word(name))
         }
-        None => "give the capsule of a run that fails, or a scenario. If it did fail, `firedrill replay` names what differs here".to_owned(),
+        None => "give the reproducer of a run that fails, or a scenario. If it did fail, `firedrill replay` names what differs here".to_owned(),
     };
     Err(Failure::Usage(format!("{}: {which}\n  help: {help}", scenario.name)))
 }

@@ -58,7 +58,7 @@ fn warn_if_replay_differs(job: &Job, failure: &FailureLine, outcome: &Outcome) -
         let name = &job.loaded.scenario.name;
         let FailureLine { seed, replay, .. } = failure;
         super::real::warn_once(format!(
-            "seed {seed} of {name} gives another run now, so the report cannot draw it. `{replay}` names what differs"
+            "seed {seed} of {name} gives a different run now, so the report cannot draw it. `{replay}` names what differs"
         ));
     }
     differs

@@ -159,7 +159,7 @@ fn is_something_else(file: &Path) -> bool {
         && !is_of_search
         && !file.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
     {
-        eprintln!("note: {} is skipped: it is not a capsule", file.display());
+        eprintln!("note: {} is skipped: it is not a reproducer", file.display());
     }
     is_other
 }

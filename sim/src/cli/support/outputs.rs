@@ -33,7 +33,7 @@ pub(crate) fn must_be_free(flag: &str, path: &Path, kind: Kind) -> Result<(), Fa
         Kind::Baseline => {
             ("baseline", begins.starts_with("{\"run\":") || begins.starts_with("{\"scenario\":\""))
         }
-        Kind::Capsule => ("capsule", begins.contains("\"capsule\":")),
+        Kind::Capsule => ("reproducer", begins.contains("\"capsule\":")),
         Kind::Records => ("record of a run", crate::campaign::holds_records(path)),
         Kind::Trace => ("trace", begins.contains("\"traceEvents\"")),
         Kind::Picture => ("picture", begins.starts_with("<svg")),
@@ -109,8 +109,7 @@ pub(crate) fn warn_of_passwords(capsule: &str) {
     fields.retain(|field| named.insert(field.clone()));
     if !fields.is_empty() {
         eprintln!(
-            "warning: a capsule of {} contains a password in `{}`\n  help: if that password is real, do not commit or share \
-             the capsule, and use a test password in the scenario",
+            "warning: a reproducer of {} contains a password in `{}`\n  help: if that password is real, do not commit or share the reproducer, and use a test password in the scenario",
             capsule["scenario"]["name"].as_str().unwrap_or_default(),
             fields.join("`, `")
         );

@@ -16,16 +16,16 @@ use std::sync::{Mutex, PoisonError};
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct BackendArgs {
-    /// Run real programs in virtual time: the containers of a Compose file or of manifests, or the installed servers in the place of the model.
+    /// Run real programs in virtual time: the containers of a Compose file or of manifests, or the installed servers instead of the model.
     #[arg(long, conflicts_with = "backend")]
     real: bool,
-    /// Where to run. Default: the model on the kernel, or binary with --real or --run.
+    /// Where to run. Default: `kernel`, which runs the model, or `binary` with --real or --run.
     #[arg(long, value_enum)]
     backend: Option<Backend>,
     /// As --real, with this installation of the server, such as /opt/redis/bin/redis-server. With --backend tcp, it runs in real time.
     #[arg(long, value_name = "PROGRAM")]
     run: Option<String>,
-    /// With --real: also run redis-py or ioredis in the place of the modelled clients, or haproxy in the place of its model.
+    /// With --real: also run redis-py or ioredis instead of the modelled clients, or haproxy instead of its model.
     #[arg(long, value_name = "NAME")]
     with: Vec<String>,
     #[command(flatten)]
@@ -67,7 +67,7 @@ impl BackendArgs {
                 Some(("backend", name)) => {
                     let unknown = |_| {
                         Failure::Usage(format!(
-                            "`{name}` is no backend: write kernel, binary, docker, turmoil or tcp"
+                            "`{name}` is not a backend: write kernel, binary, docker, turmoil or tcp"
                         ))
                     };
                     own.backend = Some(Backend::from_str(name, true).map_err(unknown)?);
@@ -245,7 +245,7 @@ impl BackendArgs {
         }
         let place = BackendArgs { backend: self.chosen().or(Some(stored)), ..self.clone() };
         changes::find_moved_files(&mut loaded)?;
-        place.renew_digests(&mut loaded, "the capsule was made");
+        place.renew_digests(&mut loaded, "the reproducer was made");
         place.prepare(&mut loaded)?;
         Ok((loaded, place.backend()))
     }

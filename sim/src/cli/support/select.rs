@@ -97,7 +97,7 @@ pub(crate) fn must_have_distinct_names<'a>(
     for (name, path) in scenarios {
         if let Some((other, first)) = paths.insert(super::outputs::file_name(name), (name, path)) {
             return Err(Failure::BadInput(format!(
-                "{first} and {path} cannot be part of one campaign: they are called `{other}` and `{name}`\n  help: give \
+                "{first} and {path} cannot be part of one test run: they are called `{other}` and `{name}`\n  help: give \
                  one of them another `name`, as `firedrill new --prefix` does, or run them separately"
             )));
         }
@@ -185,7 +185,7 @@ fn everything(root: &Path) -> Result<Vec<PathBuf>, Failure> {
 
 fn no_scenarios(name: &str, folder: &Path) -> Failure {
     let what = match gallery::has_capsules(folder) {
-        true => format!("a scenario in {name}, only capsules: `firedrill replay FILE` runs one again"),
+        true => format!("a scenario in {name}, only reproducers: `firedrill replay FILE` runs one again"),
         false => name.to_owned(),
     };
     Failure::Nothing(what)

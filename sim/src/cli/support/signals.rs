@@ -123,7 +123,7 @@ pub(crate) fn take() {
     static TAKEN: Once = Once::new();
     TAKEN.call_once(|| {
         if let Err(error) = install() {
-            eprintln!("warning: Ctrl-C will end the program at once: {error}");
+            eprintln!("warning: Ctrl-C will stop Firedrill at once: {error}");
         }
     });
 }

@@ -9,7 +9,9 @@ pub(crate) fn open(folder: &Path, plan: &Plan, jobs: &[Job], resume: bool) -> Re
     let (store, runs) = open_quietly(folder, plan, jobs, resume)?;
     if let Some(difference) = &store.replaced {
         let folder = folder.display();
-        eprintln!("{folder} holds another campaign ({difference}): this one replaces it when it is complete");
+        eprintln!(
+            "{folder} contains another test run ({difference}): this one replaces it when it is complete"
+        );
     }
     Ok((store, runs))
 }

@@ -35,7 +35,7 @@ pub(crate) fn is_heard() -> bool {
 
 /// Returns the trouble as a note for the reports.
 pub(crate) fn note() -> Option<String> {
-    FIRST.get().map(|it| format!("a trouble of the testing machine has stopped the runs: {}", it.cause))
+    FIRST.get().map(|it| format!("a problem of this machine has stopped the runs: {}", it.cause))
 }
 
 /// Prints the trouble, if there was one. Any other error of the command is only its consequence.

@@ -28,7 +28,7 @@ const SEEDS: &str = "1..300";
 /// Arguments of `calibrate`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Ids of measured sets, or patterns of them, or scenarios tagged `set:ID`; none: all sets.
+    /// Ids of measured sets, or patterns of them, or scenarios tagged `set:ID`. Default: all sets.
     names: Vec<String>,
     #[command(flatten)]
     seeds: SeedArgs,
@@ -41,7 +41,7 @@ pub(crate) struct Args {
     /// Leave turmoil out.
     #[arg(long, conflicts_with = "turmoil")]
     kernel_only: bool,
-    /// Run the sets on the installed servers in virtual time, in the place of turmoil and with its seeds.
+    /// Run the sets on the installed servers in virtual time, instead of turmoil and with its seeds.
     #[arg(long, conflicts_with_all = ["kernel_only", "table"])]
     real: bool,
     /// As --real, with this installation of the server.

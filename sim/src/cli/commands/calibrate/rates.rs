@@ -33,7 +33,10 @@ pub(super) fn main(names: &[String], size: Bytes) -> Result<Exit, Failure> {
     let mut rates = Vec::new();
     for line in run(product, script, size)?.lines() {
         let (name, bytes, seconds) = measurement(line).ok_or_else(|| {
-            Failure::BadInput(format!("`{}` is no measurement\n  help: try a larger size", printable(line)))
+            Failure::BadInput(format!(
+                "`{}` is not a measurement\n  help: try a larger size",
+                printable(line)
+            ))
         })?;
         println!("{name:<7} {bytes:>12} bytes in {seconds:>8.3} s");
         // More than two digits would only repeat the noise.

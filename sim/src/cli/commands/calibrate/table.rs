@@ -94,7 +94,7 @@ impl Table {
     /// A set that nothing reproduces, and why.
     pub fn leave_out(&mut self, set: &str, why: &str) {
         self.left_out.push(format!(
-            "{set}: no scenario is tagged `set:{set}`, and from its description none can be made: {why}"
+            "{set}: no scenario is tagged `set:{set}`, and none can be derived from its description: {why}"
         ));
     }
 

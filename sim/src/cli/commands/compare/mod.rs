@@ -26,11 +26,12 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// A and B: two scenarios, two Compose files, two folders of stored campaigns, or two builds of the program with the scenarios to run. With --a
+    /// A and B: two scenarios, two Compose files, two folders of stored results, or two builds of the program with the scenarios to run. With --a
     /// or --b: one scenario or Compose project.
     #[arg(required = true)]
     names: Vec<String>,
-    /// Values of the scenario in A, as down_after=5s, or where A runs: backend=kernel, run=PROGRAM. Repeat it for more. Default: as the file has them.
+    /// Values of the scenario in A, such as down_after=5s, or where A runs: backend=kernel, run=PROGRAM. Repeat it for more. Default: as
+    /// the file has them.
     #[arg(long, value_name = "NAME=VALUE")]
     a: Vec<String>,
     /// Values of the scenario in B.
@@ -100,7 +101,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     sides.notes.extend(notes);
     sides.settings = settings::differences(&a.settings(), &b.settings());
     if !sides.partial && is_one_backend {
-        let _bar = ProgressBar::saying(0.0, "replays to find where the two sides part".to_owned());
+        let _bar = ProgressBar::saying(0.0, "replays to find where the two sides diverge".to_owned());
         let replays = || parting(&a, &b, &a_lines, &b_lines);
         sides.parts_at = crate::backends::activity::unless_stopped(replays).unwrap_or_default();
     }

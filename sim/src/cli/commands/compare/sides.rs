@@ -85,7 +85,7 @@ impl Side {
         (cli, real): (&Cli, &BackendArgs),
     ) -> Result<Side, Failure> {
         if names.is_empty() {
-            let what = "name the scenarios that both programs should run, behind the two programs";
+            let what = "name the scenarios that both programs should run, after the two programs";
             return Err(Failure::Usage(what.to_owned()));
         }
         // Without a folder the shell's search path would be asked.

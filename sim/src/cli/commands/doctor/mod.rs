@@ -36,7 +36,7 @@ pub(crate) struct Args {
     /// Another build of the program, such as the debug build, that must give the same runs.
     #[arg(long, value_name = "PROGRAM")]
     against: Option<PathBuf>,
-    /// Print the digests and nothing else, of runs on several threads in another order.
+    /// Print only the digests of the runs, which are made on several threads and in another order.
     #[arg(long, hide = true)]
     digests: bool,
 }
@@ -322,7 +322,10 @@ fn canary(cli: &Cli) -> Result<Exit, Failure> {
     let folder = cli.scenarios.join("canary");
     let paths = crate::gallery::scenarios(&folder);
     if paths.is_empty() {
-        println!("no canary in {}: nothing shows that a planted bug is caught", folder.display());
+        println!(
+            "{} has no scenario with a planted bug, so nothing shows that such a bug is caught",
+            folder.display()
+        );
         return Ok(Exit::Verdict(8));
     }
     let mut caught = true;

@@ -25,7 +25,7 @@ pub(super) struct Args {
     /// For `command` faults: an image with redis-cli, such as redis:7.4.
     #[arg(long, value_name = "IMAGE", requires = "service")]
     cli_image: Option<String>,
-    /// For `command` faults: the headless Service below which the pods have host names.
+    /// For `command` faults: the headless Service under which the pods have host names.
     #[arg(long, value_name = "NAME", requires = "cli_image", value_parser = name)]
     service: Option<String>,
     /// For `command` faults: the Secret and its key that hold the servers' password, as `redis/redis-password`.

@@ -102,7 +102,7 @@ impl<'a> Export<'a> {
         for (at, fault) in self.scenario.faults.iter().enumerate() {
             if matches!(fault, Fault::Command(_)) && self.args.commands.without_commands {
                 self.note(
-                    "the commands are left out, and the prediction holds only if the pods' hooks send them",
+                    "the commands are left out, and the prediction is valid only if the pods' hooks send them",
                 );
                 continue;
             }
@@ -134,7 +134,7 @@ impl<'a> Export<'a> {
             && !self.pods.containers.is_empty()
             && !fault.names().iter().any(|(_, target)| target.contains("pod:"))
         {
-            self.note("the drill strikes a whole node and the experiment only pods, so Kubernetes may react differently");
+            self.note("the drill affects a whole node and the experiment only pods, so Kubernetes may react differently");
         }
         if matches!(fault, Fault::Cut(_) | Fault::Slow(_)) && !self.pods.containers.is_empty() {
             self.note("a NetworkChaos affects the link to the API server only if it has no `target`, whatever the drill does");
@@ -284,7 +284,7 @@ impl<'a> Export<'a> {
         self.note("pod-kill: Kubernetes decides when the next pod is there, and gives it another address");
         if hit.lasts > RESTART {
             self.note(&format!(
-                "in the model a deleted pod is away for {}, and a real one may be back sooner",
+                "in the model a deleted pod is down for {}, and a real one may be back sooner",
                 duration(hit.lasts)
             ));
         }
@@ -299,14 +299,14 @@ impl<'a> Export<'a> {
     }
 
     fn pod_failure(&mut self, hit: &Hit<'_>) -> Experiments {
-        self.note("pod-failure keeps a process away for a given time, but ends it with SIGTERM where the model sends SIGKILL");
+        self.note("pod-failure keeps a process down for a given time, but stops it with SIGTERM where the model sends SIGKILL");
         self.note_neighbours(hit.nodes);
         (TemplateType::Pod, Some(hit.lasts), self.of_pods(hit, &json!({ "action": "pod-failure" })))
     }
 
     fn note_neighbours(&mut self, targets: &[NodeIndex]) {
         if self.pods.have_neighbours(targets) {
-            self.note("the other containers of a pod end with it, but keep running in the model");
+            self.note("the other containers of a pod stop with it, but keep running in the model");
         }
     }
 

@@ -25,7 +25,7 @@ use std::path::Path;
 /// Arguments of `export`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// A scenario, or a capsule.
+    /// A scenario, or a reproducer (capsule).
     name: String,
     /// The tool that is to inject the faults.
     #[arg(long, value_enum)]
@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// Run the manifests of the drill on the real control plane, and name their pods.
     #[arg(long)]
     real: bool,
-    /// The seed that decides drawn times and targets. Default: the scenario's first one.
+    /// The seed, which decides the random times and targets. Default: the scenario's first one.
     #[arg(long)]
     seed: Option<u64>,
     /// Predict the worst case from at most this many of the scenario's seeds.
@@ -71,7 +71,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     experiments::check(&scenario, &args.commands).map_err(refused)?;
     if args.real != matches!(scenario.system, SystemConfig::Kubernetes(_)) {
         let help = if args.real {
-            "is no drill of manifests: leave --real out"
+            "is not a drill of Kubernetes manifests: leave --real out"
         } else {
             "runs real programs: add --real"
         };
@@ -87,7 +87,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     notes.extend(scenario.not_simulated.iter().map(|what| format!("the prediction leaves out: {what}")));
     notes.extend(scenario.system.stand_in());
     if recorded.is_some_and(|recorded| !are_same(&recorded, &records.journal.faults)) {
-        notes.insert("on this build's model, the capsule's seed gives other times or targets than the capsule recorded".into());
+        notes.insert(
+            "on this build's model, the reproducer's seed gives other times or targets than it recorded"
+                .into(),
+        );
     }
     let mut annotations = predictions(&scenario, seed, &records, args.runs)?;
     annotations.extend([
@@ -116,7 +119,7 @@ fn chosen(cli: &Cli, args: &Args) -> Result<(Scenario, u64, Option<Vec<FaultReco
         let capsule = Capsule::read(path)?;
         if args.seed.is_some() {
             return Err(Failure::Usage(format!(
-                "{} is a capsule, which has its own seed: leave --seed out",
+                "{} is a reproducer, which has its own seed: leave --seed out",
                 args.name
             )));
         }

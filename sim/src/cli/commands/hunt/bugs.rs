@@ -27,16 +27,16 @@ const OF_WORST_CASES: [&str; 8] =
 #[group(skip)]
 #[command(group = clap::ArgGroup::new("search").multiple(true))]
 pub(super) struct Args {
-    /// Search for unknown bugs: inject many faults, and check every promise of the system. Exit 1 if there are findings.
+    /// Search for unknown bugs: inject many faults, and check every promise of the system. Exit 1 if a bug is found.
     #[arg(long, group = "search", conflicts_with_all = OF_WORST_CASES)]
     pub(super) bugs: bool,
-    /// Run only the first part of --bugs: crash real programs at each kind of change to their files, and check that they recover.
+    /// Run only the crash-state search of --bugs: crash real programs at each kind of change to their files, and check that they recover.
     #[arg(long, group = "search", conflicts_with_all = OF_WORST_CASES)]
     pub(super) crashes: bool,
     /// With --bugs or --crashes: the seed of the search. Default: 1.
     #[arg(long, value_name = "N", requires = "search")]
     seed: Option<u64>,
-    /// With --bugs or --crashes: make one part of the search, such as slice:3/16. `merge` joins the parts.
+    /// With --bugs or --crashes: run one part of the search, such as slice:3/16. `merge` joins the parts.
     #[arg(long, value_name = "slice:K/N", requires = "search")]
     partition: Option<Part>,
     /// With --bugs or --crashes: continue the search in --out. That is the default, and the flag lets scripts treat `hunt` like `run`.
@@ -97,9 +97,8 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
             let share = time
                 .map_or(0.0, |time| began.elapsed().div_duration_f64(time))
                 .max(search.runs as f64 / runs as f64);
-            let text = || {
-                format!("{}, {}", plural(search.runs, "run"), plural(search.findings.len() as u64, "finding"))
-            };
+            let text =
+                || format!("{}, {}", plural(search.runs, "run"), plural(search.findings.len() as u64, "bug"));
             bar.advance(share - std::mem::replace(&mut done, share), text);
             for new in &search.findings[std::mem::replace(&mut announced, search.findings.len())..] {
                 progress::say(&format!("run {} found {}", search.runs, printable(&new.title())));

@@ -52,7 +52,7 @@ pub(crate) struct Args {
     /// How long to look. Default: 60s, 10m with --crashes, or until --runs are made.
     #[arg(long, value_name = "TIME")]
     r#for: Option<Span>,
-    /// Number of runs at most: with it alone, the result is the same on every machine.
+    /// Maximum number of runs. Without --for, the result is the same on every machine.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
     /// Seeds to run with.
@@ -68,7 +68,8 @@ pub(crate) struct Args {
     /// Output format.
     #[arg(long, value_enum, default_value_t)]
     format: Form,
-    /// Folder for the capsule of the worst run and a page with the picture. With --bugs or --crashes: for the findings, and `findings` by default.
+    /// Folder for the reproducer of the worst run and a page with the picture. With --bugs or --crashes: for the bugs that are found, and
+    /// `findings` by default.
     #[arg(long, value_name = "DIR", default_value = ".", default_value_ifs([("bugs", "true", "findings"), ("crashes", "true", "findings")]))]
     out: PathBuf,
     #[command(flatten)]
@@ -151,7 +152,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         Form::Human => {
             print!("{}", terminal::fitted(&report.to_text(terminal::style())));
             let capsule = shell_word(&report.worst.capsule) + &backend_flags(lab.backend(), original);
-            println!("\nsee it        firedrill replay {capsule}\nmake it small firedrill shrink {capsule}");
+            println!("\nreplay it     firedrill replay {capsule}\nshrink it     firedrill shrink {capsule}");
         }
         Form::Json => stdout::data(&report.to_json()),
     }
@@ -251,7 +252,7 @@ impl Kept<'_> {
             outputs::write_result(&self.args.out, &[(name, &text)])?;
             let capsule = shell_word(&self.args.out.join(name).to_string_lossy());
             confirmation.details.push(format!(
-                "see it with firedrill replay {capsule}{}",
+                "replay it with firedrill replay {capsule}{}",
                 backend_flags(Backend::Binary, scenario)
             ));
         }

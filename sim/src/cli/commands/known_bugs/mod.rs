@@ -16,12 +16,12 @@ use firedrill_reports::text::{plural, printable};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-/// Arguments of `museum`.
+/// Arguments of `known-bugs`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Known bugs or folders of them. Default: all.
     names: Vec<String>,
-    /// With --real, a bug is looked for in the real program: exit 0 if it shows there, and 8 if it does not.
+    /// With --real, Firedrill looks for a bug in the real program. It exits with 0 if the bug occurs, and with 8 if it does not.
     #[command(flatten)]
     real: BackendArgs,
     /// Seeds for the real program. Default: the first 20 of each entry.
@@ -227,7 +227,7 @@ fn clean(entry: &Loaded, buggy: &[Measurement]) -> Result<Option<bool>, String> 
     let cured = load_text(&cured.to_json(), &entry.path).map_err(|error| error.to_string())?;
     let runs = runs_of(&cured)?;
     if cured.scenario.expect.is_empty() {
-        return Err("`expect` is empty: add what must hold with the fix".to_owned());
+        return Err("`expect` is empty: add the expectations that must pass with the fix".to_owned());
     }
     all_hold(&cured.scenario.expect, &runs).map_err(|text| format!("still fails with its fix: {text}"))?;
     match all_hold(&entry.scenario.caught_by, &runs) {

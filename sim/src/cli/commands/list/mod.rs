@@ -17,28 +17,29 @@ use std::io::IsTerminal;
 /// Arguments of `list`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, folders, patterns, or a word that is sought in all names and stories. Without one, a terminal shows the systems, and a pipe gets all scenarios but the known bugs.
+    /// Scenarios, folders, patterns, or a word to search for in all names and descriptions. Without one, a terminal shows the systems, and
+    /// a pipe gets all scenarios but the known bugs.
     names: Vec<String>,
-    /// The systems and where to start, in a pipe too.
+    /// Print the systems and where to start, even in a pipe.
     #[arg(long, group = "form")]
     systems: bool,
-    /// JSON, which is also what a pipe gets.
+    /// Print JSON, which is the default in a pipe.
     #[arg(long, group = "form")]
     json: bool,
-    /// A line each: name and story, in a pipe too.
+    /// Print one line for each scenario, with its name and description, even in a pipe.
     #[arg(long, group = "form")]
     plain: bool,
-    /// The names only.
+    /// Print only the names.
     #[arg(long, group = "form")]
     names_only: bool,
-    /// The words and names that faults can use: targets, zones and host names. Those of the named scenarios, or of each
+    /// Print the targets, zones and host names that faults can use in the named scenarios, or in each
     /// system with its default settings.
     #[arg(long)]
     words: bool,
-    /// The kinds of faults with their fields.
+    /// Print the kinds of faults with their fields.
     #[arg(long)]
     faults: bool,
-    /// The metrics that expectations can name.
+    /// Print the metrics that expectations can use.
     #[arg(long)]
     metrics: bool,
 }
@@ -147,7 +148,7 @@ fn table(scenarios: &[Entry], width: usize) -> String {
         out.push('\n');
     }
     out + &format!(
-        "{}; `firedrill list NAME` shows the whole story\n",
+        "{}; `firedrill list NAME` shows the full description\n",
         plural(scenarios.len() as u64, "scenario")
     )
 }

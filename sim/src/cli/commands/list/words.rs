@@ -11,14 +11,14 @@ pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
     for (word, meaning) in WORDS.into_iter().chain([CAUSE]) {
         let _ = writeln!(out, "{word:<12} {meaning}");
     }
-    let _ = writeln!(out, "{:<12} all processes of a zone; so with `rack:` and `region:`", "zone:NAME");
+    let _ = writeln!(out, "{:<12} all processes of a zone; `rack:` and `region:` work alike", "zone:NAME");
     let _ = writeln!(
         out,
-        "{:<12} all processes of the zone in which a target stands, as `rack:primary`",
+        "{:<12} all processes of the zone that contains a target, as in `rack:primary`",
         "zone:TARGET"
     );
-    let _ = writeln!(out, "{:<12} the pod of a target without its node, as `pod:primary`", "pod:TARGET");
-    let _ = writeln!(out, "{:<12} several targets at once, as `primary+sentinel-1`", "A+B");
+    let _ = writeln!(out, "{:<12} the pod of a target without its node, as in `pod:primary`", "pod:TARGET");
+    let _ = writeln!(out, "{:<12} several targets at once, as in `primary+sentinel-1`", "A+B");
     if names.is_empty() {
         for system in SystemConfig::defaults() {
             describe(&mut out, &format!("{} (default settings)", system.name()), &view_of_system(&system));

@@ -29,7 +29,7 @@ pub(crate) struct Args {
     /// Folders that `run --partition` or `hunt --bugs --partition` made, in any order.
     #[arg(required = true, value_name = "DIR")]
     parts: Vec<PathBuf>,
-    /// Folder for the whole campaign.
+    /// Folder for the merged results.
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
     #[arg(long, help = advise::HELP)]
@@ -118,7 +118,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     if is_own {
         // The runs that a report draws are made again.
         jobs.iter()
-            .try_for_each(|job| args.real.must_allow(job.backend, &job.loaded.scenario, "this campaign"))?;
+            .try_for_each(|job| args.real.must_allow(job.backend, &job.loaded.scenario, "this test run"))?;
         jobs.iter().try_for_each(|job| args.real.must_be_unchanged(&job.loaded.scenario))?;
     } else if args.advise {
         return Err(Failure::Usage(format!(
@@ -237,8 +237,9 @@ fn in_order(stored: Vec<Stored>) -> Result<Vec<Stored>, Failure> {
     for next in stored {
         let folder = next.folder.display();
         let Some(part) = next.plan.part else {
-            let what =
-                format!("{folder} is a whole campaign\n  help: `run --partition slice:K/N` makes parts");
+            let what = format!(
+                "{folder} is a complete test run, not a part\n  help: `run --partition slice:K/N` makes parts"
+            );
             return Err(Failure::BadInput(what));
         };
         if let Some(first) = parts.values().next().filter(|first| first.plan.engine != next.plan.engine) {
@@ -255,8 +256,7 @@ fn in_order(stored: Vec<Stored>) -> Result<Vec<Stored>, Failure> {
                     != next.plan_with_drills_in(&next.folder).jobs)
         {
             return Err(Failure::BadInput(format!(
-                "{} and {folder} are parts of different campaigns\n  help: run all parts with the same arguments but \
-                 for K in `--partition slice:K/{}`",
+                "{} and {folder} are parts of different test runs\n  help: run all parts with the same arguments, except for K in `--partition slice:K/{}`",
                 first.folder.display(),
                 part.of
             )));
@@ -292,7 +292,7 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
             && plan.difference(&read_plan(&later)?).is_some()
         {
             return Err(Failure::Missing(format!(
-                "{} has a later campaign than {}, which is not complete\n  help: continue it with --resume, or remove it",
+                "{} has a later test run than {}, which is not complete\n  help: continue it with --resume, or remove it",
                 later.display(),
                 folder.display()
             )));

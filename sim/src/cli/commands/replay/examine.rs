@@ -25,13 +25,13 @@ pub(super) struct Options {
     #[arg(long, group = "inside", requires_all = ["at", "on"], conflicts_with_all = OTHER_OUTPUTS)]
     stacks: bool,
     /// With real programs: write a core file for gdb, of the node --on at the moment --at, or else of the first crash or failed
-    /// assertion. It holds secrets.
+    /// assertion. It contains secrets.
     #[arg(long, value_name = "FILE", group = "inside", conflicts_with_all = OTHER_OUTPUTS)]
     core: Option<PathBuf>,
     /// The process for --stacks and --core. By default, --core takes the first one that listens on a port.
     #[arg(long, value_name = "PID", requires = "at", conflicts_with = "exec")]
     process: Option<i32>,
-    /// With real programs: write the run's traffic as a capture for Wireshark (pcapng). It holds secrets.
+    /// With real programs: write the run's traffic as a capture for Wireshark (pcapng). It contains secrets.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["exec", "logs"])]
     pcap: Option<PathBuf>,
 }
@@ -189,7 +189,7 @@ impl Request<'_> {
 
 fn warn_of_secrets(path: &str, content: &str) {
     eprintln!(
-        "warning: {path} holds {content}, including passwords, keys and data. Only you can read it (mode 0600); check it before you share it"
+        "warning: {path} contains {content}, including passwords, keys and data. Only you can read it (mode 0600); check it before you share it"
     );
 }
 

@@ -34,7 +34,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("inside").multiple(true))]
 pub(crate) struct Args {
-    /// A scenario (with --seed), or a capsule.
+    /// A scenario (with --seed), or a reproducer (capsule).
     name: String,
     /// The seed.
     #[arg(long)]
@@ -50,7 +50,7 @@ pub(crate) struct Args {
     all: bool,
     #[command(flatten)]
     real: BackendArgs,
-    /// Write the run as a capsule.
+    /// Write a reproducer (capsule) of the run.
     #[arg(long, value_name = "FILE")]
     capsule: Option<PathBuf>,
     /// Write the run's records as JSON, compressed if the name ends with .gz.
@@ -68,7 +68,7 @@ pub(crate) struct Args {
     /// If the run is not linearizable: write the operations that prove it as a page, with faults and roles above them.
     #[arg(long, value_name = "FILE")]
     explain: Option<PathBuf>,
-    /// With real programs: run this shell command inside the world at the moment --at, and print its output in place of the timeline.
+    /// With real programs: run this shell command inside the simulation at the moment --at, and print its output in place of the timeline.
     #[arg(long, value_name = "COMMAND", group = "inside", requires = "at", conflicts_with_all = ["capsule", "records", "trace", "page", "picture", "explain", "all"])]
     exec: Option<String>,
     /// With real programs: print the logs of this service or node, or of all, in place of the timeline.
@@ -105,7 +105,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     if crate::campaign::holds_records(path) {
         let help = format!(
-            "check them with `firedrill check {}`; to replay the run, give its capsule, or the scenario with --seed",
+            "check them with `firedrill check {}`; to replay the run, give its reproducer, or the scenario with --seed",
             shell_word(&args.name)
         );
         return Err(Failure::BadInput(format!(
@@ -115,7 +115,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     if args.seed.is_some() && path.is_file() && Capsule::read(path).is_ok() {
         return Err(Failure::Usage(format!(
-            "{} is a capsule, which has its own seed: leave --seed out",
+            "{} is a reproducer, which has its own seed: leave --seed out",
             args.name
         )));
     }
@@ -128,7 +128,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return replay_capsule(cli, args, path);
     }
     let Some(seed) = args.seed else {
-        return Err(Failure::Usage("name the seed with --seed, or give a capsule".to_owned()));
+        return Err(Failure::Usage("name the seed with --seed, or give a reproducer".to_owned()));
     };
     let mut loaded = select::scenarios(cli, std::slice::from_ref(&args.name))?;
     if loaded.len() != 1 {
@@ -276,7 +276,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
         println!("INCONCLUSIVE  {}", measurement.shortened.join("; "));
     }
     for rule in measurement.backup.iter().flat_map(|backups| &backups.broken) {
-        println!("broken rule of backups: {rule}");
+        println!("broken backup rule: {rule}");
     }
     print!("{}", firedrill_reports::transactions::examples_of_run(&measurement));
     if matches!(measurement.linearizable, Linearizability::Violated { .. }) {

@@ -47,7 +47,7 @@ impl Comparison {
     pub(super) fn warn(&self) {
         if !self.is_same() {
             eprintln!(
-                "warning: this is another run than the original, whose digest is {}",
+                "warning: this run differs from the original, whose digest is {}",
                 printable(&self.traces[0])
             );
             self.differences().for_each(|it| eprintln!("  {it}"));
@@ -100,7 +100,7 @@ impl Original<'_> {
             {
                 now.differences_in_files(earlier)
                     .iter()
-                    .for_each(|it| warn_once(format!("since the capsule was made, {it}")));
+                    .for_each(|it| warn_once(format!("since the reproducer was made, {it}")));
             }
             let build = if capsule.is_some_and(|it| it.engine == ENGINE) { "same build, " } else { "" };
             println!("{build}same run: trace {now}");
@@ -117,14 +117,14 @@ impl Original<'_> {
             found.differences().for_each(|it| println!("  {it}"));
             if capsule.is_none() {
                 println!(
-                    "help: the capsule of a failure, in `capsules` of the results, names each file and the original values"
+                    "help: the reproducer of a failure, in `capsules` of the results, names each file and the original values"
                 );
                 println!("help: leave out --digest to run the seed as things are now");
                 // The pass of another run says nothing about the one that was asked for.
                 return (!replay.line.failed()).then_some(Exit::Verdict(6));
             }
             if !std::io::stdout().is_terminal() {
-                found.reasons.iter().for_each(|it| warn_once(format!("since the capsule was made, {it}")));
+                found.reasons.iter().for_each(|it| warn_once(format!("since the reproducer was made, {it}")));
             }
             println!("only the violation is compared");
         }
@@ -174,7 +174,7 @@ pub(super) fn check_architecture(earlier: &Fingerprints) -> Result<(), Failure> 
         return Ok(());
     }
     Err(Failure::Usage(format!(
-        "this capsule has a run of real programs on {then}, and its seed gives another run on {now}\n  \
+        "this reproducer has a run of real programs on {then}, and its seed gives a different run on {now}\n  \
          help: replay it on {then} Linux, or look for the same failure here with `firedrill run DRILL --real --runs 10`",
         then = firedrill_reports::text::printable(then)
     )))
@@ -210,8 +210,8 @@ fn other_entries(earlier: &Fingerprints, now: &Fingerprints) -> Vec<String> {
 /// Says whether a capsule's violations occurred again.
 fn compared(before: &[String], now: &[String]) -> String {
     match (before, now) {
-        ([], []) => "the capsule names none".to_owned(),
-        ([], now) => format!("the capsule names none, but an expectation fails: {}", now.join("; ")),
+        ([], []) => "the reproducer names none".to_owned(),
+        ([], now) => format!("the reproducer names none, but an expectation fails: {}", now.join("; ")),
         (_, []) => "gone".to_owned(),
         _ if before.iter().any(|violation| now.contains(violation)) => "still there".to_owned(),
         (_, now) => format!("gone, but another expectation fails: {}", now.join("; ")),
@@ -245,6 +245,6 @@ mod tests {
         assert_eq!(compared(&lost, &[lost.clone(), slow.clone()].concat()), "still there");
         assert_eq!(compared(&lost, &slow), "gone, but another expectation fails: rto <= 5s");
         assert_eq!(compared(&lost, &[]), "gone");
-        assert_eq!(compared(&[], &[]), "the capsule names none");
+        assert_eq!(compared(&[], &[]), "the reproducer names none");
     }
 }

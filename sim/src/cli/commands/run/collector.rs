@@ -223,7 +223,7 @@ impl<'a> Collector<'a> {
         let mut message =
             format!("first pass: {passed} of {} passed with one seed", plural(jobs.len() as u64, noun));
         if let Some(store) = self.store {
-            campaign.heading = vec![format!("The {message}. The final report takes the place of this one.")];
+            campaign.heading = vec![format!("The {message}. The final report will replace this one.")];
             // One seed can show a failure, but proves no pass.
             campaign.exit = Some(campaign.verdict().worst(Verdict::Inconclusive).exit());
             campaign.cover = self.cover.clone();

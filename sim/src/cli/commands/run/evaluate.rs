@@ -128,7 +128,9 @@ impl Session<'_> {
         match activity::unless_stopped(|| known.compare(&self.jobs, campaign, &self.made_runs())) {
             Some(compared) => compared,
             None => {
-                eprintln!("note: a new failure was not added to --known, because its capsule needs a replay");
+                eprintln!(
+                    "note: a new failure was not added to --known, because its reproducer needs a replay"
+                );
                 Ok(())
             }
         }

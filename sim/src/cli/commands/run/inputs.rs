@@ -143,7 +143,9 @@ fn note_of_gallery(args: &Args, jobs: &[Job]) -> Option<String> {
         .or_else(|| Path::new(FILE_NAME).exists().then(|| "firedrill test".to_owned()))?;
     let count = plural(jobs.len() as u64, "scenario");
     let unread = if Path::new(FILE_NAME).exists() { format!(" or {FILE_NAME}") } else { String::new() };
-    Some(format!("this runs {count} of the gallery, not your deployment{unread}; `{command}` tests yours"))
+    Some(format!(
+        "this runs {count} from the built-in set, not your deployment{unread}; `{command}` tests yours"
+    ))
 }
 
 fn note_of_settings(args: &Args, jobs: &[Job]) -> Option<String> {

@@ -65,7 +65,7 @@ pub(crate) struct Args {
     /// Which runs to record in full in --out.
     #[arg(long, value_enum, default_value_t, requires = "out", value_name = "WHICH")]
     keep: Keep,
-    /// Resume the interrupted campaign in --out.
+    /// Resume the interrupted test run in --out.
     #[arg(long, requires = "out")]
     resume: bool,
     /// Run the Kth of N equal parts, on one of N machines; `firedrill merge` joins their folders.
@@ -76,7 +76,7 @@ pub(crate) struct Args {
     baseline: Option<PathBuf>,
     #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]
     gate: Gate,
-    /// Store the runs of this campaign as a baseline, for which each drill runs all its seeds. A campaign that was stopped replaces none.
+    /// Store the runs as a baseline, for which each drill runs all its seeds. A stopped test run does not replace a baseline.
     #[arg(long, value_name = "FILE")]
     save_baseline: Option<PathBuf>,
     /// Run K seeds of each scenario on turmoil too, and compare verdicts and times.
@@ -88,7 +88,7 @@ pub(crate) struct Args {
     /// Write the cross-check table into this Markdown file, such as sim/tools/calibration/cross-check.md.
     #[arg(long, value_name = "FILE", requires = "cross_check")]
     table: Option<PathBuf>,
-    /// Let the drills in this file fail within its terms. `firedrill manual risks` has the format.
+    /// Accept the risks that this file lists. `firedrill manual risks` has the format.
     #[arg(long, value_name = "FILE")]
     accept: Option<PathBuf>,
     /// Accept each remaining finding with this reason, and record that in firedrill.yaml.
@@ -97,10 +97,10 @@ pub(crate) struct Args {
     /// Stop at the first failure.
     #[arg(long)]
     fail_fast: bool,
-    /// Folder of capsules of earlier failures, or one capsule: their seeds run first, and new failures are added to the folder.
+    /// Folder with reproducers (capsules) of earlier failures, or one reproducer. Their seeds run first, and new failures are added to the folder.
     #[arg(long, value_name = "PATH")]
     known: Option<PathBuf>,
-    /// After all these seeds, run new ones until so much time has passed.
+    /// After all these seeds, run new ones until this much time has passed.
     #[arg(long, value_name = "TIME", conflicts_with_all = ["resume", "partition"])]
     r#for: Option<Span>,
     #[command(flatten)]

@@ -117,7 +117,7 @@ fn write_drills_and_load_jobs(
 ) -> Result<(Vec<Job>, Vec<PathBuf>), Failure> {
     let names_deployment = args.compose.first_file(&args.names).is_some();
     if names_deployment && args.partition.is_some() && args.names.iter().any(|name| compose::is_pipe(name)) {
-        let what = "all parts of a campaign must read the same files, and a pipe is none\n  help: save it in a file, and give that";
+        let what = "all parts of a test run must read the same files, so they cannot read a pipe\n  help: save it in a file, and give that";
         return Err(Failure::Usage(what.to_owned()));
     }
 
@@ -214,7 +214,7 @@ fn plan_part(
     let own_jobs = part.take_planned(&plan, all_jobs)?;
     if own_jobs.is_empty() {
         eprintln!(
-            "{part} has no runs: the campaign has fewer than {}. `merge` wants its folder too",
+            "{part} has no runs: the test run has fewer than {}. `merge` still needs its folder",
             part.of
         );
     }
@@ -227,7 +227,7 @@ fn must_allow_parts(part: Part, args: &Args, jobs: &[Job]) -> Result<(), Failure
     let has_random_seeds = |job: &Job| job.own_seeds && job.loaded.scenario.seeds.are_drawn();
     if args.seeds.are_drawn() || jobs.iter().any(has_random_seeds) {
         let what =
-            "`random:` draws other seeds on each machine: name the seeds of a campaign in parts, as 1..1000";
+            "`random:` draws other seeds on each machine: with --partition, name the seeds, such as 1..1000";
         return Err(Failure::Usage(what.to_owned()));
     }
     if !args.real.backend().repeats() {
@@ -236,7 +236,7 @@ fn must_allow_parts(part: Part, args: &Args, jobs: &[Job]) -> Result<(), Failure
     }
     if let Some(path) = &args.save_baseline {
         return Err(Failure::Usage(format!(
-            "{part} is no baseline: join the parts with `firedrill merge DIR.. --out DIR --save-baseline {}`",
+            "{part} cannot be a baseline: join the parts with `firedrill merge DIR.. --out DIR --save-baseline {}`",
             shell_word(&path.to_string_lossy())
         )));
     }

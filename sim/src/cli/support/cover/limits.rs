@@ -9,7 +9,7 @@ use crate::systems::SystemConfig;
 use firedrill_reports::text::number;
 use std::collections::BTreeSet;
 
-const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is cut off and killed, but keeps the data that it has not \
+const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is isolated and killed, but keeps the data that it has not \
     synced. The drill starts a killed container when its restart policy would. Other work on this machine lengthens all times.";
 
 /// Returns the sentences about clients, hardware and faults that hold for the whole campaign. If the scenarios differ

@@ -26,7 +26,7 @@ const EDITED: &str =
 const UNRECORDED: &str = "An earlier release generated the scenarios, and did not record what it assumed or left out. \
     `firedrill new --update` adds that to later reports.";
 
-const REAL_OPTIONS: &str = "Where the parts above are options in your files, the real servers got them all the same, except for \
+const REAL_OPTIONS: &str = "Where the parts above are options in your files, the real servers still got them, except for \
     addresses, paths, logins and TLS.";
 
 /// Adds the sources of the scenarios and their caveats, each text once.
@@ -86,7 +86,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
             (files, None, true) => format!("The containers of {files}"),
             (files, None, false) => format!("Derived from {files}"),
         };
-        cover.sources.push(format!("{what}, with the reservations below (scenarios in {place})"));
+        cover.sources.push(format!("{what}, with the caveats below (scenarios in {place})"));
         cover.are_drills = true;
         cover.derived_from.extend(derived.iter().filter_map(|job| import.source_of(job, folder)));
         cover.titles.extend(derived.iter().filter_map(|job| import.title_of(job, folder)));

@@ -20,7 +20,7 @@ const WITHOUT_ROLES: &str = "Whether failovers took place. The description has n
     Firedrill cannot tell which node is the primary.";
 
 const WITHOUT_PRIMARY: &str =
-    "Whether failovers took place, because no container says that it alone is the primary.";
+    "Whether failovers took place, because no container reports that it is the only primary.";
 
 pub(super) fn describe(scenario: &Scenario, config: &Config) -> Description {
     let passwords = Passwords::of(scenario);

@@ -78,7 +78,7 @@ impl Choice {
         let Some(mut choice) = Choice::of(plan)? else { return Ok(None) };
         let path = folder.join(SEED_CHOICE);
         let damaged = |why: String| {
-            let help = "restore this file, or delete it and continue the campaign with --resume";
+            let help = "restore this file, or delete it and continue the test run with --resume";
             Failure::BadInput(format!("cannot read {}: {why}\n  help: {help}", path.display()))
         };
         match std::fs::read(&path) {

@@ -94,7 +94,7 @@ impl Session<'_> {
             self.args.is_test || self.args.accept.is_some() || self.args.named_settings().is_some();
         if !entries.risks().is_empty() && !campaign.cover.are_drills {
             say(
-                "warning: these scenarios are no drills of a deployment, but `firedrill test` in this folder would apply \
+                "warning: these scenarios are not drills of a deployment, but `firedrill test` in this folder would apply \
                  their entries to yours",
             );
         }

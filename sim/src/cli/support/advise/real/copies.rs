@@ -140,7 +140,7 @@ impl<'a> Copies<'a> {
 
     /// Copies the files and discovers the deployment. The first run continues from the start of that discovery.
     fn write(&self, made: &[Change]) -> Result<(TempDir, Vec<Job>), String> {
-        let files = self.files(made).ok_or("it has no place in the files")?;
+        let files = self.files(made).ok_or("the files have no place for it")?;
         let jobs = self.drills.jobs.clone();
         binary::keeping_discovery(move || files.jobs(&jobs)).map_err(|error| first_sentence(&error))
     }

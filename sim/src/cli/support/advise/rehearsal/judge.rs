@@ -120,7 +120,7 @@ impl Effect {
             unchecked.get_or_insert(why);
         }
         if rule.read.is_none() {
-            unchecked = Some("the server's profile has no command for it".to_owned());
+            unchecked = Some("the server profile has no command for it".to_owned());
         }
         self.unchecked.extend(unchecked.map(|why| format!("`{option}` could not be checked, because {why}")));
         if !confirmed.members.is_empty() {

@@ -72,7 +72,10 @@ impl Subject {
     pub(super) fn procedure_of(&self, node: &Node) -> Result<Procedure, String> {
         let Some(product) = self.catalog.by_name(&node.product) else { return Ok(Procedure::default()) };
         let unreadable = |error: String| {
-            format!("a profile is invalid: {}", Vec::from_iter(error.lines().map(str::trim)).join("; "))
+            format!(
+                "a server profile is invalid: {}",
+                Vec::from_iter(error.lines().map(str::trim)).join("; ")
+            )
         };
         Procedure::of(product, &self.catalog)
             .map(Option::unwrap_or_default)
@@ -170,7 +173,7 @@ impl Run {
             return Err(format!("the deployment is not healthy before the change: {}", problem.what));
         }
         if injected.is_empty() {
-            return Err("the deployment took no writes before the change".to_owned());
+            return Err("the deployment accepted no writes before the change".to_owned());
         }
         Ok(Run {
             measurement,
