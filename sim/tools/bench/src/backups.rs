@@ -19,7 +19,7 @@ pub(super) fn measure<W: Write>(table: &mut Table<W>) -> Result<(), Error> {
     let result = year(1);
     let seconds = began.elapsed().as_secs_f64();
     let what = format!(
-        "a year of nights: {} copies interrupted, {} objects damaged, {} points restored and compared, {} refused",
+        "a year of nightly backups: {} copies interrupted, {} objects damaged, {} points restored and compared, {} refused",
         result.resumed + result.restarted,
         result.damaged,
         result.proved,
@@ -27,7 +27,7 @@ pub(super) fn measure<W: Write>(table: &mut Table<W>) -> Result<(), Error> {
     );
     table.figure(&what, seconds, "s of CPU", Bar::AtMost(10.0))?;
     table.figure(
-        "points restored to something wrong, or refused without a reason",
+        "points restored incorrectly, or refused without a reason",
         f64::from(result.wrong),
         "",
         Bar::AtMost(0.0),

@@ -13,7 +13,7 @@ const SHARE_MAX: f64 = 20.0;
 
 pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Result<(), Error> {
     table.heading(&format!(
-        "judging as a share of a kernel run's CPU time, meter included (median of {} runs)",
+        "judging as a share of a kernel run's CPU time, measurement included (median of {} runs)",
         bench.runs
     ))?;
     for name in speed::names() {

@@ -70,7 +70,7 @@ impl<W: Write> Table<W> {
     /// Close with what all the lines above come to; whether every bar was met.
     pub(super) fn close(&mut self) -> io::Result<bool> {
         match self.missed.as_slice() {
-            [] => writeln!(self.out, "\nevery bar is met")?,
+            [] => writeln!(self.out, "\nevery target is met")?,
             missed => writeln!(self.out, "\nMISSED: {}", missed.join(", "))?,
         }
         Ok(self.missed.is_empty())

@@ -56,11 +56,11 @@ pub enum Section {
     Tls,
     /// Mutated input for every parser, none of which may panic.
     Fuzz,
-    /// The CPU time of the gallery's drills of etcd, Patroni and ZooKeeper.
+    /// The CPU time of the built-in drills of etcd, Patroni and ZooKeeper.
     Drills,
     /// The CPU time in which `hunt --bugs` finds each known bug, beside that of uniformly random faults.
     Bugs,
-    /// The share of weak deployments that the standard drills fail, while they pass the cured ones.
+    /// The share of weak deployments that the standard drills fail, while they pass the fixed ones.
     Defects,
     /// The CPU time of the drills of `--scenario`, by phase, program and system call.
     Causes,

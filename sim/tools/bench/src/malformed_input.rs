@@ -63,7 +63,7 @@ const KINDS: &[Kind] = &[
 
 pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Result<(), Error> {
     for kind in KINDS {
-        table.heading(&format!("strangers at a {}, {STRANGERS} of each kind", kind.name))?;
+        table.heading(&format!("misbehaving peers of a {}, {STRANGERS} of each kind", kind.name))?;
         let scenarios = bench.gallery.to_string_lossy();
         let node = Node::start(&[&["--scenarios", &scenarios], kind.arguments].concat(), kind.port)?;
         greets(&mut node.dial()?, kind.language)?;
@@ -78,13 +78,13 @@ pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Resu
         deaf(&node, kind.language)?;
         let served = greets(&mut node.dial()?, kind.language).is_ok();
         table.figure(
-            "somebody else is served meanwhile",
+            "another client is served meanwhile",
             f64::from(u8::from(served)),
             "",
             Bar::AtLeast(1.0),
         )?;
         table.figure(
-            "growth, with halves kept and answers not read",
+            "growth with partial requests and unread replies",
             node.resident() - before,
             "MiB",
             Bar::AtMost(KEPT_MIB),
@@ -98,8 +98,8 @@ pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Resu
 type Attack = fn(&Node, Language, u64) -> io::Result<()>;
 
 const ATTACKS: [(&str, Attack); 3] = [
-    ("noise: answered, and over when they go", noise),
-    ("more than the bounds: refused at once", too_much),
+    ("random bytes: answered, and closed on disconnect", noise),
+    ("oversized input: refused at once", too_much),
     ("one byte at a time: served", slow),
 ];
 
@@ -121,7 +121,7 @@ fn answered(peer: &mut TcpStream, language: Language) -> io::Result<()> {
     let mut answer = [0; 4];
     peer.read_exact(&mut answer)?;
     let wanted: &[u8; 4] = if language == Language::Resp { b"+PON" } else { &[0, 0, 2, 5] };
-    if answer == *wanted { Ok(()) } else { Err(io::Error::other("an answer to something else")) }
+    if answer == *wanted { Ok(()) } else { Err(io::Error::other("an unexpected answer")) }
 }
 
 /// Reads until the node hangs up.

@@ -36,12 +36,7 @@ pub(super) fn measure<W: Write>(table: &mut Table<W>) -> Result<(), Error> {
     replica.write_all(b"*3\r\n$5\r\nPSYNC\r\n$1\r\n?\r\n$2\r\n-1\r\n")?;
     set_many(&mut client, 0..WRITES)?;
     let stalled = node.resident() - before;
-    table.figure(
-        "growth with a replica that reads nothing of them",
-        stalled,
-        "MiB",
-        Bar::AtMost(OUTBOX_MIB),
-    )?;
+    table.figure("growth with a replica that reads none of them", stalled, "MiB", Bar::AtMost(OUTBOX_MIB))?;
 
     set(&mut client, "large", LARGE)?;
     let before = node.resident();

@@ -17,6 +17,6 @@ pub enum UnusableSet {
     UnknownService(String),
     #[error("the fault `{0}` is unknown")]
     UnknownFault(String),
-    #[error("its settings make no scenario: {0}")]
+    #[error("its settings do not give a valid scenario: {0}")]
     InvalidScenario(#[from] LoadError),
 }

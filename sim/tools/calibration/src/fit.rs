@@ -94,9 +94,10 @@ fn confidence(sorted: &[f64], quantile: f64) -> (f64, f64) {
 fn few(real: &[f64], model: &[f64]) -> Fit {
     beyond(real, model).unwrap_or_else(|| match probable(real, model) {
         probable if probable >= PROBABLE_MIN => Fit::Inside,
-        probable => {
-            Fit::Outside(format!("{:.1} % of as many runs lie so far from the rest", 100.0 * probable))
-        }
+        probable => Fit::Outside(format!(
+            "{:.1} % of samples of this size lie so far from the rest",
+            100.0 * probable
+        )),
     })
 }
 

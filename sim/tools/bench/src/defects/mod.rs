@@ -34,7 +34,7 @@ pub struct DefectOptions {
     /// `defects`: only the drills whose names begin with this text.
     #[arg(long, value_name = "TEXT", value_delimiter = ',')]
     drill: Vec<String>,
-    /// `defects`: keep the drills and their results in this folder, and reuse the results of the cured deployments there.
+    /// `defects`: keep the drills and their results in this folder, and reuse the results of the fixed deployments there.
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
     /// The paths of `--images`.
@@ -128,13 +128,13 @@ fn measure_pairs(
         Err(stop) => {
             let text =
                 format!("no verdict, so each of its weaknesses counts as missed: {}", described(stop)?);
-            print(out, "the cured deployment", began, &text, &[])?;
+            print(out, "the fixed deployment", began, &text, &[])?;
             return Ok(vec![false; deployment.defects.len()]);
         }
     };
     let others = not_passed(&fixed);
     let text = format!("passes {} of {} drills", fixed.len() - others.len(), fixed.len());
-    print(out, "the cured deployment", began, &text, &others)?;
+    print(out, "the fixed deployment", began, &text, &others)?;
     let mut caught = Vec::new();
     for (name, defect) in &deployment.defects {
         let began = children_seconds()?;

@@ -51,7 +51,7 @@ pub(super) fn seconds_of(program: &Path, scenario: &str, seeds: &str) -> Result<
 }
 
 pub(crate) fn measure_drills<W: Write>(against: Option<&Path>, table: &mut Table<W>) -> Result<(), Error> {
-    table.heading("the gallery's drills of real programs, with five seeds each")?;
+    table.heading("the built-in drills of real programs, with five seeds each")?;
     let mut all_own = 0.0;
     let mut all_other = 0.0;
     for name in GALLERY {

@@ -100,7 +100,7 @@ fn measure_system<W: Write>(
     table.figure("the first run up to its first operation", first.cpu, "CPU s", Bar::None)?;
     table.figure("a further run up to its first operation", median(beginnings), "CPU s", further_bar)?;
     table.figure(
-        "memory of one world",
+        "memory of one simulation",
         of(&|it| it.programs.programs_memory as f64 / 1e6),
         "MB",
         memory_bar,
