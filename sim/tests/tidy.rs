@@ -1,4 +1,4 @@
-//! Keeps idioms out of the code that save a line and cost the reader a second look.
+//! Keeps idioms out of the code that save a line and cost the reader a second look, and home-made terms out of the help and the manual.
 
 use std::path::{Path, PathBuf};
 
@@ -16,6 +16,20 @@ const EXEMPT: [&str; 6] = [
 
 const ONE_ASSIGNMENT: &str = "write one assignment in a statement";
 const CONDITION: &str = "write a condition with `if` or `if let`";
+
+/// Each home-made term in its forms, with the term that engineers search for.
+const TERMS: [(&[&str], &str); 10] = [
+    (&["cure", "cures", "cured"], "fix"),
+    (&["strike", "strikes", "struck"], "inject a fault"),
+    (&["whole again"], "fully recovered"),
+    (&["roll call", "roll calls"], "recovery check"),
+    (&["flaw", "flaws"], "problem"),
+    (&["name server", "name servers"], "DNS server"),
+    (&["look-up", "look-ups"], "lookup"),
+    (&["clue", "clues"], "symptom"),
+    (&["campaign", "campaigns"], "test run"),
+    (&["museum"], "known bugs"),
+];
 
 #[test]
 fn the_code_has_no_banned_idiom() {
@@ -62,6 +76,74 @@ fn banned_idioms_are_told_from_their_harmless_neighbours() {
     ] {
         assert_eq!(advice(code), None, "{code}");
     }
+}
+
+#[test]
+fn the_help_has_no_home_made_term() {
+    // The former name of `known-bugs` is a released alias.
+    let overview = help(&["--help"]).replace("(also: museum)", "");
+    let (groups, _) = overview.split_once("\nOptions:").expect("the options follow the commands");
+    let commands =
+        Vec::from_iter(groups.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()));
+    assert!(commands.len() > 20, "only these commands were found: {commands:?}");
+
+    let mut problems = home_made_terms("firedrill --help", &overview);
+    for command in commands.into_iter().filter(|name| !name.is_empty()) {
+        problems.extend(home_made_terms(&format!("firedrill {command} --help"), &help(&[command, "--help"])));
+    }
+    assert!(problems.is_empty(), "\n{}", problems.join("\n"));
+}
+
+#[test]
+fn the_manual_has_no_home_made_term() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/manual");
+    let mut pages = 0;
+    let mut problems = Vec::new();
+    for entry in std::fs::read_dir(folder).expect("the folder exists") {
+        let path = entry.expect("the folder can be listed").path();
+        if path.extension().is_some_and(|extension| extension == "md") {
+            pages += 1;
+            let page = std::fs::read_to_string(&path).expect("it was listed");
+            problems.extend(home_made_terms(&path.display().to_string(), &page));
+        }
+    }
+    assert!(pages > 10, "only {pages} pages were found");
+    assert!(problems.is_empty(), "\n{}", problems.join("\n"));
+}
+
+#[test]
+fn home_made_terms_count_only_as_whole_words_of_prose() {
+    assert_eq!(home_made_terms("a.md", "This is the Cure."), ["a.md: write \"fix\" instead of \"cure\""]);
+    for text in ["a `field` and a roll\ncall", "two look-ups, then", "```\ncode\n```\n**Flaws**"] {
+        assert_eq!(home_made_terms("a.md", text).len(), 1, "{text}");
+    }
+    for text in ["secure", "the field `flaws`", "campaign.json", "[a link](a.md#clues)", "```\ncure\n```"] {
+        assert!(home_made_terms("a.md", text).is_empty(), "{text}");
+    }
+}
+
+fn help(arguments: &[&str]) -> String {
+    let output = crate::program::program(arguments).output().expect("the program is built");
+    assert!(output.status.success(), "{arguments:?}");
+    String::from_utf8(output.stdout).expect("the help is text")
+}
+
+/// Returns a complaint for each term in the prose of a text. Code and paths are skipped, because released names keep their words.
+fn home_made_terms(place: &str, text: &str) -> Vec<String> {
+    let prose = text.split("```").step_by(2).flat_map(|part| part.split('`').step_by(2));
+    let words = prose
+        .flat_map(|part| part.split(|letter: char| !letter.is_alphanumeric() && !"-_./#".contains(letter)))
+        .map(|word| word.trim_end_matches('.').to_lowercase())
+        .filter(|word| !word.is_empty());
+    let line = format!(" {} ", Vec::from_iter(words).join(" "));
+
+    let mut found = Vec::new();
+    for (forms, term) in TERMS {
+        for form in forms.iter().filter(|form| line.contains(&format!(" {form} "))) {
+            found.push(format!("{place}: write \"{term}\" instead of \"{form}\""));
+        }
+    }
+    found
 }
 
 /// Returns the number of each line with a banned idiom, and what to write instead. It relies on rustfmt's layout.
