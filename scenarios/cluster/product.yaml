@@ -39,7 +39,7 @@ audit:
 signs:
   - kind: no-cluster-file
     log: [No cluster configuration found]
-    means: started without its file of the cluster's nodes, and so with a new identity
+    means: started without its `nodes.conf`, and so with a new identity
     explains: [redundancy, outage]
 advice:
   - change: Set `cluster-node-timeout {time}`.
@@ -72,7 +72,7 @@ advice:
     bears_on: [outage]
     edits: [{option: cluster-replica-no-failover, to: "no"}, {option: cluster-slave-no-failover, to: "no"}]
   - change: Do not delete `nodes.conf` at a start, because it holds the node's identity.
-    cost: A node that should join anew must then be reset with `CLUSTER RESET`.
+    cost: A node that should join as a new one must then be reset with `CLUSTER RESET`.
     rollout:
       steps: Change the script on one node at a time. Run `CLUSTER FAILOVER` on a replica before you restart its primary.
       source: the comments in `redis.conf`
@@ -80,7 +80,7 @@ advice:
     edits: [{find: '(\brm -\w*f\w*(?: [^ ;&|]+)*?) [^ ;&|]*nodes\.conf\b', to: "${1}"}]
   - change: Let `cluster-config-file` name a file on a volume.
     design: true
-    cost: A node that should join anew must then be reset first.
+    cost: A node that should join as a new one must then be reset first.
     rollout:
       steps: A node that starts without this file gets a new ID, and has left its cluster. For one node at a time, copy the present file to the new path, and then restart. Run `CLUSTER FAILOVER` on a replica before you restart its primary.
       source: the comments in `redis.conf`

@@ -64,7 +64,7 @@ signs:
     means: dropped the other members and formed a cluster of its own
     explains: [loss, redundancy, outage]
   - {kind: data-not-kept, log: [has already been bootstrapped], means: "started with an empty data folder, although the cluster knows it", explains: [redundancy]}
-  - {kind: member-removed, log: [permanently removed from the cluster], means: "is no member any more, and may not return", explains: [redundancy]}
+  - {kind: member-removed, log: [permanently removed from the cluster], means: "is no longer a member, and cannot rejoin", explains: [redundancy]}
 options: {flag: "--{option}={value}", variable: "ETCD_{option}"}
 advice:
   - change: Remove the option `force-new-cluster`, which is meant for one start after a disaster.
@@ -85,7 +85,7 @@ advice:
     edits: [{find: '(?:,\s*|\s+|^\s*- )"?--unsafe-no-fsync(?:=true)?"?|^.*ETCD_UNSAFE_NO_FSYNC[:=].*'}]
   - change: Keep the folder `data-dir` on a volume that outlives the container.
     design: true
-    cost: A member that should join anew must then be emptied first.
+    cost: A member that should join as a new one must then be emptied first.
     rollout:
       steps: A member cannot rejoin with an empty folder. Save a snapshot with `etcdctl snapshot save`. Then, for one member at a time, stop it, copy its folder to the volume, and start it. If the folder does not outlive the stop, use `etcdctl member remove` and `member add` instead.
       source: etcd's guide to runtime reconfiguration
@@ -115,7 +115,7 @@ advice:
     edits: [{option: quota-backend-bytes, to: 8589934592, below: 8589934592, default: 0}]
   - change: Do not remove a member when its container stops, as a `preStop` hook with `etcdctl member remove` does.
     design: true
-    cost: A member that leaves for good must then be removed by hand.
+    cost: A member that leaves permanently must then be removed by hand.
     rollout:
       steps: Add a member that was removed with `etcdctl member add`, and start it with an empty data folder and `initial-cluster-state=existing`. The old hook still runs once in each existing pod.
       source: etcd's guide to runtime reconfiguration

@@ -19,15 +19,15 @@ audit:
       select concat(table_schema, '.', table_name) from information_schema.tables t where engine = 'InnoDB' and table_schema not in ('mysql', 'sys')
       and not exists (select 1 from information_schema.columns c where (c.table_schema, c.table_name, column_key) = (t.table_schema, t.table_name, 'PRI'))
   risks:
-    - {option: table-without-key, is: ".+", means: its rows can come to differ between the nodes}
+    - {option: table-without-key, is: ".+", means: its rows can diverge between the nodes}
     - {option: wsrep_provider_options, is: '.*(pc\.ignore_(?:sb|quorum)) = (?:true|yes|on|1).*', means: both sides of a partition accept writes}
     # The lowest bit makes reads wait. A short burst meets such a stale read only by chance.
     - {option: wsrep_sync_wait, is: '\d*[02468]', means: a read can miss a write that another node has acknowledged}
   scripts:
-    - {has: '\bsed\b.*safe_to_bootstrap.*1', unless: 'wsrep[-_]recover', means: "forces `safe_to_bootstrap`, so a node with old data can found the cluster"}
+    - {has: '\bsed\b.*safe_to_bootstrap.*1', unless: 'wsrep[-_]recover', means: "forces `safe_to_bootstrap`, so a node with old data can bootstrap the cluster"}
 signs:
-  - {kind: bootstrap-again, log: [It may not be safe to bootstrap], means: tried to found the cluster again when it restarted, explains: [redundancy, outage]}
-  - {kind: new-cluster, log: ["gcomm: bootstrapping new group"], means: founded a new cluster when it restarted, explains: [loss, redundancy, outage]}
+  - {kind: bootstrap-again, log: [It may not be safe to bootstrap], means: tried to bootstrap the cluster again when it restarted, explains: [redundancy, outage]}
+  - {kind: new-cluster, log: ["gcomm: bootstrapping new group"], means: bootstrapped a new cluster when it restarted, explains: [loss, redundancy, outage]}
   - {kind: cannot-apply, log: [Failed to apply write set], means: "could not apply a write, and stays outside the cluster until it is restarted", explains: [redundancy]}
   - {kind: no-quorum, log: [Received NON-PRIMARY], means: "has no quorum, and refuses all queries", explains: [outage]}
 advice:

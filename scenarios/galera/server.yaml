@@ -4,5 +4,5 @@ rejoins: 25s
 unsafe_settings:
   drill: long-cut
   changes:
-    story: With `pc.ignore_quorum`, a node that is cut off goes on acknowledging writes. The other nodes never get them.
+    story: With `pc.ignore_quorum`, a node that is isolated goes on acknowledging writes. The other nodes never get them.
     system: {programs: {settings: {ignore_quorum: true}}}

@@ -13,4 +13,4 @@ warnings:
 unsafe_settings:
   drill: long-cut
   changes:
-    story: Replication is asynchronous, so a primary that is cut off acknowledges writes that are lost when it becomes a replica.
+    story: Replication is asynchronous, so a primary that is isolated acknowledges writes that are lost when it becomes a replica.

@@ -5,5 +5,5 @@ warnings:
 unsafe_settings:
   drill: long-cut
   changes:
-    story: With the write concern 1, a primary that is cut off acknowledges writes until it steps down. It rolls them back later.
+    story: With the write concern 1, a primary that is isolated acknowledges writes until it steps down. It rolls them back later.
     system: {programs: {settings: {write_concern: "1", read_concern: local}}}

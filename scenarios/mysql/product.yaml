@@ -114,7 +114,7 @@ advice:
     helps: [not-stored, lost-in-restart]
     bears_on: [loss, redundancy]
     edits: [{option: innodb_flush_log_at_trx_commit, to: 1, keeps: [3]}]
-  - change: Set `sync_binlog=1`, so that a power loss takes nothing from the binary log. MariaDB's default is 0.
+  - change: Set `sync_binlog=1`, so that the binary log survives a power loss. MariaDB's default is 0.
     cost: Each commit then waits for a second sync.
     rollout:
       steps: Run `SET GLOBAL sync_binlog=1` on every node, and change the files too. In MySQL, use `SET PERSIST` if the old value was set that way, because it overrides the files.
@@ -123,7 +123,7 @@ advice:
     bears_on: [loss, redundancy, inconsistency]
     needs: "'galera' not in profiles"
     edits: [{option: sync_binlog, to: 1, default: 0}]
-  - change: Set `relay_log_recovery=ON`, so that a replica fetches its relay log anew after a crash.
+  - change: Set `relay_log_recovery=ON`, so that a replica fetches its relay log again after a crash.
     cost: The primary must still have those binary logs.
     rollout:
       steps: The option acts at the start, where it discards the relay log. Restart one replica at a time, after it has applied its relay log and while the primary is up.
@@ -170,9 +170,9 @@ advice:
     helps: [not-stored, lost-in-restart]
     edits: [{option: default_storage_engine, to: InnoDB}]
   - change: Set `transaction_isolation=SERIALIZABLE`, so that the reads of a transaction lock their rows.
-    cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must repeat.
+    cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must retry.
     rollout:
-      steps: First let the application repeat transactions that fail with error 1213. Run `SET GLOBAL TRANSACTION ISOLATION LEVEL SERIALIZABLE` on every node, and change the files too. Only new sessions get the value, and a client that chooses its own level keeps that.
+      steps: First let the application retry transactions that fail with error 1213. Run `SET GLOBAL TRANSACTION ISOLATION LEVEL SERIALIZABLE` on every node, and change the files too. Only new sessions get the value, and a client that chooses its own level keeps that.
       source: the documentation of InnoDB's isolation levels
     needs: "'galera' not in profiles"
     # `isolation: re` matches read uncommitted, read committed and repeatable read.
@@ -182,9 +182,9 @@ advice:
       - "write-skew: isolation: re"
     edits: [{option: transaction_isolation, to: SERIALIZABLE, default: REPEATABLE-READ}]
   - change: Let the application choose the isolation level `SERIALIZABLE`, so that the reads of a transaction lock their rows.
-    cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must repeat.
+    cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must retry.
     rollout:
-      steps: First let the application repeat transactions that fail with error 1213. Then let each connection run `SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE`.
+      steps: First let the application retry transactions that fail with error 1213. Then let each connection run `SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE`.
       source: the documentation of InnoDB's isolation levels
     needs: "'galera' not in profiles"
     helps: *not_serializable

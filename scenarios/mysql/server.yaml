@@ -19,7 +19,7 @@ drills:
         machines: {db: {processes: {db: {command: mysqld --defaults-file=/data/my.cnf --super-read-only --persisted-globals-load=OFF}}}}
 warnings:
   - the group does not form again by itself after all members were down, so all-restart includes an operator who reacts after 5 s
-  - a primary that is cut off goes on answering reads, so long-cut shows stale reads
+  - a primary that is isolated keeps answering reads, so long-cut shows stale reads
   - InnoDB locks a page until its direct write has ended, so slow-disk can miss its target
 unsafe_settings:
   drill: machine-lost

@@ -15,5 +15,5 @@ warnings:
 unsafe_settings:
   drill: long-cut
   changes:
-    story: A client that publishes without waiting for the stream's acknowledgement loses what it sends to a server that is cut off.
+    story: A client that publishes without waiting for the stream's acknowledgement loses what it sends to a server that is isolated.
     system: {programs: {settings: {waits_for_ack: false}}}

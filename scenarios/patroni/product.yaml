@@ -138,7 +138,7 @@ advice:
       - {option: synchronous_mode, to: "true", keeps: [quorum], default: "false", under: dcs, beside: *of_cluster}
       - {option: synchronous_mode_strict, to: "true", default: "false", under: dcs, beside: *of_cluster}
   - change: "Set `synchronous_mode_strict: false`, so that the primary takes writes while no replica is left."
-    cost: Until a replica is back, the loss of the primary then takes the commits that only it has.
+    cost: Until a replica is back, the loss of the primary then loses the commits that only it has.
     rollout:
       steps: Run `patronictl edit-config`, because a running cluster ignores `bootstrap.dcs`.
       source: Patroni's documentation of its dynamic configuration
@@ -189,7 +189,7 @@ advice:
   - change: "Set `synchronous_commit: remote_apply`, `synchronous_mode: true` and `synchronous_node_count: {all}`, so that a commit waits until all replicas show it."
     cost: Each commit then waits for the slowest replica. A replica that Patroni has taken out of the synchronous ones can still return old data.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s synchronous_mode=true -s synchronous_node_count={all} -p synchronous_commit=remote_apply`. Let the proxy check `/synchronous` in the place of `/replica`.
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s synchronous_mode=true -s synchronous_node_count={all} -p synchronous_commit=remote_apply`. Let the proxy check `/synchronous` instead of `/replica`.
       source: Patroni's documentation of its replication modes and of its REST API
     needs: replicas > 0
     values: {all: {usual: 2, formula: replicas}}

@@ -13,7 +13,7 @@ drills:
   frozen:
     story: Patroni and PostgreSQL on the primary stop for longer than a failover takes, and then continue.
   long-cut:
-    story: The primary and one client are cut off from everything else for longer than a failover takes.
+    story: The primary and one client are partitioned from everything else for longer than a failover takes.
   switchover:
     story: An operator hands the primary's role to a replica with `patronictl switchover`.
   coordinator-down:
@@ -25,5 +25,5 @@ drills:
 unsafe_settings:
   drill: long-cut
   changes:
-    story: Without `synchronous_mode`, a primary that is cut off acknowledges writes until it demotes itself. These writes are lost.
+    story: Without `synchronous_mode`, a primary that is isolated acknowledges writes until it demotes itself. These writes are lost.
     system: {programs: {settings: {synchronous_mode: false}}}

@@ -15,5 +15,5 @@ warnings:
 unsafe_settings:
   drill: long-cut
   changes:
-    story: With `--replication-quorum false`, a primary that is cut off acknowledges writes until it stops itself. These writes are lost.
+    story: With `--replication-quorum false`, a primary that is isolated acknowledges writes until it stops itself. These writes are lost.
     system: {programs: {settings: {replication_quorum: false}}}

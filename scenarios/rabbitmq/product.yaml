@@ -23,11 +23,11 @@ without:
   volume-lost: a node without its data cannot return until an operator has run `rabbitmqctl forget_cluster_node`
 warnings:
   - the clients use a quorum queue of their own, and a classic queue does not survive the loss of its node
-  - a leader that is cut off keeps its role but can confirm nothing, so long-cut shows two primaries without a lost write
+  - a leader that is isolated keeps its role but can confirm nothing, so long-cut shows two primaries without a lost write
 whole:
   - {send: "", counts: ^, flaw: takes no connections}
 signs:
-  - {kind: boot-failed, log: [Error during startup], means: gave up its start, explains: [redundancy, outage]}
+  - {kind: boot-failed, log: [Error during startup], means: aborted its start, explains: [redundancy, outage]}
 files:
   words: rabbitmq
   images: rabbitmq

@@ -56,8 +56,8 @@ audit:
     - {has: '\bsentinel reset\b', means: "resets sentinels, which then know no replica until the primary answers. A failure at that moment gets no failover"}
 signs:
   - {kind: no-good-replica, log: [-failover-abort-no-good-slave], means: found no replica that it may promote, explains: [outage]}
-  - {kind: promotion-refused, log: [-failover-abort-slave-timeout], means: "told a replica to take over, but that replica did not obey", explains: [outage]}
-  - {kind: tilt, log: [+tilt], means: "stood still or saw its clock jump, and does not act for 30 s", explains: [outage]}
+  - {kind: promotion-refused, log: [-failover-abort-slave-timeout], means: "tried to promote a replica, but that replica did not become the primary", explains: [outage]}
+  - {kind: tilt, log: [+tilt], means: "stalled or saw its clock jump, and does not act for 30 s", explains: [outage]}
 advice:
   - change: Set `down-after-milliseconds {time}` on the sentinels.
     cost: A stall of that many milliseconds then causes a failover.

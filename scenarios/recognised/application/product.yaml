@@ -7,11 +7,11 @@ advice:
   - change: "Close a connection after a read-only error, or limit its lifetime to less than your RTO."
     cost: The application then connects more often.
     helps: [old-primary]
-  - change: "Look the name of the database up for each new connection."
-    cost: The application then needs its name server for each one.
+  - change: "Resolve the database's host name for each new connection."
+    cost: The application then needs DNS for each one.
     helps: [old-address]
   - change: "Open a new connection after an error."
-    cost: A transaction that was open must then be repeated.
+    cost: A transaction that was open must then be retried.
     helps: [no-reconnect]
   - change: "Confirm a write only after the database has, and answer with an error otherwise."
     cost: Users then see the outage.

@@ -5,5 +5,5 @@ advice:
     cost: A connection is then checked or opened more often.
     helps: [no-reconnect]
   - change: "Keep Django's `CONN_MAX_AGE` below your RTO."
-    cost: Each connection is then opened anew that often.
+    cost: Each connection is then reopened that often.
     helps: [old-primary]

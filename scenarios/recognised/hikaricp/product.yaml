@@ -8,5 +8,5 @@ advice:
     cost: A query that takes longer then fails too.
     helps: [dead-connection, dropped-connection, slow-connect]
   - change: "Set `networkaddress.cache.ttl` to 5 in `java.security`. It is a security property, so `-D` does not set it."
-    cost: Java then looks names up more often.
+    cost: Java then makes more DNS lookups.
     helps: [old-address]

@@ -6,5 +6,5 @@ advice:
     cost: A query that takes longer then fails too.
     helps: [dead-connection, dropped-connection, slow-connect]
   - change: "Upgrade Knex to 3.2 or later, and give its `pool` a `maxConnectionLifetimeMillis` below your RTO. Earlier releases refuse that option."
-    cost: Each connection is then opened anew that often.
+    cost: Each connection is then reopened that often.
     helps: [old-primary]

@@ -87,7 +87,7 @@ advice:
       - {option: rpl_semi_sync_slave_enabled, to: "ON", default: "OFF"}
       - {option: rpl_semi_sync_master_wait_point, to: AFTER_SYNC, default: AFTER_COMMIT}
   - change: Set `rpl_semi_sync_master_timeout={time}`, so that the primary stops waiting for a replica that is away.
-    cost: Until a replica is back, the loss of the primary then takes the commits that only it has.
+    cost: Until a replica is back, the loss of the primary then loses the commits that only it has.
     rollout:
       steps: Set the variable with `SET GLOBAL` on every node, and change the files too.
       source: MariaDB's documentation of semisynchronous replication
@@ -96,9 +96,9 @@ advice:
     helps: [needs-replica]
     edits: [{option: rpl_semi_sync_master_timeout, to: "{time}", above: "{time}"}]
   - change: Set `innodb_snapshot_isolation=ON`, so that a transaction cannot change a row that has changed since its snapshot.
-    cost: Such a transaction then fails with error 1020, and the application must repeat it.
+    cost: Such a transaction then fails with error 1020, and the application must retry it.
     rollout:
-      steps: The variable needs at least MariaDB 10.6.18, 10.11.8 or 11.4.2. First let the application repeat transactions that fail with error 1020. Run `SET GLOBAL innodb_snapshot_isolation=ON` on every node, and change the files too. Only new sessions get the value.
+      steps: The variable needs at least MariaDB 10.6.18, 10.11.8 or 11.4.2. First let the application retry transactions that fail with error 1020. Run `SET GLOBAL innodb_snapshot_isolation=ON` on every node, and change the files too. Only new sessions get the value.
       source: MariaDB's reference of InnoDB's system variables
     needs: "'galera' not in profiles"
     helps: ["snapshot-anomaly: isolation: repeatable read + broke snapshot isolation"]

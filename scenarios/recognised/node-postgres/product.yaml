@@ -1,7 +1,7 @@
 name: node-postgres
 library: {files: [node_modules/pg/], protocols: [postgresql]}
 advice:
-  - change: "Give the pool of node-postgres a listener for `error`, without which an idle connection that breaks ends the process."
+  - change: "Give the pool of node-postgres a listener for `error`, without which an idle connection that breaks crashes the process."
     cost: Such errors must then be logged by your listener.
     helps:
       - "stays-down: terminat"
@@ -13,5 +13,5 @@ advice:
     cost: A query that takes longer then fails too.
     helps: [dead-connection, dropped-connection, slow-connect]
   - change: "Give the pool of node-postgres a `maxLifetimeSeconds` below your RTO."
-    cost: Each connection is then opened anew that often.
+    cost: Each connection is then reopened that often.
     helps: [old-primary]

@@ -5,5 +5,5 @@ advice:
     cost: A query that takes longer then fails too.
     helps: [dead-connection, dropped-connection, slow-connect]
   - change: "Give Npgsql's connection string a `Connection Lifetime` below your RTO."
-    cost: Each connection is then opened anew that often.
+    cost: Each connection is then reopened that often.
     helps: [old-primary]

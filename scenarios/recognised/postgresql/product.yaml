@@ -219,7 +219,7 @@ advice:
     helps: [needs-replica]
     edits: [{find: '(synchronous_standby_names\s*=\s*\x27?)(?:(?i:any|first) )?[2-9] ?\(', to: "${1}ANY 1 ("}]
   - change: Set `synchronous_commit=local`, so that a commit does not wait for a standby.
-    cost: The loss of the primary then takes the commits that no standby has received.
+    cost: The loss of the primary then loses the commits that no standby has received.
     rollout:
       steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart.
       source: PostgreSQL's documentation of synchronous replication
@@ -235,18 +235,18 @@ advice:
     needs: "replicas > 0 and 'patroni' not in profiles and 'repmgr' not in profiles and 'pg-auto-failover' not in profiles and 'operator' not in profiles"
     helps: [two-primaries]
   - change: Set `default_transaction_isolation = 'repeatable read'` for the application, so that each transaction has one snapshot and loses no update.
-    cost: A transaction that changes a row after a concurrent one then fails with SQLSTATE 40001, and the application must repeat it.
+    cost: A transaction that changes a row after a concurrent one then fails with SQLSTATE 40001, and the application must retry it.
     rollout:
-      steps: First let the application repeat transactions that fail with 40001. Then run `ALTER ROLE … SET default_transaction_isolation = 'repeatable read'`. Only new sessions get the value, and a client that chooses its own level keeps that.
+      steps: First let the application retry transactions that fail with 40001. Then run `ALTER ROLE … SET default_transaction_isolation = 'repeatable read'`. Only new sessions get the value, and a client that chooses its own level keeps that.
       source: PostgreSQL's documentation of transaction isolation
     helps:
       - "snapshot-anomaly: isolation: read committed + broke snapshot isolation"
       - "snapshot-anomaly: isolation: read uncommitted + broke snapshot isolation"
     hints: {client: {isolation: repeatable read}}
   - change: Set `default_transaction_isolation = serializable` for the application, so that some order of the transactions explains every read.
-    cost: &serialization_failures More transactions then fail with SQLSTATE 40001, also at their commit, and the application must repeat them.
+    cost: &serialization_failures More transactions then fail with SQLSTATE 40001, also at their commit, and the application must retry them.
     rollout:
-      steps: First let the application repeat transactions that fail with 40001. Then run `ALTER ROLE … SET default_transaction_isolation = serializable`. Only new sessions get the value, and a client that chooses its own level keeps that. A hot standby that you add later refuses the queries of such a role.
+      steps: First let the application retry transactions that fail with 40001. Then run `ALTER ROLE … SET default_transaction_isolation = serializable`. Only new sessions get the value, and a client that chooses its own level keeps that. A hot standby that you add later refuses the queries of such a role.
       source: PostgreSQL's documentation of transaction isolation and of hot standby
     needs: replicas == 0
     helps: &not_serializable
@@ -259,7 +259,7 @@ advice:
   - change: Begin transactions on the primary with `BEGIN ISOLATION LEVEL SERIALIZABLE`, so that some order of them explains every read.
     cost: *serialization_failures
     rollout:
-      steps: First let the application repeat transactions that fail with 40001. Do not set `default_transaction_isolation = serializable` for a server or a role that reads from a hot standby, which then refuses its queries. Transactions at a lower level remain unprotected.
+      steps: First let the application retry transactions that fail with 40001. Do not set `default_transaction_isolation = serializable` for a server or a role that reads from a hot standby, which then refuses its queries. Transactions at a lower level remain unprotected.
       source: PostgreSQL's documentation of transaction isolation and of hot standby
     needs: replicas > 0
     helps: *not_serializable

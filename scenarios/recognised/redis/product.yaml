@@ -44,14 +44,14 @@ audit:
   risks:
     - {option: replica-read-only, is: "no", means: "a demoted primary goes on acknowledging the writes of its old clients, which no other node gets"}
     - {option: replica-ignore-maxmemory, is: "no", means: a replica evicts keys that its primary keeps}
-    - {option: no-appendfsync-on-rewrite, is: "yes", means: "no write is synced during a rewrite, so a power loss can take more than `appendfsync` promises"}
+    - {option: no-appendfsync-on-rewrite, is: "yes", means: "no write is synced during a rewrite, so a power loss can lose more than `appendfsync` promises"}
     - {option: aof-load-truncated, is: "no", means: a crash in the middle of a write keeps the server from starting}
     - {option: repl-diskless-load, is: flush-before-load|flushdb, means: a replica has no data left if its primary fails during a full copy}
     - {option: command, is: 'cmdstat_(config\|set):.*', unless: 'cmdstat_config\|rewrite:.*', means: "a restart undoes this change, because `CONFIG REWRITE` has not saved it"}
     - {option: command, is: 'cmdstat_(acl\|setuser):.*', unless: 'cmdstat_(?:acl\|save|config\|rewrite):.*', means: "a restart undoes this change, because `ACL SAVE` has not saved it"}
     - {option: command, is: 'cmdstat_(script\|load):.*', means: "a restart or a failover loses the script, so its client must load it again after the error NOSCRIPT"}
   scripts:
-    - {has: '(?s)\bbgsave\b.*\b(?:cp|tar|gzip|rsync)\b', unless: lastsave|bgsave_in_progress, means: "does not wait for the end of `BGSAVE`, so it may copy the snapshot before"}
+    - {has: '(?s)\bbgsave\b.*\b(?:cp|tar|gzip|rsync)\b', unless: lastsave|bgsave_in_progress, means: "does not wait for the end of `BGSAVE`, so it may copy the previous snapshot"}
 size:
   rates: {load: 170MB/s, copy: 110MB/s, fork: 48GB/s}
   in_memory: true
@@ -173,7 +173,7 @@ advice:
     bears_on: [loss]
     edits: [{option: appendfsync, to: always, default: everysec, except: sentinel, beside: [appendonly]}]
   - change: Set `appendfsync everysec`, with which a full disk makes the server refuse writes instead of exiting.
-    cost: With `everysec`, a power loss can take the writes of two seconds.
+    cost: With `everysec`, up to two seconds of writes can be lost in a power loss.
     rollout:
       steps: Run `CONFIG SET appendfsync everysec` on every node, and change the files too. No restart is needed.
       source: Redis's documentation of `CONFIG SET`
