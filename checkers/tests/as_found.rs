@@ -280,5 +280,5 @@ fn errors_say_what_it_is_called_here() {
     let spans = "{\"op\":\"write\",\"start\":1,\"end\":2}\n";
     assert!(error(spans).contains("An operation needs two lines"), "{}", error(spans));
     let cut = format!("{}{{\"process\":0,\"type\":\"ok\",\"f\":\"wri", line("write"));
-    assert!(error(&cut).ends_with("remove this last line if it was cut off"), "{}", error(&cut));
+    assert!(error(&cut).ends_with("remove this last line if it is truncated"), "{}", error(&cut));
 }

@@ -280,10 +280,10 @@ impl<'a> Judging<'a> {
             Some(probes) => format!("{}: {probes}", self.expectation.text),
         };
         if let Some(needed) = decision.runs_needed {
-            text.push_str(&format!("; too few to rule it out, {needed} runs decide"));
+            text.push_str(&format!("; too few to rule it out, which takes {needed} runs"));
         }
         if decision.may_be_chance {
-            text.push_str("; so small a miss may be chance, so run more seeds");
+            text.push_str("; such a small miss may be chance, so run more seeds");
         }
         text
     }

@@ -107,7 +107,7 @@ fn share(words: &mut Words) -> Result<Option<Share>, ParseError> {
     let percent = number.text.parse::<f64>().ok().filter(|percent| *percent <= 100.0);
     let ppm = (percent.ok_or_else(|| expected(&number))? * 1e4).round() as u32;
     if ppm == if at_least { 0 } else { 1_000_000 } {
-        return Err(wrong(&number, "any runs would meet this share", Vec::new(), None));
+        return Err(wrong(&number, "this share is always met", Vec::new(), None));
     }
     ["%", "of", "runs"].iter().try_for_each(|word| next(words, &[word]).map(drop))?;
     Ok(Some(Share { at_least, ppm }))

@@ -342,7 +342,7 @@ fn what_one_more_run_could_still_show_is_open_until_enough_runs_did_not() {
     let text = read("reads.stale.max >= 1").judge(&calm(2)).text;
     assert_eq!(
         text,
-        "reads.stale.max >= 1: 0, the largest of 2 runs; too few to rule it out, 59 runs decide"
+        "reads.stale.max >= 1: 0, the largest of 2 runs; too few to rule it out, which takes 59 runs"
     );
 }
 
@@ -412,7 +412,7 @@ fn a_share_of_runs_that_is_written_wrongly_is_refused_with_its_form() {
         assert!(why(text).contains("in at least 95% of runs"), "{}", why(text));
     }
     assert!(why("rto.max <= 1s in at least 95% of runs").contains("did you mean `rto`?"));
-    assert!(why("rto <= 1s in at least 0% of runs").starts_with("any runs would meet"));
+    assert!(why("rto <= 1s in at least 0% of runs").starts_with("this share is always met"));
 }
 
 #[test]

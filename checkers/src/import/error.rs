@@ -93,7 +93,7 @@ impl Problem {
     pub fn locate(self, name: &str, text: &[u8]) -> ImportError {
         let Details { offset, text: mut problem, is_unfinished } = *self.0;
         if is_unfinished && !text[offset.min(text.len())..].contains(&b'\n') {
-            problem.push_str("; remove this last line if it was cut off");
+            problem.push_str("; remove this last line if it is truncated");
         }
         // A value was looked for behind these.
         let blanks = text.iter().skip(offset).take_while(|&&b| b == b' ' || b == b'\t').count();

@@ -500,7 +500,7 @@ fn store(name: &str, store: Store, options: &Options) -> Result<ImportedHistory,
 fn without_operations(name: &str) -> ImportError {
     ImportError::Empty {
         name: name.to_owned(),
-        problem: "no operations of clients in it: nothing to check. An operation needs two lines with `process`, `type` and \
+        problem: "it contains no client operations, so there is nothing to check. An operation needs two lines with `process`, `type` and \
                   `f`: one of type `invoke` when it begins, one of type `ok`, `fail` or `info` when it ends"
             .into(),
     }
@@ -509,6 +509,6 @@ fn without_operations(name: &str) -> ImportError {
 fn empty(name: &str) -> ImportError {
     ImportError::Empty {
         name: name.to_owned(),
-        problem: "no operations of clients in it: nothing to check".into(),
+        problem: "it contains no client operations, so there is nothing to check".into(),
     }
 }

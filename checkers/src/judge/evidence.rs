@@ -151,7 +151,7 @@ fn isolated(records: &Records, cut: &FaultRecord) -> Vec<NodeIndex> {
 /// it does. A run without a partition lacks this evidence, but a partition that isolates no data node is ignored.
 fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
     if cuts(records).next().is_none() {
-        return Some("no cut took place".to_owned());
+        return Some("no partition took place".to_owned());
     }
     for (at, cut) in cuts(records) {
         let nodes = isolated(records, cut);
@@ -160,7 +160,7 @@ fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
         if !is_reached && let Some(first) = nodes.first() {
             let name = &node(records, *first).name;
             return Some(format!(
-                "no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"
+                "no writer reached {name} while it was isolated, so the run cannot show what it would lose. Give the `client` the address of each member"
             ));
         }
     }

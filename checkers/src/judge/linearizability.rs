@@ -34,7 +34,7 @@ pub fn linearizability(
     }
     let Some((key, evidence)) = report.strongest() else {
         let linear::Statistics { steps, unknown, keys, .. } = report.statistics;
-        let why = format!("budget spent after {steps} steps, {unknown} of {keys} keys undecided");
+        let why = format!("search budget exhausted after {steps} steps, {unknown} of {keys} keys undecided");
         return Linearizability::Unknown { why };
     };
     let is_affordable = linear::levels::is_affordable(history);

@@ -143,7 +143,7 @@ pub struct TestedData {
     pub write_rate: Option<u64>,
     /// Whether clients waited for a data node to start, which takes longer with more data.
     pub recovery_grows: bool,
-    /// Whether the time until the deployment was whole again includes a start, or the return of a replaced primary.
+    /// Whether the time until the deployment had fully recovered includes a start, or the return of a replaced primary.
     pub whole_grows: bool,
     /// The longest stretch of each kind of work on the declared data.
     #[doc(hidden)]

@@ -251,7 +251,7 @@ impl Crash {
     pub fn describe(&self) -> String {
         let lines: String = self.last_lines.iter().map(|line| format!("\n  {line}")).collect();
         let what =
-            format!("{} ended by itself with {} at {:.3} s", self.node, self.how, self.at.as_ms() / 1e3);
+            format!("{} exited unexpectedly with {} at {:.3} s", self.node, self.how, self.at.as_ms() / 1e3);
         let what = self.stack.iter().fold(what, |what, stack| what + &stack.clause());
         let text = if lines.is_empty() { what } else { Sentence::LastLines.with(&[&what, &lines]) };
         self.stack.iter().fold(text, |text, stack| stack.below(&text))

@@ -13,7 +13,7 @@ pub struct RollCalls {
     pub at_start: Vec<Flaw>,
     /// The flaws at the end, or `None` if no roll call was completed after the last fault.
     pub at_end: Option<Vec<Flaw>>,
-    /// The periods from a fault until the deployment was whole again. The last one has no end if it never was.
+    /// The periods from a fault until the deployment had fully recovered. The last one has no end if it never did.
     pub spells: Vec<(SimTime, Option<SimTime>)>,
     /// Whether the clients can read each data node, so that the final reads compare the copies.
     pub compares_copies: bool,

@@ -122,7 +122,10 @@ impl Transactions {
             });
         }
         if self.lists && self.registers {
-            return Err(Problem::new(event.value_at, "lists and registers in one history; they need two"));
+            return Err(Problem::new(
+                event.value_at,
+                "lists and registers in one history; split it into two",
+            ));
         }
         Ok(steps)
     }

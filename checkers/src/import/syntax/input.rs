@@ -45,8 +45,9 @@ fn to_end(file: &mut impl Read, length: u64) -> io::Result<Vec<u8>> {
     file.read_to_end(&mut bytes)?;
     if (bytes.len() as u64) < length {
         let read = bytes.len();
-        let what =
-            format!("another program cut the file off while it was read: {read} of {length} bytes are left");
+        let what = format!(
+            "another program truncated the file while it was read: {read} of {length} bytes are left"
+        );
         return Err(io::Error::other(what));
     }
     Ok(bytes)

@@ -231,8 +231,11 @@ pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, Re
     let mut reference_fault = ReferenceFault { fault_at: Some(first_fault), ..ReferenceFault::default() };
     if !seen_from(|probe| !probe.cut_side) {
         let idle = !seen_from(|_| true);
-        let why =
-            if idle { "no write was tried after the fault" } else { "every client was on the cut side" };
+        let why = if idle {
+            "no write was tried after the fault"
+        } else {
+            "every client was on the isolated side of the partition"
+        };
         rto.not_observable = Some(why.to_owned());
         return (rto, reference_fault);
     }

@@ -247,7 +247,10 @@ fn if_every_client_is_on_the_cut_side_only_that_side_has_a_figure() {
     builder.cut_client(PROBE, 10_000, 60_000);
     builder.bad_probes(10_000, 20_000, 100);
     let m = builder.measure();
-    assert_eq!(m.rto.not_observable.as_deref(), Some("every client was on the cut side"));
+    assert_eq!(
+        m.rto.not_observable.as_deref(),
+        Some("every client was on the isolated side of the partition")
+    );
     assert!(m.rto.cut_side.is_some_and(|cut| cut.censored));
 }
 
