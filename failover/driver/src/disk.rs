@@ -467,7 +467,7 @@ fn append_whole(file: &mut std::fs::File, record: &[u8]) -> io::Result<()> {
 fn damaged(path: &Path, at: usize) -> io::Error {
     let path = path.display();
     let why = format!(
-        "{path} is damaged at byte {at}, and whole records follow: restore it from a copy, or give them up with `truncate -s {at} {path}`"
+        "{path} is damaged at byte {at}, and intact records follow: restore it from a copy, or discard them with `truncate -s {at} {path}`"
     );
     io::Error::new(io::ErrorKind::InvalidData, why)
 }

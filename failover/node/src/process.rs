@@ -140,7 +140,7 @@ pub fn serve<S: System>(post: Post<S>) -> io::Result<()> {
         log(&ended, &begins);
         let patient = async move {
             tokio::select! { _ = terminate.recv() => {} _ = interrupt.recv() => {} }
-            log(&ended, "was asked to end: finishes what it has begun; once more to end at once");
+            log(&ended, "shutting down: finishing open requests; signal again to exit now");
             handle.signal(Signal::Terminate);
             tokio::select! { _ = terminate.recv() => {} _ = interrupt.recv() => {} }
             log(&ended, "ends at once");

@@ -83,7 +83,7 @@ pub struct TokioNet;
 pub fn v4(addr: SocketAddr) -> io::Result<SocketAddrV4> {
     match addr {
         SocketAddr::V4(addr) => Ok(addr),
-        SocketAddr::V6(_) => Err(io::Error::new(io::ErrorKind::Unsupported, "only IPv4 is spoken here")),
+        SocketAddr::V6(_) => Err(io::Error::new(io::ErrorKind::Unsupported, "only IPv4 is supported")),
     }
 }
 

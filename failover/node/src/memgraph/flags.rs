@@ -27,7 +27,7 @@ impl Flags {
     }
 
     pub(super) fn take<T: FromStr>(&mut self, name: &str) -> io::Result<Option<T>> {
-        let invalid = |value: &str| io::Error::other(format!("`{value}` is no valid value of --{name}"));
+        let invalid = |value: &str| io::Error::other(format!("`{value}` is not a valid value of --{name}"));
         self.0.remove(name).map(|value| value.parse().map_err(|_| invalid(&value))).transpose()
     }
 

@@ -88,7 +88,7 @@ rules! {
     /// Elections are also decided just before a sleep, so the other nodes learn of the promotion only when something
     /// wakes the new primary, at the latest its next cron tick.
     winners_tell_later,
-    /// A node that starts to follow another primary tells all nodes at once (valkey #1295, 8.1). Otherwise, they learn
+    /// A node that starts to follow another primary notifies all nodes at once (valkey #1295, 8.1). Otherwise, they learn
     /// it from its next pings.
     followers_tell,
     /// A node is marked as failed when another node answers at its address (valkey #1191, 8.1). Without this rule, it

@@ -67,10 +67,7 @@ impl Copies {
         };
         let from: PathBuf = from.ancestors().find_map(resolved).unwrap_or_default();
         if from.ancestors().any(Path::is_symlink) {
-            return Err(format!(
-                "{}, which the project mounts, has a link that leads nowhere",
-                from.display()
-            ));
+            return Err(format!("{}, which the project mounts, has a broken symbolic link", from.display()));
         }
         let names = from.components().filter(|part| matches!(part, std::path::Component::Normal(_)));
         let to = self.root.join(names.collect::<PathBuf>());

@@ -100,7 +100,7 @@ fn network(original: &Value, key: &str, labels: &Value) -> Result<Value> {
         return Err(refusal(&place, &format!("the driver `{}`", text(&original["driver"]))));
     } else if original["enable_ipv6"] == true {
         return Err(format!(
-            "{place} has IPv6, which a cut on Docker would not block. Remove `enable_ipv6` in a copy of the file"
+            "{place} has IPv6, which a partition on Docker would not block. Remove `enable_ipv6` in a copy of the file"
         ));
     }
     // Without an address on the bridge, containers cannot reach the host, and the host gets no route to their subnet.

@@ -15,20 +15,20 @@ use std::collections::BTreeMap;
 pub const WORDS: [(&str, &str); 16] = [
     ("primary", "the primary of shard 0"),
     ("primaries", "the primaries of all shards"),
-    ("replica", "one replica of shard 0, drawn by the seed"),
+    ("replica", "one replica of shard 0, chosen by the seed"),
     ("replicas", "all replicas of shard 0"),
-    ("old_primary", "the node that was primary of shard 0 when the first fault struck"),
+    ("old_primary", "the node that was primary of shard 0 when the first fault began"),
     ("leader", "the leader of the arbiters"),
-    ("arbiter", "one arbiter that does not lead, drawn by the seed"),
+    ("arbiter", "one arbiter that does not lead, chosen by the seed"),
     ("arbiters", "all arbiters"),
     ("data", "all data nodes"),
     ("minority", "the largest minority of the servers that contains the primary"),
     ("majority", "all servers but that minority"),
     ("client", "the first client"),
     ("clients", "all clients and probes"),
-    ("anybody", "one process that is no client, drawn by the seed among those that are up"),
+    ("anybody", "one process that is not a client, chosen by the seed among those that are up"),
     ("everybody", "all processes of the system, its clients too"),
-    ("same", "the targets of the fault before"),
+    ("same", "the targets of the previous fault"),
 ];
 
 /// The target of a fault that waits for a log line or a system call, with its meaning. A node of that name takes precedence.
@@ -48,13 +48,13 @@ enum PlaceKind {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
-    #[error("`{0}` is no target of this system")]
+    #[error("`{0}` is not a target in this system")]
     Unknown(String),
     #[error("`{0}` names no rack: say in `racks` which nodes share one")]
     NoRacks(String),
     #[error("`{0}` names no node: this system has no arbiters, such as sentinels")]
     NoArbiters(String),
-    #[error("`{0}` takes no number of a shard")]
+    #[error("`{0}` takes no shard number")]
     UnexpectedShard(String),
     #[error("`{target}` names no node: the system has {shards} shards, counted from 0")]
     NoSuchShard { target: String, shards: u16 },

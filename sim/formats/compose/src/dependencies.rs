@@ -120,7 +120,7 @@ impl Names<'_> {
             Some(container) => self.containers.get(container).cloned(),
             None => self.runs(at, name, true)?.then(|| name.to_owned()),
         };
-        owner.ok_or_else(|| at.error("this is no container of the project", "name a service that runs"))
+        owner.ok_or_else(|| at.error("this is not a container of the project", "name a service that runs"))
     }
 }
 

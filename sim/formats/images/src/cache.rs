@@ -126,7 +126,7 @@ impl Cache {
         let lock = self.try_lock(USE_LOCK, FlockOperation::NonBlockingLockExclusive);
         let _lock = lock.map_err(|error| self.unusable(&error))?.ok_or_else(|| {
             Error::new(format!("another Firedrill is using the images in {}", self.folder.display()))
-                .help("try again when it has ended")
+                .help("try again when it has exited")
         })?;
         PARTS
             .iter()

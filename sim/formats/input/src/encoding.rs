@@ -21,7 +21,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
         [0xff, 0xfe, ..] => return Ok(wide(u16::from_le_bytes)),
         [0xfe, 0xff, ..] => return Ok(wide(u16::from_be_bytes)),
         [0x1f, 0x8b, ..] => {
-            let what = "this file is packed".to_owned();
+            let what = "this file is compressed".to_owned();
             let help = "unpack it first, with `gunzip`";
             return Err(NotText { text: String::new(), line: 1, column: 1, what, help });
         }
@@ -35,7 +35,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
             text: String::from_utf8_lossy(bytes).into_owned(),
             line: before.matches('\n').count() + 1,
             column: before.rsplit('\n').next().unwrap_or("").chars().count() + 1,
-            what: format!("the byte 0x{:02X} is no UTF-8", rest[0]),
+            what: format!("the byte 0x{:02X} is not valid UTF-8", rest[0]),
             help: "save the file as UTF-8",
         }
     })

@@ -68,7 +68,7 @@ impl Catalog {
         for from in self.products.iter().filter_map(|it| it.advice_from.as_ref()) {
             let id = from.value.as_str().unwrap_or_default();
             if !ids.contains(&id) {
-                let what = format!("{}: advice_from: there is no folder {}", from.place, from.value);
+                let what = format!("{}: advice_from: there is no server profile {}", from.place, from.value);
                 return Err(Error::BadInput(format!("{what}\n  help: {}", suggestion(id, &ids))));
             }
         }
@@ -210,7 +210,7 @@ fn own_folders(root: &Path) -> Result<BTreeSet<PathBuf>, Error> {
     for path in &paths {
         let (what, help) = if !path.is_dir() && is_yaml(path) {
             (
-                "each server needs a folder of its own".to_owned(),
+                "each server profile needs a separate folder".to_owned(),
                 format!("move it to {OWN_FOLDERS}/NAME/{PRODUCT}"),
             )
         } else if path.is_dir() && !path.join(PRODUCT).is_file() {

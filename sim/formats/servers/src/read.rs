@@ -256,7 +256,7 @@ fn check(product: &Product, fields: &Fields<'_>) -> Result<(), Error> {
         (
             !is_found,
             "role",
-            "nothing would be recognised: give `programs` or a `port`, or for a group `group_ports`",
+            "this profile matches no container: give `programs` or a `port`, or for a group `group_ports`",
         ),
         (
             product.programs.iter().any(|name| name.contains('/')),

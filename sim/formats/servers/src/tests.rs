@@ -168,7 +168,7 @@ fn a_mistake_is_named_with_its_line_and_the_next_step() {
         ("name: A\nlog:\n  leader: leads", ":3: log.leader: unknown field"),
         ("name: A\nlog_from: db", "cannot read"),
         ("name: A\nrole: data\nport: 1", ":2: role: a server with data needs a `protocol` or a `client`"),
-        ("name: A\nprotocol: redis", "nothing would be recognised"),
+        ("name: A\nprotocol: redis", "this profile matches no container"),
         (
             "name: A\nrole: proxy\nport: 1\nrecovery: 5s",
             ":4: recovery: a server with this role cannot change",

@@ -107,7 +107,7 @@ fn probe() -> Vec<Finding> {
     let run = match super::tolerating(crate::world::digest_of_probe) {
         Ok(digest) if digest == DIGEST => None,
         Ok(digest) => Some(Trouble::new(
-            format!("its digest is {digest} instead of {DIGEST}, so seeds give other runs here"),
+            format!("its digest is {digest} instead of {DIGEST}, so seeds give different runs here"),
             FIX,
         )),
         Err(error) => {
@@ -116,9 +116,9 @@ fn probe() -> Vec<Finding> {
     };
     let missing = crate::guest::Cpu::missing().join(", ");
     let cpu = (!missing.is_empty()).then(|| {
-        let cure = "replay its runs on a like CPU. A virtual machine may only need the CPU model `host`";
+        let cure = "replay its runs on a similar CPU. A virtual machine may only need the CPU model `host`";
         warning(Trouble::new(
-            format!("the CPU lacks {missing}, so a seed can give another run than elsewhere"),
+            format!("the CPU lacks {missing}, so a seed can give a different run than on other machines"),
             cure,
         ))
     });

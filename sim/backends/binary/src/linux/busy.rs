@@ -186,7 +186,7 @@ impl Linux {
         self.meet(cases::ENDLESS_LOOP);
         io::Error::other(format!(
             "a thread {what} without a system call, at {}. Only one thread runs at a time here, so switch off the option that \
-             makes this one wait actively",
+             makes this one busy-wait",
             self.describe_address(process, address)
         ))
     }

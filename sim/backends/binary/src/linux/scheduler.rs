@@ -413,7 +413,7 @@ impl Linux {
         let node = &self.nodes[thread.node].name;
         let process = thread.process;
         let program = String::from_utf8_lossy(&self.processes[process].name);
-        self.report_problem(format!("{program} on {node} cannot go on: {reason}"));
+        self.report_problem(format!("{program} on {node} cannot continue: {reason}"));
         self.end_process(process, SIGKILL as i32);
         self.events.push(super::Event::Abandoned);
     }

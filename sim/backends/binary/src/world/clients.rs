@@ -351,7 +351,7 @@ impl BinaryWorld {
                     "a `read` is answered with `ok` and a value that was written or `null` in JSON, `fail` or `unknown`"
                 }
             };
-            return self.fail(node, &format!("printed `{shown}`, which is no answer: {expected}"));
+            return self.fail(node, &format!("printed `{shown}`, which is not a valid answer: {expected}"));
         };
         self.accept_answer(node, outcome, reason, line.starts_with("ok"));
     }

@@ -223,7 +223,7 @@ impl Replies {
                 Some((false, bytes)) => self.input.extend(bytes),
                 None => {
                     let ended = format!(
-                        "Firedrill's agent in Docker has ended: {}",
+                        "Firedrill's agent in Docker has exited: {}",
                         String::from_utf8_lossy(&self.errors)
                     );
                     return Err(ended.trim_end().trim_end_matches(':').to_owned());

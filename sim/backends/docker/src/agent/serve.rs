@@ -52,7 +52,9 @@ pub fn serve() -> io::Result<()> {
             }
             Order::Block(wanted) => {
                 let changed = neighbours::change(&blocked, &wanted);
-                reply(&Reply::Done(changed.map_err(|error| format!("a cut on Docker has failed: {error}"))));
+                reply(&Reply::Done(
+                    changed.map_err(|error| format!("a partition on Docker has failed: {error}")),
+                ));
                 blocked = wanted;
             }
             Order::ListPorts => reply(&Reply::Ports(open_ports())),

@@ -32,11 +32,11 @@ const TICK: u64 = 1_000;
 const PURPOSE_OWN: u16 = 40;
 const PURPOSE_POWER: u16 = 41;
 
-const UNREAD: &str = "nobody read this clock";
+const UNREAD: &str = "no process read this clock";
 const UNREAD_HERE: &str =
-    "nobody read this clock; on this platform, std::time shows the real one: use Env::wall_clock";
+    "no process read this clock; on this platform, std::time shows the real one: use Env::wall_clock";
 const ABSENT: &str = "the process was not running";
-const UNUSED: &str = "the process used own::fs or Env::sync for nothing that this fault concerns";
+const UNUSED: &str = "the process made no call of own::fs or Env::sync that this fault affects";
 
 /// Makes the future of a process, once for each incarnation.
 pub enum Make {
@@ -501,7 +501,8 @@ impl World for OwnWorld {
             | Action::HideNames(_)
             | Action::LookUps(..)
             | Action::Rename { .. } => {
-                self.refused.insert(fault, "this fault does not reach own code");
+                self.refused
+                    .insert(fault, "this fault does not affect servers that run as Rust code in a test");
                 false
             }
         };
@@ -569,6 +570,6 @@ impl World for OwnWorld {
 /// A process that ends by itself with an error says so where a test's output is read.
 pub fn ended(result: std::io::Result<()>, env: &Env) {
     if let Err(error) = result {
-        eprintln!("{} ended at its start {}: {error}", env.name(), env.incarnation());
+        eprintln!("{} exited at its start {}: {error}", env.name(), env.incarnation());
     }
 }

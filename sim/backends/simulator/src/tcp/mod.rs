@@ -213,7 +213,7 @@ impl<S: System> Tcp<S> {
             match self.home.await_event(Duration::from_secs(20)) {
                 Some(ChildEvent::Line(_, _, Line::Ready)) => waiting -= 1,
                 Some(ChildEvent::Ended(node, _)) => {
-                    return Err(io::Error::other(format!("process {node} ended before it was ready")));
+                    return Err(io::Error::other(format!("process {node} exited before it was ready")));
                 }
                 Some(_) => {}
                 None => return Err(io::Error::other("the processes did not become ready within 20 s")),

@@ -182,7 +182,7 @@ impl<S: System> Tcp<S> {
                 Some(ChildEvent::Ended(node, _)) => {
                     let name = &self.processes[usize::from(node)].name;
                     let what = format!(
-                        "{name} ended before it was ready\n  help: its own words are above, if it had any"
+                        "{name} exited before it was ready\n  help: see its output above, if there is any"
                     );
                     return Err(io::Error::other(what));
                 }

@@ -57,7 +57,7 @@ impl Linux {
         // The world must learn this before the end of the process, which it would otherwise record as a crash.
         self.events.push(Event::Abandoned);
         io::Error::other(format!(
-            "{what}. That is Firedrill's own limit, and no finding about the deployment. {next_step}"
+            "{what}. That is Firedrill's own limit, and not a problem of the deployment. {next_step}"
         ))
     }
 

@@ -67,7 +67,7 @@ fn lack_of_timeouts(dead: &[&Held]) -> String {
     };
     let timer = match (dead.iter().any(|it| it.connection.retransmits), first.user_timeout, first.keepalive) {
         (true, None, _) => {
-            "Without TCP_USER_TIMEOUT, Linux repeats an unanswered request for 15 minutes".to_owned()
+            "Without TCP_USER_TIMEOUT, Linux retransmits an unanswered request for 15 minutes".to_owned()
         }
         (true, Some(limit), _) => format!("Its TCP_USER_TIMEOUT is {}", Span(limit)),
         (false, _, None) => "TCP keepalive is off".to_owned(),
@@ -143,9 +143,11 @@ impl BinaryWorld {
         let is_finished = self.is_container(node) && self.container_state(node).is_finished;
         match self.programs[&node].exit {
             Some(exit) if is_finished => {
-                (Symptom::StaysDown, format!("had ended with {exit}, and nothing restarted it"))
+                (Symptom::StaysDown, format!("had exited with {exit}, and nothing restarted it"))
             }
-            Some(exit) => (Symptom::BackOff, format!("had ended with {exit}, and waited for its next start")),
+            Some(exit) => {
+                (Symptom::BackOff, format!("had exited with {exit}, and waited for its next start"))
+            }
             None => (Symptom::NotRunning, "was not running".to_owned()),
         }
     }
@@ -183,9 +185,9 @@ impl BinaryWorld {
         let managed = self.application.plan.managed.as_ref();
         let Some((moved_at, managed)) = endpoint.moved_at.zip(managed) else { return "" };
         match endpoint.lookups.get(&self.shared.members[node].host).filter(|(at, _)| *at >= moved_at) {
-            None => ", and had not looked the name up since it moved",
+            None => ", and had not resolved the name since it moved",
             Some((_, address)) if *address == Some(self.shared.ip_of(managed.primary)) => {
-                ", and had not looked the name up since it got an old answer"
+                ", and had not resolved the name since it got an old answer"
             }
             Some(_) => "",
         }
@@ -287,7 +289,7 @@ impl BinaryWorld {
                 false => (
                     Symptom::SlowConnect,
                     format!(
-                        "waited in an attempt to connect to {peer}, which Linux repeats ever more rarely"
+                        "waited in an attempt to connect to {peer}, which Linux retries with a growing backoff"
                     ),
                 ),
             }

@@ -201,7 +201,7 @@ impl BinaryWorld {
             // A service that succeeds again and again is a periodic job.
             let how = restarts.exit.map(|exit| format!(", last with {exit}")).unwrap_or_default();
             return (!is_service || restarts.exit != Some(Exit::Code(0)))
-                .then(|| format!("keeps restarting: it has ended {} times{how}", restarts.ends));
+                .then(|| format!("keeps restarting: it has exited {} times{how}", restarts.ends));
         }
         let awaits_next_round = || {
             real.is_some_and(|real| real.exit == Some(Exit::Code(0)))

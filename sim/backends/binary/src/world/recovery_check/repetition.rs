@@ -24,7 +24,7 @@ impl Failure {
 
     /// A process that exits by itself usually says why in its last line. A signal may interrupt it at any line.
     pub(super) fn of_exit(exit: Option<Exit>, lines: &[String]) -> Failure {
-        let how = exit.map_or("it is killed".to_owned(), |exit| format!("it ends with {exit}"));
+        let how = exit.map_or("it is killed".to_owned(), |exit| format!("it exits with {exit}"));
         let identity = match (exit, lines.last()) {
             (Some(Exit::Code(_)), Some(line)) => format!("{how}: {}", lasting_words(line)),
             _ => how.clone(),

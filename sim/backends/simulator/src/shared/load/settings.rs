@@ -15,7 +15,7 @@ pub enum Workload {
     /// Clients write unique values to registers, and read, compare-and-set or remove them. This shows stale reads. The fields are
     /// those of `append`.
     Register(Load),
-    /// Clients and probes append unique messages to one queue, and nobody reads it until one final read, which may drain it.
+    /// Clients and probes append unique messages to one queue, and no client reads it until one final read, which may drain it.
     /// This shows every lost message.
     Queue(
         #[serde(with = "super::queue")]
@@ -93,7 +93,7 @@ pub struct Load {
     #[serde(skip_serializing_if = "is_zero")]
     pub staying: usize,
     /// Lets the state of the deployment decide when the load ends. `duration` is then only the upper limit, and the first fault
-    /// waits up to 30 s for a deployment that is not whole yet.
+    /// waits up to 30 s for a deployment that is not healthy yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until_whole: Option<UntilWhole>,
     /// Adds short periods in which the clients contend for a few keys, with transactions if they are built in.
@@ -106,9 +106,9 @@ pub struct Load {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct UntilWhole {
-    /// The load ends if the deployment is not whole this long after a fault has ended.
+    /// The load ends if the deployment has not fully recovered this long after a fault has ended.
     pub within: Span,
-    /// The load ends when the deployment has been whole for this long after the last fault.
+    /// The load ends when the deployment has stayed healthy for this long after the last fault.
     pub stays: Span,
     /// The load goes on until a recovery check has passed that began this long after the last fault did, so that a late reaction can show.
     #[serde(skip_serializing_if = "Option::is_none")]
