@@ -84,7 +84,7 @@ pub enum CheckOptionError {
     UnreadableFile { option: &'static str, why: String },
     /// `variable` ends a sentence that says which variables the user can write in the place of the secret.
     #[error(
-        "--{option} would write a password or a token into the drills\n  help: use a variable {variable}, or the hint `{option}`"
+        "--{option} would write a password or a token into the drills\n  help: use a variable {variable}, or the setting `{option}`"
     )]
     Secret { option: &'static str, variable: &'static str },
 }
@@ -94,7 +94,7 @@ pub enum CheckOptionError {
 pub enum ProgramError {
     #[error("there is no program `{0}`")]
     NotFound(String),
-    #[error("`{name}` is none of the programs that it needs: {}", needs.join(", "))]
+    #[error("`{name}` is not among the programs that it needs: {}", needs.join(", "))]
     NotNeeded { name: String, needs: Vec<String> },
     #[error("`{name}` is not installed: the package `{package}` provides it")]
     NotInstalled { name: String, package: String },
@@ -110,7 +110,7 @@ pub struct UnreadFile {
 /// Kubernetes would refuse this name for a namespace.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "`{}` is no valid name of a namespace: use up to 63 lower-case letters, digits and inner hyphens",
+    "`{}` is not a valid namespace name: use up to 63 lower-case letters, digits and inner hyphens",
     .0.escape_debug()
 )]
 pub struct InvalidNamespace(pub String);

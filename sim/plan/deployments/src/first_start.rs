@@ -52,7 +52,7 @@ pub(crate) fn start(
     programs: &dyn Fn(&Layout<NoModel>) -> Result<RealPrograms, ContainersError>,
 ) -> Result<(Report, Findings), DiscoveryError> {
     runtime.check_host()?;
-    let name = format!("survey seed {}", TwoWatchers::SEED);
+    let name = format!("discovery seed {}", TwoWatchers::SEED);
     let _listed = activity::begin_run(Activity { name, ..Activity::default() });
     let _masking = run::begin(Passwords::default());
     let not_set_up = |why: String| DiscoveryError::SetUp(mask(&why));

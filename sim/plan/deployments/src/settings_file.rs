@@ -22,7 +22,8 @@ pub fn schemas_of_hints(generator: &mut SchemaGenerator) -> Map<String, Value> {
     let about = "The number of CoreDNS pods in Kubernetes.";
     all.insert(DNS_PODS.to_owned(), json!({ "description": about, "type": "integer", "minimum": 0 }));
     let mut services = Value::from(generator.subschema_for::<BTreeMap<String, ServiceHints>>());
-    services["description"] = json!("The hints for single services of a Compose file, by their names.");
+    services["description"] =
+        json!("The settings for individual services of a Compose file, by their names.");
     all.insert("services".to_owned(), services);
     let events = Value::from(Event::json_schema(generator));
     let operations = Value::from(ClientOperation::json_schema(generator));

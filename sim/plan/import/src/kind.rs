@@ -149,7 +149,7 @@ fn refuse_settings_of_one_process(first: &str, place: &Place) -> Result<(), Erro
 
 fn unknown_file(place: &Place) -> Error {
     place.error(
-        "this is no kind of file that `new` reads",
+        "`new` does not read this kind of file",
         &format!("{SUPPORTED}. To test another server, {AS_PROGRAMS}"),
     )
 }
@@ -191,7 +191,7 @@ pub(crate) fn of_document(document: Cursor<'_>, follows_compose: bool) -> Result
         );
     }
     if !document.is_map() {
-        return refusal("this document is no mapping of keys to values", SUPPORTED);
+        return refusal("this document is not a mapping of keys to values", SUPPORTED);
     }
     if chaos_mesh::is_one(document) || document.get("items").items().any(chaos_mesh::is_one) {
         return Ok(DocumentKind::Experiment);

@@ -62,7 +62,7 @@ const FILES: [(&str, &str, &str); 35] = [
     ("auth: {password: hush, erlangCookie: hush}\nreplicaCount: 3\npdb: {}\n", "RabbitMQ", "any-server"),
     ("architecture: replicaset\nreplicaCount: 3\n", "MongoDB", "any-server"),
     ("events {}\nhttp {\n  server {\n    server_name a;\n  }\n}\n", "nginx", "any-server"),
-    ("once upon a time\n", "no kind of file", "any-server"),
+    ("once upon a time\n", "does not read this kind of file", "any-server"),
 ];
 
 #[test]
@@ -143,7 +143,7 @@ fn files_that_resemble_those_of_redis_get_no_drills_and_point_to_describing_the_
         ("info.txt", "garnet_version:1.0.8\nredis_version:7.2.5\nrole:master\n", "Garnet"),
         ("a.conf", "port 6666\nworkers 8\nrocksdb.compression snappy\n", "Kvrocks"),
         ("a.conf", "port 6379\nactive-replica yes\n", "KeyDB"),
-        ("a.conf", "port 4222\ncluster {\n  port 6222\n}\n", "no kind of file"),
+        ("a.conf", "port 4222\ncluster {\n  port 6222\n}\n", "does not read this kind of file"),
         ("a.conf", "port 4222\nworker-threads-of-mine 8\n", "no such option"),
         ("a.yml", "global: {scrape_interval: 15s}\nscrape_configs: []\n", "scrape_configs"),
         ("a.yml", "alpha: {listen: 'a:22121', redis: true}\n", "alpha"),

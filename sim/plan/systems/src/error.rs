@@ -30,7 +30,7 @@ pub enum ProgramsError {
     )]
     OtherRelease { wanted: String, run: String, found: String },
     /// `kind` begins the name of a node that exists.
-    #[error("`{name}` in `real.files` is no node: write a name such as `{kind}-1`")]
+    #[error("`{name}` in `real.files` is not a node: write a name such as `{kind}-1`")]
     FileOfNoNode { name: String, kind: String },
     #[error("real servers have no setting `{}`: leave that out, or run the model", .0.join("`, `"))]
     SettingsOfModel(Vec<String>),

@@ -39,7 +39,7 @@ settings! {
         /// For each shard of a Redis or Valkey cluster, its ranges of slots.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         shards: Vec<Vec<[u16; 2]>> = Vec::new(),
-        /// Whether the data nodes tell which of them is the primary.
+        /// Whether the data nodes report which of them is the primary.
         has_primary: bool = true,
         /// Whether the arbiters are sentinels whose output shows the steps of a failover.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -63,7 +63,7 @@ settings! {
         /// Whether the clients use the application's database and write concern.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         follows_application: bool = false,
-        /// The addresses at which the first start has found replicas, and from which the clients also read. The hint
+        /// The addresses at which the first start has found replicas, and from which the clients also read. The setting
         /// `client: {reads_from: ...}` overrides them.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         read_endpoints: Vec<String> = Vec::new(),

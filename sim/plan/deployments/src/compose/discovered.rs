@@ -164,7 +164,7 @@ fn stop_grace(service: &Service) -> Span {
 /// Returns a phrase for each assumption about Docker and its host that no hint replaces.
 fn assumed(plan: &Plan) -> Vec<String> {
     let of_docker = [
-        Some("an operator starts a container that a fault has ended, if no restart policy does"),
+        Some("an operator starts a container that a fault has stopped, if no restart policy does"),
         plan.hints.start_time.is_none().then_some("Docker starts a container in 0.3 s (`x-firedrill: {start_time: TIME}` sets yours)"),
         plan.hints.failed_look_up.is_none().then_some(
             "the lookup of a stopped container's name fails after 2 ms (`x-firedrill: {failed_look_up: TIME}` describes a host with a slower DNS server)",

@@ -18,7 +18,7 @@ settings! {
     pub struct ManagedDatabase {
         /// Its container, whose names are the endpoint.
         primary: String = String::new(),
-        /// The container that is added, unless a hint forbids that.
+        /// The container that is added, unless a setting forbids that.
         #[serde(skip_serializing_if = "Option::is_none")]
         standby: Option<String> = None,
         /// The server, its port, and the folder of its data.
@@ -152,7 +152,7 @@ impl ProjectHints {
     ) -> Result<(), String> {
         if has_stored_roles && !self.invariant.is_empty() && stored.is_none_or(|it| !it.has_invariant) {
             return Err(format!(
-                "the hint `invariant` was added after the drills were written: {HOW_TO_UPDATE}"
+                "the setting `invariant` was added after the drills were written: {HOW_TO_UPDATE}"
             ));
         }
         match (stored, &self.check[..]) {
@@ -170,7 +170,7 @@ impl ProjectHints {
             }
             _ => {
                 return Err(format!(
-                    "the hint `check` or `test` has changed since the drills were written: {HOW_TO_UPDATE}"
+                    "the setting `check` or `test` has changed since the drills were written: {HOW_TO_UPDATE}"
                 ));
             }
         }

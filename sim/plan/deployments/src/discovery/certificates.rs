@@ -34,8 +34,9 @@ pub(crate) fn read_date(text: &str) -> Result<Duration, String> {
     let seconds = read(text).or_else(|| read(&format!("{text}T00:00:00Z"))).map(|time| time.timestamp());
     // The clocks count nanoseconds in 63 bits, which last until 2262.
     let seconds = seconds.filter(|it| (946_684_800..7_258_118_400).contains(it));
-    let wrong =
-        || format!("`{text}` is no `date` from 2000 to 2199: write it as 2027-03-01 or 2027-03-01T12:00:00Z");
+    let wrong = || {
+        format!("`{text}` is not a `date` from 2000 to 2199: write it as 2027-03-01 or 2027-03-01T12:00:00Z")
+    };
     seconds.map(|it| Duration::from_secs(it as u64)).ok_or_else(wrong)
 }
 

@@ -127,7 +127,7 @@ fn with_advised_hints(hints: &Value) -> Value {
     hints
 }
 
-/// Whether the hint `client` has only choices for the client that the discovery finds.
+/// Whether the setting `client` has only choices for the client that the discovery finds.
 fn has_only_choices(client: &Value) -> bool {
     let is_choice =
         |key: &String| WrittenChoices::FIELDS.iter().any(|field| key == field || is_misspelling(key, field));

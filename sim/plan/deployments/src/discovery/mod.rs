@@ -187,7 +187,7 @@ impl Subject {
         if self.hints.client.is_some() {
             format!("`{}`", self.wording().key())
         } else {
-            "the server's folder".to_owned()
+            "the server profile".to_owned()
         }
     }
 

@@ -37,7 +37,7 @@ settings! {
         /// The profiles of the servers that a data node runs, such as `galera`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         profiles: Vec<String> = Vec::new(),
-        /// The settings that its server has told, as far as advice could change them. Names that begin with `client.` are those of the clients.
+        /// The settings that its server has reported, as far as advice could change them. Names that begin with `client.` are those of the clients.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, String> = BTreeMap::new(),
     }

@@ -12,7 +12,7 @@ use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Whether the data nodes tell which of them is the primary.
+/// Whether the data nodes report which of them is the primary.
 pub(crate) fn has_primary(subject: &Subject, formation: &Formation) -> bool {
     let first = &formation.with_role(NodeRole::Data)[0];
     subject.managed.is_none()
@@ -159,7 +159,7 @@ fn roles_in_words(nodes: &[Node], formation: &Formation) -> Vec<String> {
             NodeRole::Service if formation.route == Route::Application => "other containers",
             NodeRole::Service => "other containers, which run but get no workload",
             NodeRole::Operator => "operator",
-            NodeRole::Job => "jobs, which end before a drill begins",
+            NodeRole::Job => "jobs, which exit before a drill begins",
         };
         format!(
             "{title}: {}{}",
@@ -179,7 +179,7 @@ fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> S
             format!("clients follow the slots of {}", plural(formation.shards.len() as u64, "shard"))
         }
         Route::Direct if subject.managed.is_some() => {
-            "our own clients measure the database at its endpoint".to_owned()
+            "Firedrill's clients measure the database at its endpoint".to_owned()
         }
         Route::Direct if formation.service.is_some() => {
             "clients reconnect until a node takes their writes".to_owned()
@@ -291,12 +291,12 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
     let silent = formation.silent.iter().map(|node| {
         let name = &nodes[*node].name;
         let hint = subject.wording().hint("role: service");
-        format!("{name} listens on no port that others can reach ({hint} says that it need not, and `role: job` that the drills must wait for its end)")
+        format!("{name} listens on no port that others can reach ({hint} says that it need not, and `role: job` that the drills must wait for it to exit)")
     });
     let unused = subject.catalog.own().filter(|product| !is_used(product, formation));
     let unused = unused.map(|it| {
         format!(
-            "your folder {OWN_FOLDERS}/{} was not used, because no container was recognised as {}",
+            "your server profile {OWN_FOLDERS}/{} was not used, because no container was recognised as {}",
             it.id(),
             it.name
         )
@@ -358,13 +358,13 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
     let mut assumed = formation.size.clone().unwrap_or_default().assumed;
     if let Some(count @ 1..) = formation.client.as_ref().map(|it| it.login.wait_replicas) {
         assumed.push(format!(
-            "your application sends `WAIT {count} 100` after each write and treats a smaller reply as an error, as the hint `wait_replicas` says"
+            "your application sends `WAIT {count} 100` after each write and treats a smaller reply as an error, as the setting `wait_replicas` says"
         ));
     }
     if let Some(ManagedDatabase { primary, standby, .. }) = &subject.managed {
         let added = standby.as_ref().map(|name| format!(", so Firedrill has added the standby {name} from the same image, and the name {primary} is their endpoint"));
         assumed.insert(0, format!(
-            "{primary} stands for a managed database{} (`firedrill manual application` has the hints for its times)",
+            "{primary} stands for a managed database{} (`firedrill manual application` lists the settings for its timing)",
             added.unwrap_or_default()
         ));
         return assumed;
@@ -378,7 +378,7 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
     if formation.hides_settings {
         let hint = subject.wording().hint("drills: {unsynced: TIME, fencing: TIME}");
         assumed.push(format!(
-            "the default settings limit a loss, because a data node does not tell its own ({hint} sets yours)"
+            "the default settings limit a loss, because a data node does not report its own ({hint} sets yours)"
         ));
     }
     if formation.timing.setting.is_none() {
@@ -390,7 +390,7 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
 }
 
 /// Returns the fields of a `server.yaml` that fit the standard drills to this deployment. They begin with the servers'
-/// timeouts, and the hint `drills` overrides them.
+/// timeouts, and the setting `drills` overrides them.
 pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) -> Value {
     let timing = &formation.timing;
     let data = formation.with_role(NodeRole::Data);
@@ -439,7 +439,7 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
     profile
 }
 
-/// A field of the hint `drills` replaces that of the servers. Only `consistency` is merged, so that a demand keeps the promises.
+/// A field of the setting `drills` replaces that of the servers. Only `consistency` is merged, so that a demand keeps the promises.
 fn add_hinted_fields(profile: &mut Value, hinted: &Map<String, Value>) {
     for (field, value) in hinted {
         match (&mut profile[field], value) {
@@ -454,7 +454,7 @@ fn add_expiry(profile: &mut Value, subject: &Subject, formation: &Formation) {
     const DRILL: &str = "certificate-expired";
     let Some(end) = formation.expiry else {
         return profile["without"][DRILL] = json!(
-            "the clients use no certificate of the deployment's files, so they would not notice its end"
+            "the clients use no certificate of the deployment's files, so they would not notice when it expires"
         );
     };
     let lead = std::time::Duration::from_secs(2 * formation.start_time.as_secs() + 30);

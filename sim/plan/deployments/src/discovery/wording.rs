@@ -50,7 +50,7 @@ impl Wording {
 
     pub(crate) fn how_to_set_up(self) -> String {
         format!(
-            "If commands form the cluster after its start, list them in the hint `set_up`, as in {}",
+            "If commands form the cluster after its start, list them in the setting `set_up`, as in {}",
             self.set_up_hint()
         )
     }

@@ -41,7 +41,7 @@ settings! {
         node_labels: BTreeMap<String, Vec<String>> = BTreeMap::new(),
         /// The time from a change of a Service's endpoints until new connections follow it.
         proxy_delay: Span = Span::millis(500),
-        /// The time for which the name server repeats an answer.
+        /// How long the DNS server caches an answer.
         dns_cache: Span = Span::secs(5),
         /// The time that a volume needs to attach to another node. By default, a volume stays on its first node.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,7 +57,7 @@ settings! {
         /// For each shard of a Redis or Valkey cluster, its ranges of slots.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         shards: Vec<Vec<[u16; 2]>> = Vec::new(),
-        /// Whether the data nodes tell which of them is the primary.
+        /// Whether the data nodes report which of them is the primary.
         #[serde(skip_serializing_if = "Clone::clone")]
         has_primary: bool = true,
         /// Whether the arbiters are sentinels whose output shows the steps of a failover.
@@ -78,7 +78,7 @@ settings! {
         /// Whether the clients use the application's database and write concern.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         follows_application: bool = false,
-        /// The addresses at which the first start has found replicas, and from which the clients also read. The hint
+        /// The addresses at which the first start has found replicas, and from which the clients also read. The setting
         /// `client: {reads_from: ...}` overrides them.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         read_endpoints: Vec<String> = Vec::new(),
@@ -135,7 +135,7 @@ settings! {
         /// The profiles of the servers that a data node runs, such as `galera`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         profiles: Vec<String> = Vec::new(),
-        /// The settings that its server has told, as far as advice could change them. Names that begin with `client.` are those of the clients.
+        /// The settings that its server has reported, as far as advice could change them. Names that begin with `client.` are those of the clients.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, String> = BTreeMap::new(),
     }

@@ -38,7 +38,7 @@ pub struct DiscoveredCluster {
     pub quorums: Vec<(String, usize, usize)>,
     /// The data node that was the primary.
     pub primary: Option<String>,
-    /// Whether the data nodes tell which of them is the primary.
+    /// Whether the data nodes report which of them is the primary.
     pub has_primary: bool,
     /// Whether the client can read back what it has written.
     pub measures_loss: bool,
@@ -239,12 +239,12 @@ fn assumed(config: &Config) -> Vec<String> {
         .map_or("stay on their node".to_owned(), |time| format!("attach to any node in {time}"));
     vec![
         format!(
-            "the cluster has {} in {} and Kubernetes' default timings, and its volumes {volumes} (`firedrill manual helm` has the hints)",
+            "the cluster has {} in {} and Kubernetes' default timings, and its volumes {volumes} (`firedrill manual helm` lists the settings)",
             plural(config.nodes.into(), "node"),
             plural(config.zones.min(config.nodes).into(), "zone")
         ),
         format!("Services follow their pods after {}, and the DNS caches an answer for {}", config.proxy_delay, config.dns_cache),
-        "a lost node can take a pod of CoreDNS with it, so that some look-ups time out (the hint `dns_pods` sets their number)".to_owned(),
+        "a lost node can take a pod of CoreDNS with it, so that some DNS lookups time out (the setting `dns_pods` sets their number)".to_owned(),
         "every node has the images already, so a pod starts in about a second, and a limit of CPU slows only a container that stays busy".to_owned(),
     ]
 }

@@ -35,7 +35,7 @@ fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {
     };
     if let Some(other) = annotations.fields().map(|(key, _)| key).find(is_unknown) {
         return Err(format!(
-            "the annotation `{other}` is unknown: write the hints in `{HINTS}`, or in `{HINTS}.CONTAINER` of a pod"
+            "the annotation `{other}` is unknown: write the settings in `{HINTS}`, or in `{HINTS}.CONTAINER` of a pod"
         ));
     }
     let Some(text) = annotations.get(key) else { return Ok(Map::new()) };
@@ -70,7 +70,7 @@ pub(super) fn of_container(pod: &Value, container: &Value) -> Result<ServiceHint
         ["machine", "ignore"].iter().find(|key| fields.get(**key).is_some_and(|it| *it != false))
     {
         return Err(format!(
-            "the pod {} has the hint `{key}`, which containers in Kubernetes cannot have: leave it out",
+            "the pod {} has the setting `{key}`, which containers in Kubernetes cannot have: leave it out",
             pod.name()
         ));
     }
@@ -133,7 +133,7 @@ impl Hints {
             return Err(refusal(key, "leave it out"));
         }
         if settings.services().next().is_some() {
-            return Err(refusal("services", &format!("give a pod its hints in the annotation `{HINTS}`")));
+            return Err(refusal("services", &format!("put a pod's settings into the annotation `{HINTS}`")));
         }
         if self.fields.is_empty() {
             self.place = settings.place_of(&[]).into();

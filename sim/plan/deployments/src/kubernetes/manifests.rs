@@ -138,7 +138,7 @@ pub fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
 /// Does the same as [`reason_to_skip`], with a typed error.
 pub fn try_reason_to_skip(object: &Value) -> Result<Option<&'static str>, InputError> {
     Ok(match object["apiVersion"].text().split('/').next() {
-        _ if hints::is_ignored(object).map_err(InputError::Hints)? => Some("it has the hint `ignore`"),
+        _ if hints::is_ignored(object).map_err(InputError::Hints)? => Some("it has the setting `ignore`"),
         _ if helm::is_hook(object) && !helm::runs_at(object, &helm::INSTALL) => {
             Some("`helm install` does not apply this hook")
         }

@@ -129,7 +129,7 @@ fn check(labels: &Labels) -> Result<(), String> {
     }
 }
 
-/// Returns the labels of the hint `node_labels`, and those that the objects select besides.
+/// Returns the labels of the setting `node_labels`, and those that the objects select besides.
 pub(super) fn chosen<'a>(
     config: &Config,
     objects: impl Iterator<Item = &'a Value>,
@@ -173,7 +173,7 @@ pub(super) fn in_words(config: &Config) -> Vec<String> {
     let all = Vec::from_iter(config.node_labels.iter().map(label)).join(", ");
     Vec::from_iter(
         (!all.is_empty())
-            .then(|| format!("the nodes have the labels {all} (the hint `node_labels` sets them)")),
+            .then(|| format!("the nodes have the labels {all} (the setting `node_labels` sets them)")),
     )
 }
 

@@ -76,7 +76,7 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
     if let Some(key) =
         config.replace_images.keys().find(|key| !all.iter().any(|image| names_image(key, image)))
     {
-        return Err(format!("`{key}` is no image of the manifests, so nothing would be replaced"));
+        return Err(format!("`{key}` is not an image in the manifests, so nothing would be replaced"));
     }
     let of_images = all
         .into_iter()

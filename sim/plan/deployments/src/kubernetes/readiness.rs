@@ -17,7 +17,7 @@ pub(super) const ROUND: Duration = Duration::from_secs(1);
 const STALLED_AFTER: Duration = Duration::from_secs(180);
 /// The wait ends at any obstacle after this time, even if the start still makes progress.
 const START_WITHIN: Duration = Duration::from_secs(1_800);
-/// The commands of the hint `set_up` begin when all pods have run for this long, even if some are not ready.
+/// The commands of the setting `set_up` begin when all pods have run for this long, even if some are not ready.
 const SET_UP_AFTER: Duration = Duration::from_secs(30);
 /// No further pod is expected when all have been ready for this long.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);

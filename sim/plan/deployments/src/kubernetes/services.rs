@@ -148,7 +148,7 @@ fn write(watch: &mut Watch<'_>, client: &Settings, config: &Config) -> Result<()
     let from = cluster_of(watch.world).settings().process(KUBECTL);
     watch.world.request_exactly(from, client.clone(), Request::Perform(write)).map(drop).map_err(|mut failure| {
         failure.reason += ". The write succeeds from inside the cluster, so a server names an address that only pods can reach. Let it \
-            announce a node port or a load balancer, or leave out the hint `outside_clients`";
+            announce a node port or a load balancer, or leave out the setting `outside_clients`";
         failure
     })
 }
@@ -159,7 +159,7 @@ pub(super) fn place_of_clients(cluster: &Cluster, config: &Config) -> Option<Str
     match config.outside_clients {
         true => Some("the clients are outside the cluster, and a load balancer sends their connections straight to the pods".to_owned()),
         false => cluster.routes().iter().filter(is_chosen).any(is_exposed).then(|| {
-            "the clients are inside the cluster, although their Service is open to the outside (the hint `outside_clients` moves them)".to_owned()
+            "the clients are inside the cluster, although their Service is open to the outside (the setting `outside_clients` moves them)".to_owned()
         }),
     }
 }
@@ -209,7 +209,7 @@ pub(super) fn choose(
         .as_ref()
         .map(|name| format!("the Service {name} leads to no pod. If it has changed, {HOW_TO_UPDATE}"));
     let closed = config.outside_clients.then(|| {
-        "no Service of the type NodePort or LoadBalancer leads to the servers that clients need: add one, or leave out the hint `outside_clients`".to_owned()
+        "no Service of the type NodePort or LoadBalancer leads to the servers that clients need: add one, or leave out the setting `outside_clients`".to_owned()
     });
     formation.bypassed.push(
         "no Service leads to the servers that clients need, so they connect to the pods themselves (the annotation `firedrill/hints: \"{client: {protocol: NAME, servers: [SERVICE:PORT]}}\"` names one)".to_owned(),

@@ -250,12 +250,10 @@ impl Question {
         named.refuse_foreign(&[("database", self.database.is_some(), has_databases)])?;
         let refusal = |what: &str| Err(Mistake::new(what).below(&["protocol"]));
         if named == Protocol::Amqp {
-            return refusal("AMQP tells no role: recognise it in `log`");
+            return refusal("AMQP does not report a role: recognise it in `log`");
         }
         let Some(protocol) = named.of_one_server() else {
-            return refusal(
-                "HTTP has no standard query: write \"http\": \"/PATH\" in the place of `protocol`",
-            );
+            return refusal("HTTP has no standard query: write \"http\": \"/PATH\" instead of `protocol`");
         };
         settings(protocol, texts, fill).map(Some)
     }

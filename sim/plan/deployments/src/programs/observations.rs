@@ -220,7 +220,7 @@ impl Status {
             self.question.check_tells_role(role)?;
             if !self.events.is_empty() {
                 return Err(
-                    Mistake::new("`protocol` tells the role itself: leave `events` out").below(&["events"])
+                    Mistake::new("`protocol` reports the role itself: leave `events` out").below(&["events"])
                 );
             }
             let read = move |succeeded: bool, reply: &str| {

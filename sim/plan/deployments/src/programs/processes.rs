@@ -45,9 +45,8 @@ impl Config {
         let count: usize =
             self.machines.values().map(|group| usize::from(group.count) * group.processes.len()).sum();
         if count > PROCESSES_MAX {
-            return Err(
-                Mistake::new(format!("{count} processes are more than {PROCESSES_MAX}")).below(&["machines"])
-            );
+            return Err(Mistake::new(format!("{count} processes exceed the limit of {PROCESSES_MAX}"))
+                .below(&["machines"]));
         }
         let mut kinds = BTreeSet::new();
         for (machine, group) in &self.machines {
@@ -66,7 +65,7 @@ impl Config {
                     && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
                 if !is_plain {
                     return Err(at_name(format!(
-                        "`{name}` becomes a host name: use small letters, digits and hyphens, and begin with a letter"
+                        "`{name}` becomes a host name: use lower-case letters, digits and hyphens, and begin with a letter"
                     )));
                 }
                 if !kinds.insert(variable_of(name))
@@ -74,7 +73,7 @@ impl Config {
                     || OWN_VARIABLES.contains(&name.as_str())
                 {
                     return Err(at_name(format!(
-                        "the name `{name}` is in use already: call this machine or process differently"
+                        "the name `{name}` is in use already: rename this machine or process"
                     )));
                 }
             }
@@ -85,8 +84,7 @@ impl Config {
             .find(|name| kinds.contains(*name) || OWN_VARIABLES.contains(&name.as_str()))
         {
             Some(name) => {
-                let what =
-                    format!("the setting `{name}` would hide the variable of that name: call it differently");
+                let what = format!("the setting `{name}` would hide the variable of that name: rename it");
                 Err(Mistake::new(what).below(&["settings", name]))
             }
             None => Ok(()),

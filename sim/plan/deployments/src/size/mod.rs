@@ -41,7 +41,7 @@ impl ByteRate {
 
 /// This text is no [`ByteRate`].
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no rate: write bytes in each second, above 0, as in 20MB/s")]
+#[error("`{0}` is not a rate: write bytes per second, above 0, as in 20MB/s")]
 pub struct InvalidRate(String);
 
 impl std::str::FromStr for ByteRate {
@@ -88,7 +88,7 @@ settings! {
         /// The bytes that a primary adds to its log in each second. `--write-rate` sets this.
         #[serde(skip_serializing_if = "Option::is_none")]
         write_rate: Option<ByteRate> = None,
-        /// The rates of the hint `rates`, or else those of the server's folder.
+        /// The rates of the setting `rates`, or else those of the server profile.
         rates: Rates = Rates::default(),
         /// The time that the drills leave the members for loading and copying that data.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -97,7 +97,7 @@ settings! {
         #[doc(hidden)]
         #[serde(skip_serializing_if = "Option::is_none")]
         advance: Option<LogAdvance> = None,
-        /// A digest of the hints from which these figures follow. If it changes, the drills must be updated.
+        /// A digest of the settings from which these figures follow. If it changes, the drills must be updated.
         #[serde(skip_serializing_if = "Option::is_none")]
         basis: Option<String> = None,
     }

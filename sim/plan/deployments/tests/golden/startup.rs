@@ -134,7 +134,9 @@ fn describe_request(request: &Request) -> String {
         }
         Request::Scout(server, topic) => format!("{topic:?} of {server}"),
         Request::Prepare(_) | Request::Transact(_) => unreachable!("a start has no transactions"),
-        Request::Visit(..) => panic!("the session of an HTTP check cannot be recorded: use the hint `test`"),
+        Request::Visit(..) => {
+            panic!("the session of an HTTP check cannot be recorded: use the setting `test`")
+        }
     }
 }
 

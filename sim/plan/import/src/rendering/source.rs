@@ -158,7 +158,7 @@ impl Source {
     }
 }
 
-/// Any of the other files can have the hint `control_plane`.
+/// Any of the other files can have the setting `control_plane`.
 fn version_for(request: &Request) -> Option<String> {
     let files = request.from.iter().filter(|path| path.is_file());
     kubernetes_version(&Vec::from_iter(files.filter_map(|path| std::fs::read_to_string(path).ok())))

@@ -38,7 +38,7 @@ impl Config {
             )];
         }
         if shards > SLOTS as u64 {
-            let what = format!("{shards} shards are more than there are slots: {SLOTS}");
+            let what = format!("{shards} shards exceed the number of slots: {SLOTS}");
             return vec![Problem::Impossible(what)];
         }
         if by_shard.len() > usize::from(self.shards) {
@@ -49,7 +49,7 @@ impl Config {
             return vec![Problem::Impossible(what)];
         }
         if nodes > NODES_MAX {
-            return vec![Problem::Impossible(format!("{nodes} nodes are more than {NODES_MAX}"))];
+            return vec![Problem::Impossible(format!("{nodes} nodes exceed the limit of {NODES_MAX}"))];
         }
         let mut found: Vec<Problem> = self.reshard.iter().filter_map(|reshard| self.doubt(reshard)).collect();
         if shards == 0 {
@@ -98,7 +98,7 @@ impl Config {
         let Reshard { from, to, first, last, .. } = reshard;
         if first > last || usize::from(*last) >= SLOTS {
             let what = format!(
-                "`reshard` moves slots {first} to {last}, which is no range within 0 to {}",
+                "`reshard` moves slots {first} to {last}, which is not a range within 0 to {}",
                 SLOTS - 1
             );
             return Some(Problem::Impossible(what));

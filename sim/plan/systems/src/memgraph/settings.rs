@@ -21,7 +21,7 @@ use std::fmt;
 settings! {
     /// Settings of the system `memgraph`. The defaults are those of Memgraph and its drivers.
     pub struct Config {
-        /// The release of Memgraph. It decides what a client is told when a SYNC replica does not confirm a write,
+        /// The release of Memgraph. It decides which reply a client gets when a SYNC replica does not confirm a write,
         /// whether MAIN waits for its replicas one after another, and some rules of administration. The model describes
         /// 3.12 and 3.13. An older release runs as 3.12 with its known bugs, and never passes.
         version: Release<Version> = Version::V3_12.into(),

@@ -389,7 +389,9 @@ impl SystemUnderTest for Config {
         let nodes = data.saturating_add(sentinels.into());
         let mut found = Vec::new();
         if nodes > 1_000 {
-            found.push(Problem::Impossible(format!("{nodes} data nodes and sentinels are more than 1000")));
+            found.push(Problem::Impossible(format!(
+                "{nodes} data nodes and sentinels exceed the limit of 1000"
+            )));
         }
         found.extend(self.unfit_addresses().map(Problem::Impossible));
         found.extend(self.unfit_for_proxy().map(Problem::Impossible));

@@ -11,7 +11,7 @@ const OF_DATA: [(&str, &str); 9] = [
     ("repl-timeout repl-ping-replica-period", "it sends keepalives every 2 s and gives a link up after 20 s"),
     ("repl-backlog-size client-output-buffer-limit", "it feeds replicas from its log on disk"),
     ("maxmemory maxmemory-policy save lazyfree-lazy-user-del", "it keeps its data on disk"),
-    ("shutdown-timeout", "it does not wait for its replicas when it ends"),
+    ("shutdown-timeout", "it does not wait for its replicas when it exits"),
     ("hand_over_on_term asks_before_hand_over", "it has neither FAILOVER nor CLIENT PAUSE"),
     ("busy-reply-threshold", "it runs no scripts"),
     ("masteruser", "a replica logs in with `masterauth` alone"),

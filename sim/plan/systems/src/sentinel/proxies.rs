@@ -26,7 +26,8 @@ impl Config {
             return Some("a `proxy` in front of several `groups` is not modelled".to_owned());
         }
         if client.finds_primary_by.is_some() || client.without_sentinel > 0 {
-            let text = "all clients dial the `proxy`: leave out `finds_primary_by` and `without_sentinel`";
+            let text =
+                "all clients connect to the `proxy`: leave out `finds_primary_by` and `without_sentinel`";
             return Some(text.to_owned());
         }
         let reads = matches!(proxy, Proxy::Service(_)) && client.read_from_replicas;

@@ -138,7 +138,7 @@ impl Plan {
         let signal = service.stop_signal.as_ref().unwrap_or(&instance.image.config.stop_signal);
         let unknown = || {
             format!(
-                "{}: `{signal}` is no signal: write a name such as SIGINT",
+                "{}: `{signal}` is not a signal: write a name such as SIGINT",
                 service.place_of("stop_signal")
             )
         };

@@ -276,7 +276,7 @@ impl Plan {
     pub(super) fn check_against(&self, config: &Config) -> Result<(), InputError> {
         if config.has_stored_roles() && config.basis != self.basis() {
             return Err(InputError::Outdated(format!(
-                "a `stop_grace_period`, a hint, the folder of a server or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
+                "a `stop_grace_period`, a Firedrill setting, a server profile or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
             )));
         }
         let is_same = |(instance, node): (&Instance, &Node)| {

@@ -133,9 +133,9 @@ impl Watch<'_> {
         self.follow_settings_of_application(formation).map_err(Obstacle::new_final)?;
         formation
             .choose(described, &format!("as {} says", subject.origin_of_client()))
-            .and_then(|()| formation.choose(hinted, "as the hint `client` says"))
+            .and_then(|()| formation.choose(hinted, "as the setting `client` says"))
             .map_err(|why| {
-                Obstacle::new_final(format!("the clients cannot follow the hint `client`. {why}"))
+                Obstacle::new_final(format!("the clients cannot follow the setting `client`. {why}"))
             })?;
         formation.has_given_reads = formation.origins.contains_key("reads_from");
         let replicas = formation.replicas();
@@ -150,7 +150,7 @@ impl Watch<'_> {
         match &formation.client {
             Some(client) if Some(&client.database) != before.as_ref() => self.write(client).map_err(|it| {
                 Obstacle::new(format!(
-                    "clients cannot write with the concerns of the hint `client` ({}). Lower `write_concern`, or choose another `read_concern`",
+                    "clients cannot write with the concerns of the setting `client` ({}). Lower `write_concern`, or choose another `read_concern`",
                     it.reason
                 ))
             }),

@@ -47,11 +47,9 @@ impl Watch<'_> {
         }
         formation.timing.running.add_answers(&options);
         scripts.extend(
-            self.subject
-                .hints
-                .drills
-                .iter()
-                .map(|(name, hint)| (format!("the hint `{name}`"), hint.to_string().replace("\",\"", "\n"))),
+            self.subject.hints.drills.iter().map(|(name, hint)| {
+                (format!("the setting `{name}`"), hint.to_string().replace("\",\"", "\n"))
+            }),
         );
         for audit in &audits {
             formation

@@ -66,7 +66,7 @@ pub(crate) struct Formation {
     pub(crate) is_primary_told: bool,
     /// The time at which the cluster had formed.
     pub(crate) start_time: std::time::Duration,
-    /// The time since 1970 at which a certificate of the clients' connections expires. It is sought only for the hint `renew`.
+    /// The time since 1970 at which a certificate of the clients' connections expires. It is sought only for the setting `renew`.
     pub(crate) expiry: Option<std::time::Duration>,
     pub(crate) application: Option<crate::programs::application::TestedApplication>,
     /// The containers on the path of the clients and the application. Only the discovery finds them.
@@ -218,7 +218,7 @@ impl Watch<'_> {
             )),
             several => Err(Obstacle::new(format!(
                 "{} each act as a primary{}. {advice}. Give those that do not belong to it \
-                 {hint}, and a witness or monitor `role: arbiter`. If they are replicas that accept writes, make them read-only, or let `status` tell their roles",
+                 {hint}, and a witness or monitor `role: arbiter`. If they are replicas that accept writes, make them read-only, or let `status` report their roles",
                 self.names(several),
                 self.subject.cause_of_several_primaries(),
                 advice = self.subject.wording().how_to_set_up(),

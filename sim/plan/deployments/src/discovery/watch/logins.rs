@@ -68,11 +68,11 @@ fn advice_for(Failure { cause, reason }: &Failure, port: u16, subject: &Subject)
             date = wording.hint("date: 2027-03-01")
         ),
         Cause::Tls(_) => format!(
-            "accepts no way to speak TLS that {files} allow: {reason}. Mount a client's certificate and its key into a container",
+            "accepts none of the TLS configurations that {files} allow: {reason}. Mount a client's certificate and its key into a container",
             files = wording.choose("the project's files", "files")
         ),
         _ if refuses_other_hosts(reason, &subject.catalog) => format!(
-            "accepts no client from another container: {}. Allow them in its settings, or create a user for them with the hint `set_up`, as in {set_up}",
+            "accepts no client from another container: {}. Allow them in its settings, or create a user for them with the setting `set_up`, as in {set_up}",
             reason.split(". ").next().unwrap_or_default(),
             set_up = wording.set_up_hint()
         ),

@@ -281,7 +281,7 @@ impl Watch<'_> {
         }
     }
 
-    /// Adds the present time as the time of the start. For the hint `renew`, the discovery also finds out by trial
+    /// Adds the present time as the time of the start. For the setting `renew`, the discovery also finds out by trial
     /// requests when the clients' certificates expire.
     fn with_start_time_and_expiry(&mut self, formation: Formation) -> Formation {
         let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.has_stored_roles();
@@ -295,7 +295,7 @@ impl Watch<'_> {
         Formation { start_time, expiry, ..formation }
     }
 
-    /// Runs the commands of the hint `set_up` that are still due, prepares a standby if there is one, and examines the
+    /// Runs the commands of the setting `set_up` that are still due, prepares a standby if there is one, and examines the
     /// cluster. It returns the first obstacle, but a failed command precedes a container that may still recover.
     fn examine_round(&mut self) -> Result<Formation, Obstacle> {
         // A container may keep failing until the commands have formed the cluster.
@@ -336,7 +336,7 @@ impl Watch<'_> {
             })?;
         let is_server = self.memory.have_served.contains(&node) && !self.subject.hints.tests_application();
         (!is_server).then(|| {
-            self.obstacle(first, &format!("has ended with {exit}, and {} needs it", self.name(node)))
+            self.obstacle(first, &format!("has exited with {exit}, and {} needs it", self.name(node)))
         })
     }
 
@@ -378,7 +378,7 @@ impl Watch<'_> {
         Some(self.obstacle(
             node,
             &format!(
-                "has started {} times, and last ended with {exit}. {advice}",
+                "has started {} times, and last exited with {exit}. {advice}",
                 state.starts,
                 advice = self.subject.wording().how_to_ignore()
             ),
@@ -393,7 +393,7 @@ impl Watch<'_> {
         if let Some(FailingContainer { node, state, exit }) =
             self.failing().into_iter().find(|it| !it.state.is_running && !self.gets_second_start(it.node))
         {
-            let how = if state.is_finished { "has ended" } else { "keeps ending" };
+            let how = if state.is_finished { "has exited" } else { "keeps exiting" };
             let obstacle = self.obstacle(
                 node,
                 &format!("{how} with {exit}. {advice}", advice = self.subject.wording().how_to_ignore()),

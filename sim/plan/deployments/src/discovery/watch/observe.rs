@@ -207,7 +207,7 @@ impl Watch<'_> {
         Ok(())
     }
 
-    /// Returns a factory for the parser of a server's log. Sentinels and Redis have built-in parsers, unless the hint
+    /// Returns a factory for the parser of a server's log. Sentinels and Redis have built-in parsers, unless the setting
     /// `log` is given. Other servers use the patterns of their profiles, which that hint overrides.
     fn log_of(
         &self,

@@ -32,7 +32,7 @@ fn sleep_of(arguments: &[String]) -> Option<Duration> {
 }
 
 impl Watch<'_> {
-    /// Runs the commands of the hint `set_up` that have not succeeded yet, in their order, and stops at the first that
+    /// Runs the commands of the setting `set_up` that have not succeeded yet, in their order, and stops at the first that
     /// fails. The next round repeats that one. For up to [`SERVERS_WITHIN`], the first command waits until the servers
     /// listen.
     pub(super) fn run_set_up_commands(&mut self) -> Result<(), Obstacle> {

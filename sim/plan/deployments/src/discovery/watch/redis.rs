@@ -290,7 +290,7 @@ impl Watch<'_> {
         }
         if self.subject.has_stored_roles() && formation.shards != self.subject.shards {
             return Err(Obstacle::new(format!(
-                "the shards have other slots than when the drills were written: {HOW_TO_UPDATE}"
+                "the shards have different slots than when the drills were written: {HOW_TO_UPDATE}"
             )));
         }
         let Some(product) = self.subject.catalog.with_purpose(Purpose::Cluster).next() else { return Ok(()) };

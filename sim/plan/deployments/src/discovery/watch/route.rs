@@ -397,7 +397,7 @@ impl Watch<'_> {
                         && self.given_role(proxy.node).is_none() =>
                 {
                     formation.servers[at].role = NodeRole::Service;
-                    formation.bypassed.push(format!("clients bypass {}, because none of its ports passes every write on (`{key}` settles this with `role: proxy` or `role: service`)", self.name(proxy.node), key = self.subject.wording().key()));
+                    formation.bypassed.push(format!("clients bypass {}, because none of its ports forwards every write (`{key}` settles this with `role: proxy` or `role: service`)", self.name(proxy.node), key = self.subject.wording().key()));
                 }
                 Err(why) => {
                     let hint = format!(
@@ -406,7 +406,7 @@ impl Watch<'_> {
                     );
                     return Err(self.obstacle(
                         proxy.node,
-                        &format!("has no port that passes every write on ({why}). {hint}"),
+                        &format!("has no port that forwards every write ({why}). {hint}"),
                     ));
                 }
             }

@@ -14,7 +14,7 @@ const ATTEMPTS: usize = 5;
 
 fn not_covered(why: &str) -> String {
     format!(
-        "size is not covered here: {why}\n  help: leave out --data-size, --write-rate and their hints. `firedrill manual data-size` lists the servers"
+        "--data-size is not supported here: {why}\n  help: leave out --data-size, --write-rate and their settings. `firedrill manual data-size` lists the servers"
     )
 }
 
@@ -58,7 +58,7 @@ impl Watch<'_> {
                 .or_else(|| (!size.is_declared()).then(Default::default));
             let options = options
                 .ok_or_else(|| {
-                    not_covered(&format!("{} does not tell its settings", self.name(server.node)))
+                    not_covered(&format!("{} does not report its settings", self.name(server.node)))
                 })?
                 .into_iter();
             let options = options.filter_map(|(name, mut values)| {
@@ -116,7 +116,7 @@ impl Watch<'_> {
     pub(crate) fn apply_size(&mut self, formation: &Formation) -> Result<(), String> {
         if self.subject.size.as_ref().and_then(|it| it.basis.clone()) != self.subject.hints.about_size() {
             return Err(format!(
-                "the hint `data_size`, `write_rate` or `rates` has changed: {}",
+                "the setting `data_size`, `write_rate` or `rates` has changed: {}",
                 crate::discovery::HOW_TO_UPDATE
             ));
         }
@@ -255,7 +255,7 @@ impl Watch<'_> {
                     let name = &node.name;
                     let words = &statement.send;
                     self.request_with_retries(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
-                        format!("--data-size needs the statement `{words}`, which {name} refuses: {why}. Give an administrator's login with the hints `user` and `password`")
+                        format!("--data-size needs the statement `{words}`, which {name} refuses: {why}. Give an administrator's login with the settings `user` and `password`")
                     })?;
                 }
             }

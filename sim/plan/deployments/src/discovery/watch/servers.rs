@@ -239,7 +239,7 @@ impl Watch<'_> {
         match self.subject.watched().find(is_idle) {
             // Erlang, for one, can end with 0 after a crash.
             Some(node) if self.world.state(node).is_finished => {
-                self.obstacle(node, &format!("has ended with exit code 0, and {what}"))
+                self.obstacle(node, &format!("has exited with code 0, and {what}"))
             }
             Some(node) => Obstacle {
                 node: Some(node),

@@ -63,7 +63,7 @@ impl<'a> Watch<'a> {
         let failure = match self.world.run(node, self.command_on(node, script, primary), COMMAND_WITHIN) {
             Some((true, _)) => return Ok(()),
             Some((false, output)) => mask(output.trim().lines().last().unwrap_or_default()),
-            None => "the command does not end".to_owned(),
+            None => "the command does not exit".to_owned(),
         };
         self.memory.denials +=
             u32::from(["denied", "authentication failed"].iter().any(|it| failure.contains(it)));

@@ -41,7 +41,7 @@ fn cause(forecast: &Forecast, group: &Group, domain: Domain) -> String {
     let mut keys = rules::required(pod, APART).iter().map(|term| term["topologyKey"].text());
     if let Some(key) = keys.find(|key| forecast.nodes.iter().all(|node| node.labels[key].is_null())) {
         return format!(
-            "the anti-affinity of {names} has the key {key}, which no node has (the hint `node_labels` adds it)"
+            "the anti-affinity of {names} has the key {key}, which no node has (the setting `node_labels` adds it)"
         );
     }
     let is_hard = |it: &&serde_json::Value| {

@@ -8,7 +8,7 @@ settings! {
     /// The application that `--check` and `--test` make the workload.
     #[non_exhaustive]
     pub struct TestedApplication {
-        /// The values of `--check`. They apply in addition to the hint `check`.
+        /// The values of `--check`. They apply in addition to the setting `check`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         check: Vec<String> = Vec::new(),
         /// The values of `--test`.
@@ -17,10 +17,10 @@ settings! {
         /// The values of `--invariant`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         invariant: Vec<String> = Vec::new(),
-        /// Whether an option or a hint gives an invariant.
+        /// Whether an option or a setting gives an invariant.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         has_invariant: bool = false,
-        /// The requests and commands of the options and the hints, as reports name them.
+        /// The requests and commands of the options and the settings, as reports name them.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         titles: Vec<String> = Vec::new(),
         /// The containers that use the database. In a description, these are the processes that may.

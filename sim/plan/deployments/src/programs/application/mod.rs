@@ -28,7 +28,7 @@ impl Config {
                 && (instance.name() == name || instance.kind == name)
         });
         found.ok_or_else(|| {
-            format!("`{name}` is no service of the application: name one of {}", tested.members.join(", "))
+            format!("`{name}` is not a service of the application: name one of {}", tested.members.join(", "))
         })
     }
 

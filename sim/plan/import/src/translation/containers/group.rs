@@ -235,7 +235,7 @@ fn check_mode(process: &Process) -> Result<(), Error> {
         .filter(|_| !process.is_sentinel())
     {
         Some(line) => Err(line.error(
-            "a server that is no sentinel does not start with this line",
+            "a server that is not a sentinel does not start with this line",
             "start it with `--sentinel`",
         )),
         None => Ok(()),
@@ -363,7 +363,7 @@ fn replicated(
         if sentinel.target().is_none() && is_complete {
             reject(
                 sentinel,
-                "it runs a sentinel without `sentinel monitor`, so something else tells it what to watch",
+                "it runs a sentinel without `sentinel monitor`, so something else configures what it monitors",
             )?;
         }
         let is_member = watched(sentinel).is_none_or(&is_member);

@@ -124,7 +124,7 @@ impl Access {
             {
                 found.ignored.retain(|name| name != "bind");
                 found.assumed.push(format!(
-                    "sentinels of Redis 7 or later: up to 6.2 they dial from the first address of `bind {}`, and promote nobody",
+                    "sentinels of Redis 7 or later: up to 6.2 they connect from the first address of `bind {}`, and promote no replica",
                     own.settings.bind
                 ));
             }
@@ -149,14 +149,14 @@ impl Access {
     fn apply_monitored(&self, found: &mut Deployment) {
         let Some(address) = self.monitored.as_ref().filter(|_| found.kind == Kind::Sentinel) else { return };
         if self.is_one_machine {
-            let else_ = "with several machines write that instead, or replicas come to follow themselves";
+            let else_ = "with several machines write that instead, or replicas end up following themselves";
             found
                 .assumed
                 .push(format!("sentinel monitor {address} stands for the address of the primary: {else_}"));
             return;
         }
         found.warnings.push(format!(
-            "sentinel monitor {address}: on each machine this address means another server. Replicas are told to follow it, so each follows itself, and none is promoted: write the primary's own address"
+            "sentinel monitor {address}: on each machine this address means another server. Replicas are configured to follow it, so each follows itself, and none is promoted: write the primary's own address"
         ));
         let sentinel = &mut found.system["sentinel"];
         sentinel["monitors_loopback"] = json!(true);
@@ -170,7 +170,7 @@ impl Access {
         first.unignore(found);
         if found.kind == Kind::Cluster && closed.len() == self.servers.len() {
             let comes = match first.settings.is_local() {
-                true => "no other machine reaches these nodes, so they are no cluster",
+                true => "no other machine reaches these nodes, so they form no cluster",
                 false => {
                     "the nodes hear each other, but no client and no replica of another machine is let in"
                 }
@@ -200,7 +200,7 @@ impl Access {
         let (reason, comes) = match first.is_closed(version) {
             false => (
                 format!("bind {bind}"),
-                "sentinels of this release dial from the first address, so they reach no other machine and promote nobody",
+                "sentinels of this release connect from the first address, so they reach no other machine and promote no replica",
             ),
             true if count > 1 => {
                 (first.reason(), "the sentinels cannot reach each other, so no majority promotes a replica")
@@ -224,7 +224,7 @@ impl Access {
             // They work today, so they have another way than these sentinels.
             sentinel["client"]["finds_primary_by"] = json!("any_node");
             found.assumed.push(
-                "clients ask the data nodes which is the primary, because these sentinels answer nobody else"
+                "clients ask the data nodes which is the primary, because these sentinels answer no other machine"
                     .to_owned(),
             );
         }
@@ -285,7 +285,7 @@ mod tests {
     fn the_first_address_counts_in_older_sentinels_only() {
         let file = format!("bind 127.0.0.1 10.0.0.9\n{MONITOR}");
         let [old, new] = [Version::Redis6_2, Version::Redis7_0].map(|version| made(&[&file], version));
-        assert!(old.warnings[0].contains("dial from the first address"), "{old:?}");
+        assert!(old.warnings[0].contains("connect from the first address"), "{old:?}");
         assert!(new.warnings.is_empty() && new.system["sentinel"]["bind"].is_null(), "{new:?}");
     }
 

@@ -82,7 +82,7 @@ impl Deployment {
             settings.insert("extra_replicas_by_shard".to_owned(), json!(extra));
             let counts: Vec<String> = self.shards.iter().map(u32::to_string).collect();
             self.used
-                .push(format!("replicas of each shard: {} (the drills strike the first)", counts.join(", ")));
+                .push(format!("replicas of each shard: {} (the drills target the first)", counts.join(", ")));
         }
         settings.insert("version".to_owned(), json!(version));
         self.summary = format!(

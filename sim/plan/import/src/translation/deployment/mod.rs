@@ -226,8 +226,7 @@ impl Deployment {
     /// Says what is taken for granted of DNS and of the clients.
     pub fn assume_surroundings(&mut self) {
         if self.uses_names() {
-            let otherwise =
-                "where a look-up takes 2 s, sentinels go into TILT and promote no replica (the fault `dns`)";
+            let otherwise = "where a DNS lookup takes 2 s, sentinels go into TILT and promote no replica (the fault `dns`)";
             self.assumed.push(format!("DNS answers at once, also that a name is gone: {otherwise}"));
         }
         if self.kind == Kind::Memgraph {

@@ -116,7 +116,7 @@ impl Passwords {
         let logins = self.logins(users, has_replica || found.kind == Kind::Cluster, found);
         let comes = "no server can replicate another";
         logins.replica.say("masterauth", users.replica.as_deref(), comes, found);
-        let comes = "the sentinels take all data nodes for down and promote none";
+        let comes = "the sentinels consider all data nodes down and promote none";
         logins.sentinel.say("sentinel auth-pass", users.sentinel.as_deref(), comes, found);
         if !users.apply(self.requirepass.is_some(), logins, found) {
             self.write(logins, found);

@@ -174,7 +174,7 @@ impl PerNode {
         let asking = self.asks.iter().filter(|asks| **asks).count();
         if asking > 0 && asking < all {
             let comes =
-                "clients that say a password are refused by the others, so after a failover they fail";
+                "clients that send a password are refused by the others, so after a failover they fail";
             found.warnings.push(format!("requirepass in {asking} of {all} {sources}: {comes}"));
             found.breaks_unseen("requirepass of some servers only".to_owned());
         }

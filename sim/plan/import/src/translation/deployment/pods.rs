@@ -7,7 +7,7 @@ use serde_json::json;
 
 /// Kubernetes ends all containers of a pod together, and only a hook of its own keeps the sentinel there.
 pub(crate) const ASKS_IN_VAIN: &str =
-    "the preStop hook moves no role, because the sentinel that it asks ends at the same time";
+    "the preStop hook moves no role, because the sentinel that it asks exits at the same time";
 
 /// A hook that does not pause writes waits until its server is a replica, some ten seconds after the failover.
 pub(crate) const UNPAUSED_HOOK_MS: u64 = 12_000;
@@ -46,7 +46,7 @@ impl Deployment {
     pub fn behind_service(&mut self, pods: Pods, probe: &str) {
         let ready = pods.unseen_ms() / 1_000;
         self.assumed.push(format!(
-            "clients dial the Service of the primary, which leads to its pod only when that is ready: {ready} s after each start ({probe})"
+            "clients connect to the Service of the primary, which leads to its pod only when that is ready: {ready} s after each start ({probe})"
         ));
         self.pods = Some(pods);
     }

@@ -47,7 +47,7 @@ impl Deployment {
             self.warnings.push(format!("{comes}; 3.5.5 and 4.0.1 accept it"));
         } else if version.is_pika() && release.version.is_none() {
             self.warnings.push(
-                "the files do not tell the release of Pika, and 3.5.2 to 3.5.4 and 4.0.0 never become primary under sentinels: give yours \
+                "the files do not show the release of Pika, and 3.5.2 to 3.5.4 and 4.0.0 never become primary under sentinels: give yours \
                  with `--version` (the INFO of 4.0.1 says 4.0.0 too)"
                     .to_owned(),
             );
@@ -68,7 +68,7 @@ impl Deployment {
                 self.state(Topic::Version, format!("version {version}"));
             }
             _ if release.is_newest && !release.is_pika => self.assumed.push(format!(
-                "{version}: the newest, for the files name no release (choose one with `--version`)"
+                "{version}: the newest, because the files name no release (choose one with `--version`)"
             )),
             _ => self
                 .assumed

@@ -98,7 +98,7 @@ impl Renamed {
         let reasons = [
             (
                 gone,
-                "sentinels need it, and the servers have it no more, so no failover succeeds: remove the line",
+                "sentinels need it, and the servers no longer have it, so no failover succeeds: remove the line",
             ),
             (
                 renamed,

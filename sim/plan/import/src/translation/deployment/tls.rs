@@ -147,7 +147,7 @@ impl Tls {
         let (set, missing) =
             if own.dials { ("tls-replication", "tls-cluster") } else { ("tls-cluster", "tls-replication") };
         (version < Version::Redis7_2).then(|| {
-            format!("{set} yes without `{missing} yes`, so replicas of {version} dial the wrong port")
+            format!("{set} yes without `{missing} yes`, so replicas of {version} connect to the wrong port")
         })
     }
 

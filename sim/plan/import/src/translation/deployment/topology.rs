@@ -99,7 +99,7 @@ fn of_cluster(servers: &[&Vec<Line>]) -> Seen {
     let placement = Placement { data: servers.iter().map(&mut machine).collect(), ..Placement::default() };
     let replicas = u32::from(all >= 6);
     let mut assumed = vec![format!(
-        "{all} nodes with `--cluster-replicas {replicas}`: the files do not tell the roles (add what `redis-cli cluster nodes` prints)"
+        "{all} nodes with `--cluster-replicas {replicas}`: the files do not show the roles (add what `redis-cli cluster nodes` prints)"
     )];
     if taken.len() < servers.len() {
         assumed.push("a machine of its own for each node whose address the files lack".to_owned());
@@ -251,7 +251,7 @@ fn check_announced(servers: &[&Vec<Line>]) -> Result<(), Error> {
         let address = format!("{host}:{port}");
         if !announced.insert(address.clone()) {
             let what =
-                format!("two of these servers announce the address {address}: sentinels take them for one");
+                format!("two of these servers announce the address {address}: sentinels treat them as one");
             let help = "give each server a `replica-announce-ip` of its own";
             return Err(Error::BadInput(format!("{what}\n  help: {help}")));
         }

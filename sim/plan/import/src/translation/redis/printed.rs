@@ -151,7 +151,7 @@ impl Reader<'_> {
         };
         for (at, line) in written {
             let Some((name, value)) = line.split_once(':').filter(|(name, _)| !name.contains(' ')) else {
-                self.ledger.add(self.place(at), "a line that is no field of INFO")?;
+                self.ledger.add(self.place(at), "a line that is not a field of INFO")?;
                 continue;
             };
             let yes_no = if value == "1" { "yes" } else { "no" };

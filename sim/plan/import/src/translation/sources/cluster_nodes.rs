@@ -73,7 +73,7 @@ pub(super) fn read(ledger: &Ledger, text: &str, first: &Place) -> Result<Cluster
             .map(|(name, _)| name)
             .filter(|name| name.starts_with("cluster_") || name.starts_with("total_cluster"));
         let entry = ledger
-            .add(first.at(first.line + at), field.unwrap_or("a line that is no node of the cluster"))?;
+            .add(first.at(first.line + at), field.unwrap_or("a line that is not a node of the cluster"))?;
         let is_remark = REMARKS.iter().any(|start| line.starts_with(start))
             || line.contains("replica(s)")
             || line.contains(" keys ");
@@ -126,7 +126,7 @@ fn checked(text: &str) -> Result<Vec<Member>, String> {
     for (line, number) in text.lines().map(str::trim).zip(1..) {
         if let Some(node) = line.strip_prefix("M: ").or_else(|| line.strip_prefix("S: ")) {
             let Some((id, address)) = node.split_once(' ').filter(|(id, _)| is_id(id)) else {
-                return Err(format!("line {number}: `{node}` is no node with its address"));
+                return Err(format!("line {number}: `{node}` is not a node with its address"));
             };
             found.push(Member::new(id, address));
         } else if let Some(node) = found.last_mut() {
@@ -146,7 +146,7 @@ fn checked(text: &str) -> Result<Vec<Member>, String> {
 /// What a check found wrong.
 fn complaint(text: &str) -> String {
     format!(
-        "{}, says the check. The scenarios begin with a cluster in order",
+        "{}, says the check. The scenarios begin with a healthy cluster",
         text.trim_end_matches(['.', '!'])
     )
 }
@@ -169,10 +169,10 @@ fn is_id(word: &str) -> bool {
 /// left out.
 fn member(words: &[&str]) -> Result<Option<Member>, String> {
     let [id, address, flags, primary, _, _, _, _, slots @ ..] = words else {
-        return Err("this node's line is cut off".to_owned());
+        return Err("this node's line is truncated".to_owned());
     };
     if !is_id(id) {
-        return Err(format!("`{id}` is no node's id: it has {} characters, not 40", id.len()));
+        return Err(format!("`{id}` is not a node id: it has {} characters, not 40", id.len()));
     }
     if flags.split(',').any(|flag| ["handshake", "noaddr"].contains(&flag)) {
         return Ok(None);
@@ -217,11 +217,11 @@ impl Member {
 /// `5461-10922`, or one number.
 fn slots_of(range: &str) -> Result<(u32, u32), String> {
     let (first, last) = range.split_once('-').unwrap_or((range, range));
-    let slot = |text: &str| text.parse::<u32>().map_err(|_| format!("`{range}` is no range of slots"));
+    let slot = |text: &str| text.parse::<u32>().map_err(|_| format!("`{range}` is not a range of slots"));
     let (first, last) = (slot(first)?, slot(last)?);
     match last {
         SLOTS.. => Err(format!("slot {last} does not exist: the last one is {}", SLOTS - 1)),
-        _ if first > last => Err(format!("`{range}` is no range of slots")),
+        _ if first > last => Err(format!("`{range}` is not a range of slots")),
         _ => Ok((first, last)),
     }
 }
@@ -414,14 +414,17 @@ mod tests {
         let other = node('b', "i:1@2", '-', "8192-16383");
         assert_eq!(
             damaged(&other[1..]),
-            format!("line 2: `{}` is no node's id: it has 39 characters, not 40", "b".repeat(39))
+            format!("line 2: `{}` is not a node id: it has 39 characters, not 40", "b".repeat(39))
         );
         assert_eq!(
             damaged(&other.replace("16383", "163838")),
             "line 2: slot 163838 does not exist: the last one is 16383"
         );
-        assert_eq!(damaged(&other[..60]), "line 2: this node's line is cut off");
-        assert_eq!(damaged(&other.replace("8192-", "8192--")), "line 2: `8192--16383` is no range of slots");
+        assert_eq!(damaged(&other[..60]), "line 2: this node's line is truncated");
+        assert_eq!(
+            damaged(&other.replace("8192-", "8192--")),
+            "line 2: `8192--16383` is not a range of slots"
+        );
         assert_eq!(members("port 6379\nbind 10.0.0.1:1 master\n# abc is: not master"), Ok(Vec::new()));
     }
 

@@ -126,7 +126,7 @@ fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Resu
         && deployment.kind != crate::translation::deployment::Kind::Memgraph
     {
         let help = "for Memgraph give the values of its chart, its manifests or its Compose file";
-        return Err(Error::Usage(format!("--version: these are no files of Memgraph\n  help: {help}")));
+        return Err(Error::Usage(format!("--version: these are not Memgraph's files\n  help: {help}")));
     }
     if deployment.detection_ms > DETECTION_MAX_MS {
         let help = "check `down-after-milliseconds` or `cluster-node-timeout`";

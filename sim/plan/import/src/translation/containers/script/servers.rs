@@ -187,7 +187,7 @@ impl Shell<'_> {
                 if self.is_blocked {
                     self.refuse(
                         name,
-                        "it starts only after the server before it has ended; start that one with `&`",
+                        "it starts only after the previous server has exited; start that one with `&`",
                     );
                 }
                 let may_return = |line: &String| {

@@ -280,7 +280,7 @@ impl Shell<'_> {
             });
         };
         if !is_parsed || paths.is_empty() || suffix.contains(['*', '/']) {
-            return Ok(self.refuse("sed", "we cannot tell what it makes of the file"));
+            return Ok(self.refuse("sed", "its effect on the file is not known"));
         }
         let mut status = Status::OK;
         for path in paths {
@@ -311,7 +311,7 @@ impl Shell<'_> {
         })? {
             Some(edited) => edited,
             None if text.missing.is_some() => text,
-            None => return Ok(self.refuse("sed", "we cannot tell what it makes of the file")),
+            None => return Ok(self.refuse("sed", "its effect on the file is not known")),
         };
         self.write_file(path, Text { may_be_absent: status != Status::OK, ..edited }).map(|()| status)
     }

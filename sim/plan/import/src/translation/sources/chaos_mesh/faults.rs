@@ -111,7 +111,7 @@ impl<'a> Translator<'a> {
     fn drop_role(&mut self, selection: &Selection) {
         if let Some(role) = selection.role.filter(|role| *role != "data" && self.pods.running.is_some()) {
             self.experiment.not_simulated.push(format!(
-                "following the role `{role}`, so the drill always strikes {}",
+                "following the role `{role}`, so the drill always targets {}",
                 selection.servers.join(", ")
             ));
         }
@@ -187,7 +187,7 @@ impl<'a> Translator<'a> {
         let selection = self.servers(spec)?;
         match action {
             "pod-failure" => {
-                self.assume("pod-failure ends the containers with SIGKILL, and without their hooks");
+                self.assume("pod-failure kills the containers with SIGKILL, and without their hooks");
                 Ok(("crash", json!({ "target": selection.pods(), "restart_after": ms(step.lasts_ms) })))
             }
             "pod-kill" => {
@@ -276,7 +276,7 @@ impl<'a> Translator<'a> {
         if action == "partition"
             && target.at("selector/labelSelectors").get("k8s-app").peek() == Some("kube-dns")
         {
-            target.ignore("it selects the name servers");
+            target.ignore("it selects the DNS servers");
             return self.look_ups(spec, "silent").map(|(kind, fields)| (kind, vec![fields]));
         }
         let (kind, mut fields) =
@@ -289,7 +289,7 @@ impl<'a> Translator<'a> {
             peers => (own, peers, directions[0]),
         };
         if own.servers.is_empty() && peers.is_some() {
-            return Err(lacks(spec.get("selector"), "a fault between pods that are no servers"));
+            return Err(lacks(spec.get("selector"), "a fault between pods that are not servers"));
         }
         let takes_clients = kind == "cut" && !own.servers.is_empty() && own.clients > 0;
         fields["target"] = json!(if takes_clients { own.target() } else { own.everything() });
@@ -384,7 +384,7 @@ impl<'a> Translator<'a> {
         if !spec.get("patterns").texts().is_empty() {
             self.assume("the `patterns` cover the names of all servers");
         }
-        spec.get("containerNames").ignore("the containers of a pod share their name server");
+        spec.get("containerNames").ignore("the containers of a pod share their DNS server");
         self.look_ups(spec, "failing")
     }
 
@@ -394,7 +394,7 @@ impl<'a> Translator<'a> {
             && !self.deployment.uses_names()
         {
             return Err(spec.error(
-                "no server of this deployment looks host names up, so this experiment would have no effect",
+                "no server of this deployment resolves host names, so this experiment would have no effect",
                 "leave it out, or give the files of a deployment with `resolve-hostnames`",
             ));
         }

@@ -80,7 +80,7 @@ pub(super) fn add_experiments(
 ) -> Result<(), Error> {
     for object in objects(documents) {
         if deployment.running.is_some() && running::is_left_out(object) {
-            object.ignore("its hint or its hook leaves it out");
+            object.ignore("a Firedrill setting or a Helm hook excludes it");
             continue;
         }
         let kind = object.get("kind").peek().unwrap_or_default();

@@ -21,7 +21,7 @@ pub(super) struct Selection {
     pub servers: Vec<String>,
     /// The word of a scenario for these servers, if the selector follows a role.
     pub role: Option<&'static str>,
-    /// The number of pods that are no servers, and so are taken for clients.
+    /// The number of pods that are not servers, and so are taken for clients.
     pub clients: usize,
     /// Labels have selected the primary among other pods.
     pub has_primary: bool,

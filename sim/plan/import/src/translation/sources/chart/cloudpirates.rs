@@ -179,7 +179,7 @@ fn proxy(values: &Values<'_>, found: &mut Deployment) -> Result<(), Error> {
     let inter = values.text("/sentinel/masterProxy/checkInterval").unwrap_or_else(|| "1s".to_owned());
     let inter = haproxy::time(&inter).unwrap_or(inter);
     found.used.push(format!("sentinel.masterProxy: checkInterval {inter}"));
-    found.assumed.push("clients dial `sentinel.masterProxy`, and no sentinel".to_owned());
+    found.assumed.push("clients connect to `sentinel.masterProxy`, and to no sentinel".to_owned());
     found.system["sentinel"]["proxy"] = json!({ "haproxy": {
         "inter": inter,
         "fall": values.number("/sentinel/masterProxy/checkFall", 2)?,

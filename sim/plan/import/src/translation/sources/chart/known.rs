@@ -205,7 +205,7 @@ pub(crate) fn parse(text: &str) -> Result<Named, String> {
     let (name, release) = match text.rsplit_once('-') {
         Some((name, release)) if release.starts_with(|c: char| c.is_ascii_digit()) => {
             let release =
-                number(release).ok_or_else(|| format!("`{release}` is no release such as 23.1.1"))?;
+                number(release).ok_or_else(|| format!("`{release}` is not a release such as 23.1.1"))?;
             (name, Some(release))
         }
         _ => (text, None),

@@ -143,7 +143,7 @@ fn read(
             chart.maker
         ));
     }
-    found.cannot.push("liveness probes, which end a server that is frozen for some 30 s".to_owned());
+    found.cannot.push("liveness probes, which kill a server that is frozen for about 30 s".to_owned());
     root.apply_rules(&chart.kind.rules());
     values.explain_misspelt();
     if named.is_none() {

@@ -155,7 +155,7 @@ fn proxy(values: &Values<'_>, found: &mut Deployment) -> Result<(), Error> {
     };
     let (inter, fall) = (time("/haproxy/checkInterval", "1s"), values.number("/haproxy/checkFall", 1)?);
     let pods = plural(values.count("/haproxy/replicas", 3)?.into(), "pod");
-    found.cannot.push(format!("haproxy.replicas ({pods}: one proxy is simulated, and no drill ends it)"));
+    found.cannot.push(format!("haproxy.replicas ({pods}: one proxy is simulated, and no drill kills it)"));
     found.used.push(format!("haproxy: checkInterval {inter}, checkFall {fall}"));
     found.cannot.push(
         "haproxy asking sentinels too, which decides where two nodes call themselves primary".to_owned(),

@@ -281,7 +281,7 @@ pub(super) fn dial_service(found: &mut Deployment, how: &str, after_s: u64) {
     haproxy::keep_late_connections(found);
     lead_to_pods(found);
     found.assumed.push(format!(
-        "clients dial the Service of the primary, and no sentinel: {how}, up to {after_s} s after a failover"
+        "clients connect to the Service of the primary, and to no sentinel: {how}, up to {after_s} s after a failover"
     ));
 }
 

@@ -309,7 +309,7 @@ impl HaProxy {
         }
         keep_connections(found);
         if self.settings["check"] != "role" {
-            let text = "its checks do not tell a primary from a replica: writes are led to replicas too";
+            let text = "its checks do not distinguish a primary from a replica: writes go to replicas too";
             self.assumed.push(format!("haproxy: {text}"));
         }
         if found.pods.is_some_and(|pods| !pods.keeps_address) && !self.settings.contains_key("resolvers") {

@@ -74,7 +74,7 @@ pub(super) fn read(
         if liveness.is_map() && !is_sentinel {
             let seconds = number(liveness, "failureThreshold", 3)? * number(liveness, "periodSeconds", 10)?;
             found.cannot.push(format!(
-                "the liveness probe of `{}`, which ends a server that is frozen for some {seconds} s",
+                "the liveness probe of `{}`, which kills a server that is frozen for about {seconds} s",
                 own.name
             ));
         }

@@ -53,7 +53,7 @@ struct Tier(&'static str, &'static str);
 const DATA: Tier = Tier("dataInstance", "data");
 const COORDINATORS: Tier = Tier("coordinator", "coordinators");
 
-const INTERNAL_NAME: &str = "coordinator 1 tells clients its internal name, whatever is registered (fixed in Memgraph 3.0): outside of \
+const INTERNAL_NAME: &str = "coordinator 1 gives clients its internal name, whatever is registered (fixed in Memgraph 3.0): outside of \
     Kubernetes drivers can fail when their routing table expires, after 5 minutes, or when MAIN changes";
 
 /// Writes the names into the system, and says what follows. `release`: of the image.
@@ -78,7 +78,7 @@ pub(super) fn apply(
     );
     let by_hand = release.is_some_and(|release| release < REGISTERED_SINCE);
     if by_hand {
-        found.assumed.push("somebody registered the servers by their external addresses".to_owned());
+        found.assumed.push("the servers were registered by their external addresses".to_owned());
     }
     let annotated = release.is_none_or(|release| release >= ANNOTATIONS_SINCE);
     let mut named = |tier: Tier, way| {
@@ -125,7 +125,7 @@ fn refused_outside(coordinators: u64) -> Value {
 
 /// What clients outside notice of the names.
 fn consequence(coordinators: Way, data: bool, by_table: bool) -> Option<String> {
-    let cure = "To mend it, set `bolt_server` with UPDATE CONFIG, or (but for NodePort) annotate the services for external-dns";
+    let cure = "To fix it, set `bolt_server` with UPDATE CONFIG, or (except with NodePort) annotate the services for external-dns";
     match (coordinators, data, by_table) {
         (Way::Closed, ..) => Some(
             "clients outside of Kubernetes reach no coordinator, so `neo4j://` does not work there: open the coordinators too".to_owned(),

@@ -82,7 +82,7 @@ pub(super) fn parse(ledger: &Ledger, arguments: &[Chunk]) -> Result<Vec<Flag>, E
             entry.reject(&if unknown::is_in(text) {
                 unknown::explain(text)
             } else {
-                "it is no flag".to_owned()
+                "it is not a flag".to_owned()
             });
             continue;
         }

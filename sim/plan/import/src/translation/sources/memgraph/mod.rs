@@ -203,7 +203,7 @@ impl Servers {
             found.assumed.extend(match (coordinators, instances) {
                 (0, 0..=1) => None,
                 (0, _) => Some(
-                    "the first instance is MAIN, and somebody has registered the others as its SYNC replicas: the files do not show it \
+                    "the first instance is MAIN, and the others are registered as its SYNC replicas: the files do not show it \
                      (`instances` in deployment.json sets the modes)"
                         .to_owned(),
                 ),
@@ -255,7 +255,7 @@ impl Deployment {
         system["operator"] = json!(operator);
         self.detection_ms = operator.reacts_after.0.as_millis() as u64;
         self.warnings.push(
-            "no coordinators: when MAIN fails, writes fail until somebody promotes a replica".to_owned(),
+            "no coordinators: when MAIN fails, writes fail until an operator promotes a replica".to_owned(),
         );
         self.assumed.push(format!(
             "an operator promotes a replica {} after a failure, and points the clients' host name at it (`operator` in deployment.json \

@@ -94,7 +94,7 @@ fn commands_that_fail_in_the_container_are_reported() {
             ("[[ a = a ]] && echo 'appendonly yes' >> /r.conf", "lacks `[[`"),
             ("echo -e 'appendonly yes' >> /r.conf", "`echo`"),
             ("set -e; grep -q none /r.conf", "2: a script: as far as we can tell, it fails here"),
-            ("redis-server --port 7000", "only after the server before it"),
+            ("redis-server --port 7000", "only after the previous server"),
         ],
     );
 }

@@ -22,7 +22,7 @@ const FOREIGN_OPTIONS: &str = "verify verifyhost ca-file crl-file crt crt-list c
     resolvers resolve-* init-addr addr source interface thread process";
 
 const LEFT_OUT: &str = "lines about the process, its logs, statistics and logins are left out";
-const REPLACED: &str = "options for TLS, name servers and the machines' own addresses are left out";
+const REPLACED: &str = "options for TLS, DNS servers and the machines' own addresses are left out";
 const MAPPED: &str = "addresses are replaced";
 const UNUSED: &str = "sections of HAProxy that do not lead to the primary are left out";
 
@@ -326,7 +326,7 @@ impl Copier<'_> {
         if servers(writer).any(|server| option(writer, server, "on-marked-down") != Some("shutdown-sessions"))
         {
             self.found.warnings.push(format!(
-                "{place}: haproxy without `on-marked-down shutdown-sessions`: open sessions stay with a primary that is cut off, frozen or \
+                "{place}: haproxy without `on-marked-down shutdown-sessions`: open sessions stay with a primary that is isolated, frozen or \
                  without power, and their queries hang although another node has taken over"
             ));
         }

@@ -82,7 +82,7 @@ impl Proxy {
             let keys = if self.keepalived.is_some() { "`unicast_src_ip`" } else { "an address in `bind`" };
             found
                 .assumed
-                .push(format!("HAProxy has a machine of its own: the files do not tell ({keys} does)"));
+                .push(format!("HAProxy has a machine of its own: the files do not say ({keys} sets it)"));
         }
         // Two files of keepalived with one address are copies, because a machine cannot be its own backup.
         for at in 1..placed.len() {
