@@ -287,7 +287,7 @@ fn value(word: Word, unit: Option<Unit>) -> Result<f64, ParseError> {
         let what = if word.text.is_empty() {
             "expected a value".to_owned()
         } else {
-            format!("`{}` is no number", word.text)
+            format!("`{}` is not a number", word.text)
         };
         wrong(&word, &what, vec![example(unit).to_owned()], None)
     })?;

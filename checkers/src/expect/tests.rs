@@ -121,12 +121,12 @@ fn what_cannot_be_meant_is_refused_with_what_is_allowed() {
         ("rto.p99 <=", 10, "expected a value"),
         ("rto.p99 <= 12", 13, "`12` needs a unit"),
         ("rto.p99 <= 12x", 13, "unknown unit `x`"),
-        ("rto.p99 <= s", 11, "`s` is no number"),
+        ("rto.p99 <= s", 11, "`s` is not a number"),
         ("rto.p99 <= 1s 2s", 14, "`2s` is too much"),
         ("not rto <= 1s", 4, "`not` needs a metric that is yes or no"),
         ("not linearizable == true", 17, "`not` stands without a comparison"),
         ("linearizable == maybe", 16, "expected yes or no"),
-        ("rto.p99 <= -1s", 11, "`-1s` is no number"),
+        ("rto.p99 <= -1s", 11, "`-1s` is not a number"),
     ] {
         let error = refuse(text);
         assert_eq!((error.position, error.what.as_str()), (position, what), "{text}");

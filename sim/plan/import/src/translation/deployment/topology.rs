@@ -71,7 +71,7 @@ pub(crate) fn seen(files: &[Vec<Line>], elsewhere: &Elsewhere) -> Result<Seen, E
         let assumed = "where the files lack an address, a sentinel runs beside a data node, as others do";
         seen.assumed.push(assumed.to_owned());
     } else if stated != [None, None] && hosts.iter().any(Vec::is_empty) {
-        seen.assumed.push("a machine of its own for each sentinel whose address the files lack".to_owned());
+        seen.assumed.push("a separate machine for each sentinel whose address the files lack".to_owned());
     }
     seen.placement = Placement { data, arbiters, proxy: machines.find(&elsewhere.proxy) };
     if stated != [None, None] {
@@ -102,7 +102,7 @@ fn of_cluster(servers: &[&Vec<Line>]) -> Seen {
         "{all} nodes with `--cluster-replicas {replicas}`: the files do not show the roles (add what `redis-cli cluster nodes` prints)"
     )];
     if taken.len() < servers.len() {
-        assumed.push("a machine of its own for each node whose address the files lack".to_owned());
+        assumed.push("a separate machine for each node whose address the files lack".to_owned());
     }
     Seen { nodes: Some(Nodes::of_cluster(all / (replicas + 1), all)), assumed, placement }
 }

@@ -160,7 +160,7 @@ fn way(values: Values<'_>, tier: Tier) -> Result<Way, Error> {
         "LoadBalancer" => Ok(Way::LoadBalancer),
         "CommonLoadBalancer" if tier.0 == COORDINATORS.0 => Ok(Way::CommonLoadBalancer),
         "IngressNginx" => Ok(Way::Ingress),
-        other => refused(format!("`{other}` is no serviceType of `{}`", tier.0)),
+        other => refused(format!("`{other}` is not a serviceType of `{}`", tier.0)),
     }
 }
 

@@ -59,14 +59,14 @@ pub(super) fn warnings(dynamic: &Options, members: &[Member]) -> Vec<String> {
     if !members.iter().all(rejoins) {
         all.push(
             "use_pg_rewind is off: an old primary that has writes which the new one lacks cannot follow it, so the cluster has one copy \
-             less until somebody runs `patronictl reinit`"
+             less until an operator runs `patronictl reinit`"
                 .to_owned(),
         );
     }
     if !members.iter().all(|member| member.requires_watchdog) {
         all.push(
-            "watchdog.mode is not `required`: a node without a watchdog device may lead, and if its Patroni hangs, its PostgreSQL goes on \
-             accepting writes beside the new primary"
+            "watchdog.mode is not `required`: a node without a watchdog device may lead, and if its Patroni hangs, its PostgreSQL keeps accepting \
+             writes beside the new primary"
                 .to_owned(),
         );
     }

@@ -47,7 +47,7 @@ impl Store {
                 Product::Etcd("etcd3")
             }
             _ => {
-                files.iter().for_each(|file| file.get(name).ignore("etcd runs in the place of this store"));
+                files.iter().for_each(|file| file.get(name).ignore("etcd runs instead of this store"));
                 found.breaks_unseen(format!("the store {name}: etcd runs in its place"));
                 Product::Etcd("etcd3")
             }
