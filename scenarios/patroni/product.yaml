@@ -138,7 +138,7 @@ advice:
       - {option: synchronous_mode, to: "true", keeps: [quorum], default: "false", under: dcs, beside: *of_cluster}
       - {option: synchronous_mode_strict, to: "true", default: "false", under: dcs, beside: *of_cluster}
   - change: "Set `synchronous_mode_strict: false`, so that the primary takes writes while no replica is left."
-    cost: Until a replica is back, the loss of the primary then loses the commits that only it has.
+    cost: Until a replica is back, the loss of the primary then takes the commits that only it has.
     rollout:
       steps: Run `patronictl edit-config`, because a running cluster ignores `bootstrap.dcs`.
       source: Patroni's documentation of its dynamic configuration

@@ -7,8 +7,8 @@ advice:
   - change: "Close a connection after a read-only error, or limit its lifetime to less than your RTO."
     cost: The application then connects more often.
     helps: [old-primary]
-  - change: "Resolve the database's host name for each new connection."
-    cost: The application then needs DNS for each one.
+  - change: "Resolve the name of the database for each new connection."
+    cost: The application then needs the DNS server for each name lookup.
     helps: [old-address]
   - change: "Open a new connection after an error."
     cost: A transaction that was open must then be retried.

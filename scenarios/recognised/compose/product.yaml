@@ -2,7 +2,7 @@
 name: Compose
 advice:
   - change: "Give `restart: unless-stopped` to each service that Docker would not always restart."
-    cost: Docker then also restarts a process that can never start.
+    cost: Docker then also restarts a program that can never start.
     rollout:
       steps: "`docker update --restart unless-stopped CONTAINER` applies this without a restart. First make sure that the server keeps its data, because a primary that returns empty can empty its replicas."
       source: Docker's reference of `docker update`, and Redis's documentation of replication
@@ -11,7 +11,7 @@ advice:
     all_members: true
     edits: [{within: "{member}", option: restart, to: unless-stopped, keeps: [always], default: "no"}]
   - change: "Give that service and those like it `stop_grace_period: 60s`."
-    cost: A process that ignores its stop signal then delays each restart for a minute.
+    cost: A program that ignores its stop signal then delays each restart for a minute.
     rollout: &one_at_a_time
       steps: "`docker compose restart` does not apply this, and `up` replaces all changed containers, which keep only their volumes. Run `docker compose up -d --no-deps SERVICE` for one member at a time, and switch over before the primary's turn."
       source: Docker's reference of `docker compose up`

@@ -8,5 +8,5 @@ advice:
     cost: A query that takes longer then fails too.
     helps: [dead-connection, dropped-connection, slow-connect]
   - change: "Set `networkaddress.cache.ttl` to 5 in `java.security`. It is a security property, so `-D` does not set it."
-    cost: Java then makes more DNS lookups.
+    cost: Java then resolves names more often.
     helps: [old-address]

@@ -7,7 +7,7 @@ advice:
       steps: "A changed template replaces every pod, whatever its role, and only persistent volumes keep their data. With `updateStrategy: {type: OnDelete}` in a StatefulSet, you can delete one replica at a time, and switch over before you delete the primary."
       source: Kubernetes's documentation of StatefulSets
     helps: [endless-start]
-  - change: Let the liveness probe begin only after 600 s, so that it does not kill a slow start.
+  - change: Let the liveness probe begin only after 600 s, so that it does not abort a long start.
     cost: A server that hangs in its first ten minutes is then restarted later. A `startupProbe` avoids that.
     rollout: *replaces_pods
     helps: [endless-start]

@@ -87,7 +87,7 @@ advice:
       - {option: rpl_semi_sync_slave_enabled, to: "ON", default: "OFF"}
       - {option: rpl_semi_sync_master_wait_point, to: AFTER_SYNC, default: AFTER_COMMIT}
   - change: Set `rpl_semi_sync_master_timeout={time}`, so that the primary stops waiting for a replica that is away.
-    cost: Until a replica is back, the loss of the primary then loses the commits that only it has.
+    cost: Until a replica is back, the loss of the primary then takes the commits that only it has.
     rollout:
       steps: Set the variable with `SET GLOBAL` on every node, and change the files too.
       source: MariaDB's documentation of semisynchronous replication

@@ -1,7 +1,7 @@
 name: node-postgres
 library: {files: [node_modules/pg/], protocols: [postgresql]}
 advice:
-  - change: "Give the pool of node-postgres a listener for `error`, without which an idle connection that breaks crashes the process."
+  - change: "Give the pool of node-postgres a listener for `error`, without which an idle connection that breaks terminates the process."
     cost: Such errors must then be logged by your listener.
     helps:
       - "stays-down: terminat"

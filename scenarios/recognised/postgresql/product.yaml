@@ -219,7 +219,7 @@ advice:
     helps: [needs-replica]
     edits: [{find: '(synchronous_standby_names\s*=\s*\x27?)(?:(?i:any|first) )?[2-9] ?\(', to: "${1}ANY 1 ("}]
   - change: Set `synchronous_commit=local`, so that a commit does not wait for a standby.
-    cost: The loss of the primary then loses the commits that no standby has received.
+    cost: The loss of the primary then takes the commits that no standby has received.
     rollout:
       steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart.
       source: PostgreSQL's documentation of synchronous replication

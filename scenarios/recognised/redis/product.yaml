@@ -173,7 +173,7 @@ advice:
     bears_on: [loss]
     edits: [{option: appendfsync, to: always, default: everysec, except: sentinel, beside: [appendonly]}]
   - change: Set `appendfsync everysec`, with which a full disk makes the server refuse writes instead of exiting.
-    cost: With `everysec`, up to two seconds of writes can be lost in a power loss.
+    cost: With `everysec`, a power loss can take the writes of two seconds.
     rollout:
       steps: Run `CONFIG SET appendfsync everysec` on every node, and change the files too. No restart is needed.
       source: Redis's documentation of `CONFIG SET`

@@ -120,6 +120,6 @@ mod tests {
         }
         let repeated = series.repeated().unwrap();
         assert_eq!(repeated.times, 3);
-        assert_eq!(repeated.how, "it ends with exit code 2, or it fails its probe (timeout)");
+        assert_eq!(repeated.how, "it exits with exit code 2, or it fails its probe (timeout)");
     }
 }
