@@ -146,7 +146,7 @@ fn each_known_bug_of_the_agent_names_its_incident_and_has_a_remedy() {
 
 #[test]
 fn every_cell_of_the_table_of_layers_is_a_scenario_that_expects_what_the_cell_says() {
-    let rows = rows("docs/internals/systems/agent-layers.md");
+    let rows = rows("failover/protocols/src/agent/layers.md");
     let mut cells = 0;
     for row in rows.iter().filter(|row| row.len() == 8 && row[0].contains('-') && !row[0].starts_with('-')) {
         for (layer, cell) in ["h", "l", "a", "w", "s", "f", "q"].iter().zip(&row[1..]) {

@@ -12,11 +12,12 @@ mod drawing;
 
 #[test]
 fn the_committed_picture_is_what_the_command_draws() {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/internals/lease-safety.svg");
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../failover/protocols/src/agent/lease-safety.svg");
     let committed = std::fs::read_to_string(path).expect("it is committed");
     assert!(
         committed == drawing::picture(),
-        "draw it anew: cargo run -p firedrill-protocols --example lease_safety > docs/internals/lease-safety.svg"
+        "draw it anew: cargo run -p firedrill-protocols --example lease_safety > failover/protocols/src/agent/lease-safety.svg"
     );
 }
 

@@ -1,6 +1,6 @@
 //! This example plots when two nodes can hold a lease at once, for a range of clock drifts and delays.
 //!
-//! `cargo run -p firedrill-protocols --example lease_safety > docs/internals/lease-safety.svg`
+//! `cargo run -p firedrill-protocols --example lease_safety > failover/protocols/src/agent/lease-safety.svg`
 //!
 //! One panel shows the safe design, and each of the other three breaks one of its conditions. The horizontal axis is
 //! the rate of the holder's clock relative to the grantor's, from -4 % to +4 %. The vertical axis is a delay of 0 to 20
