@@ -1,6 +1,6 @@
 //! Tests that the commands in the documentation work and print what the pages show, and that the links resolve.
 //!
-//! Every command of a `console` block runs in a folder for its page, which starts with the files of the first run. The
+//! Every command of a `console` block runs in a folder for its page, which starts with the files of `models.md`. The
 //! text below a command is compared with its output, and a line `...` matches any lines. `$ cat FILE` shows a file that
 //! later commands read. A block after `<!-- needs: redis-server -->` is not run. `FIREDRILL_WRITE_DOCS=1` writes fresh
 //! output into the pages.
@@ -17,7 +17,9 @@ fn root() -> PathBuf {
 fn pages() -> BTreeMap<PathBuf, String> {
     let mut paths =
         vec![root().join("README.md"), root().join("ARCHITECTURE.md"), root().join("checkers/README.md")];
-    let mut folders = vec![root().join("docs"), root().join("sim/tools/calibration")];
+    let mut folders = ["docs", "sim/tools/calibration", "failover/protocols/src/agent"]
+        .map(|name| root().join(name))
+        .to_vec();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("docs are there") {
             let path = entry.expect("readable").path();
@@ -130,11 +132,11 @@ fn renewed(page: &str, is_manual: bool, folder: &Path) -> String {
     fresh
 }
 
-/// A new folder with the files that the page about the first run shows.
+/// A new folder with the files that the page about the models shows.
 fn folder_with_examples(name: &str) -> PathBuf {
     let folder = crate::campaigns::fresh(name);
     std::fs::create_dir_all(&folder).expect("there is room");
-    let page = std::fs::read_to_string(root().join("docs/manual/first-run.md")).expect("it is committed");
+    let page = std::fs::read_to_string(root().join("docs/manual/models.md")).expect("it is committed");
     for (command, shown) in blocks(&page).into_iter().flat_map(commands) {
         if let Some(file) = command.strip_prefix("cat ") {
             std::fs::write(folder.join(file), shown).expect("the folder is ours");

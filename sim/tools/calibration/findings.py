@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the findings about Redis and Valkey (docs/findings.md) on real servers, each beside the case that operators fear more.
+"""Measures the findings about Redis and Valkey (docs/bugs-found.md) on real servers, each beside the case that operators fear more.
 
     findings.py --server redis-server --server valkey-server --runs 3
     findings.py short-cut --server redis-server

@@ -265,10 +265,8 @@ impl Trouble {
 mod tests {
     #[test]
     fn another_platform_gets_the_command_that_the_manual_has() {
-        let page = std::fs::read_to_string(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../../../docs/manual/container.md"
-        ));
+        let page =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/manual/install.md"));
         let page = page.unwrap();
         let line = page.lines().find(|it| it.starts_with("docker run ")).unwrap();
         assert!(super::Trouble::other_platform().cure.ends_with(line));

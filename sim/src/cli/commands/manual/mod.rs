@@ -1,119 +1,19 @@
 //! Implements `firedrill manual`, which prints the manual pages that are embedded in the program.
 
+mod pages;
+#[cfg(test)]
+mod paths;
 #[cfg(test)]
 mod reference;
 
 use crate::cli::{Exit, Failure};
-
-/// Returns the text of a file.
-type Text = fn() -> &'static str;
-
-/// Embeds a file of this package.
-#[cfg(not(reads_checkout))]
-macro_rules! text_of {
-    ($path:literal) => {
-        || include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", $path))
-    };
-}
-
-/// Reads the file when it is needed, so that an edit of it needs no compiling.
-#[cfg(reads_checkout)]
-macro_rules! text_of {
-    ($path:literal) => {
-        || {
-            let path = concat!(env!("CARGO_MANIFEST_DIR"), "/", $path);
-            std::fs::read_to_string(path).expect("the checkout has the file").leak()
-        }
-    };
-}
-
-const INDEX: Text = text_of!("manual/README.md");
-
-/// The name of `kubernetes.md`. Scripts rely on `firedrill manual kubernetes` to print the template of a Job.
-const KUBERNETES_GUIDE: &str = "helm";
-
-/// Name and text of every page, in reading order.
-const PAGES: &[(&str, Text)] = &[
-    ("install", text_of!("manual/install.md")),
-    ("container", text_of!("manual/container.md")),
-    ("tutorial", text_of!("manual/tutorial.md")),
-    ("test", text_of!("manual/test.md")),
-    ("first-run", text_of!("manual/first-run.md")),
-    ("reports", text_of!("manual/reports.md")),
-    ("troubleshooting", text_of!("manual/troubleshooting.md")),
-    ("checks", text_of!("manual/checks.md")),
-    ("data-size", text_of!("manual/data-size.md")),
-    ("risks", text_of!("manual/risks.md")),
-    ("whole", text_of!("manual/whole.md")),
-    ("steady-state", text_of!("manual/steady-state.md")),
-    ("importing", text_of!("manual/importing.md")),
-    ("scenarios", text_of!("manual/scenarios.md")),
-    ("settings", text_of!("manual/settings.md")),
-    ("advice", text_of!("manual/advice.md")),
-    ("rollout", text_of!("manual/rollout.md")),
-    ("failures", text_of!("manual/failures.md")),
-    ("search", text_of!("manual/search.md")),
-    ("consistency", text_of!("manual/consistency.md")),
-    ("antithesis", text_of!("manual/antithesis.md")),
-    ("verdicts", text_of!("manual/verdicts.md")),
-    ("metrics", text_of!("manual/metrics.md")),
-    ("histories", text_of!("manual/histories.md")),
-    ("real-programs", text_of!("manual/real-programs.md")),
-    ("hosts", text_of!("manual/hosts.md")),
-    ("servers", text_of!("manual/servers.md")),
-    ("any-server", text_of!("manual/any-server.md")),
-    ("folders", text_of!("manual/folders.md")),
-    ("compose", text_of!("manual/compose.md")),
-    ("application", text_of!("manual/application.md")),
-    ("disasters", text_of!("manual/disasters.md")),
-    ("server-upgrades", text_of!("manual/server-upgrades.md")),
-    ("patroni", text_of!("manual/patroni.md")),
-    ("memgraph", text_of!("manual/memgraph.md")),
-    ("hand-over", text_of!("manual/hand-over.md")),
-    ("tls", text_of!("manual/tls.md")),
-    ("docker", text_of!("manual/docker.md")),
-    (KUBERNETES_GUIDE, text_of!("manual/kubernetes.md")),
-    ("charts", text_of!("manual/charts.md")),
-    ("releases", text_of!("manual/releases.md")),
-    ("operators", text_of!("manual/operators.md")),
-    ("placement", text_of!("manual/placement.md")),
-    ("images", text_of!("manual/images.md")),
-    ("speed", text_of!("manual/speed.md")),
-    ("clients", text_of!("manual/clients.md")),
-    ("chaos-mesh", text_of!("manual/chaos-mesh.md")),
-    ("floating-addresses", text_of!("manual/floating-addresses.md")),
-    ("own-servers", text_of!("manual/own-servers.md")),
-    ("ci", text_of!("manual/ci.md")),
-    ("evidence", text_of!("manual/evidence.md")),
-    ("compatibility", text_of!("manual/compatibility.md")),
-    ("upgrading", text_of!("manual/upgrading.md")),
-    ("glossary", text_of!("manual/glossary.md")),
-    ("commands", text_of!("manual/commands.md")),
-    ("drills", text_of!("manual/drills.md")),
-    ("scenario-fields", text_of!("manual/scenario-fields.md")),
-    ("faults", text_of!("manual/faults.md")),
-    ("server-settings", text_of!("manual/server-settings.md")),
-    ("metric-names", text_of!("manual/metric-names.md")),
-    ("exit-codes", text_of!("manual/exit-codes.md")),
-    ("system-calls", text_of!("manual/system-calls.md")),
-    ("limits", text_of!("manual/limits.md")),
-];
-
-/// What pages link to, ready files for services that run drills among them: as it is asked for, the link's target, and the text.
-const FILES: &[(&str, &str, Text)] = &[
-    ("github", "../../ci/github-workflow.yml", text_of!("ci/github-workflow.yml")),
-    ("gitlab", "../../ci/gitlab.yml", text_of!("ci/gitlab.yml")),
-    ("jenkins", "../../ci/Jenkinsfile", text_of!("ci/Jenkinsfile")),
-    ("kubernetes", "../../ci/kubernetes.yaml", text_of!("ci/kubernetes.yaml")),
-    ("slurm", "../../ci/slurm.sh", text_of!("ci/slurm.sh")),
-    ("parallel", "../../ci/parallel.sh", text_of!("ci/parallel.sh")),
-    ("checkers", "../internals/checkers.md", text_of!("internals/checkers.md")),
-];
+use clap::builder::{PossibleValue, PossibleValuesParser};
+use pages::{ALIASES, FILES, INDEX, KUBERNETES_GUIDE, PAGES, Text};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The page to print, or the ready file for a service, such as `gitlab`. Default: a list of the pages.
-    #[arg(value_parser = clap::builder::PossibleValuesParser::new(names()))]
+    #[arg(value_parser = PossibleValuesParser::new(choices()))]
     page: Option<String>,
 }
 
@@ -123,10 +23,21 @@ pub fn main(args: &Args) -> Result<Exit, Failure> {
         print!("{}", text());
         return Ok(Exit::Holds);
     }
-    let page = PAGES.iter().find(|(name, _)| is_asked_for(name));
-    let text = page.map_or(INDEX, |(_, text)| *text);
+    let text = args.page.as_deref().and_then(page_named).unwrap_or(INDEX);
     print!("{}", with_commands(text()));
     Ok(Exit::Holds)
+}
+
+/// Returns the page that has this name or this alias.
+fn page_named(name: &str) -> Option<Text> {
+    let current = ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, page)| *page);
+    PAGES.iter().find(|(page, _)| *page == current).map(|(_, text)| *text)
+}
+
+/// Returns all values that the command accepts. The help does not list the aliases.
+fn choices() -> impl Iterator<Item = PossibleValue> {
+    let aliases = ALIASES.iter().map(|(alias, _)| PossibleValue::new(*alias).hide(true));
+    names().map(PossibleValue::new).chain(aliases)
 }
 
 fn names() -> impl Iterator<Item = &'static str> {
@@ -174,7 +85,7 @@ fn command(target: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{FILES, INDEX, PAGES, with_commands};
+    use super::{ALIASES, FILES, INDEX, PAGES, page_named, with_commands};
     use clap::Parser;
     use std::path::Path;
 
@@ -200,7 +111,23 @@ mod tests {
     #[test]
     fn no_template_hides_a_page() {
         assert_eq!(std::collections::BTreeSet::from_iter(super::names()).len(), PAGES.len() + FILES.len());
-        assert_eq!(with_commands("[Charts](kubernetes.md#hints)"), "Charts (`firedrill manual helm`)\n");
+        assert_eq!(with_commands("[Charts](kubernetes.md#settings)"), "Charts (`firedrill manual helm`)\n");
+    }
+
+    #[test]
+    fn an_alias_hides_no_page_and_leads_to_one() {
+        for (alias, _) in ALIASES {
+            assert!(super::names().all(|name| name != *alias), "{alias} is also a name");
+            assert!(page_named(alias).is_some(), "{alias} leads to no page");
+        }
+        assert!(page_named("tls").is_some_and(|text| text().contains("\n## TLS\n")));
+    }
+
+    #[test]
+    fn every_released_name_is_still_accepted() {
+        for name in include_str!("released-names.txt").lines() {
+            assert!(crate::cli::Cli::try_parse_from(["firedrill", "manual", name]).is_ok(), "{name}");
+        }
     }
 
     #[test]
