@@ -1,8 +1,9 @@
-//! Finds the name of the function at a place in a program's file, for messages.
+//! Translates between the names of functions and their places in a program's file.
 
 use object::LittleEndian as Le;
 use object::elf::{FileHeader64, SHT_DYNSYM, SHT_SYMTAB, STT_FUNC};
 use object::read::elf::{FileHeader, ProgramHeader, Sym};
+use std::ops::Range;
 use std::path::Path;
 
 /// The function that contains an offset of a file, unless the file was stripped of its name.
@@ -28,6 +29,26 @@ pub fn function_in(bytes: &[u8], offset: u64) -> Option<String> {
         let name = String::from_utf8_lossy(symbol.name(Le, table.strings()).ok()?);
         Some(readable(&name).unwrap_or_else(|| name.into_owned()))
     })
+}
+
+/// The offsets of a function in a file, unless the file lacks that function or was stripped of its name.
+pub fn offsets_of_function(bytes: &[u8], name: &str) -> Option<Range<u64>> {
+    let header = FileHeader64::<Le>::parse(bytes).ok()?;
+    let sections = header.sections(Le, bytes).ok()?;
+    let (address, size) = [SHT_DYNSYM, SHT_SYMTAB].into_iter().find_map(|kind| {
+        let table = sections.symbols(Le, bytes, kind).ok()?;
+        let symbol = table.iter().find(|it| {
+            it.st_type() == STT_FUNC
+                && !it.is_undefined(Le)
+                && it.name(Le, table.strings()).is_ok_and(|it| it == name.as_bytes())
+        })?;
+        Some((symbol.st_value(Le), symbol.st_size(Le)))
+    })?;
+    let start = header.program_headers(Le, bytes).ok()?.iter().find_map(|segment| {
+        let inside = address.checked_sub(segment.p_vaddr(Le)).filter(|it| *it < segment.p_filesz(Le))?;
+        segment.p_offset(Le).checked_add(inside)
+    })?;
+    Some(start..start.saturating_add(size))
 }
 
 /// The names that lead to a function of C++ or Rust, without its arguments. Templates are not understood.
