@@ -3,8 +3,9 @@
 use crate::lab::{JudgedRun, Lab, SEED_STEP, Shown, Stopped};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
-use crate::rules::{Proof, Rule, exited, has_exited_before};
+use crate::rules::{NO_FAILED_DIGEST, Proof, Rule, exited, has_exited_before};
 use crate::sweep::Purpose;
+use crate::verdict::Inconclusive;
 use firedrill_checkers::record::Life;
 
 /// A rule that bad luck can break needs this many of so many further seeds.
@@ -91,10 +92,18 @@ impl Lab<'_> {
     fn follow_up(
         &self,
         plan: &Plan,
-        ran: JudgedRun,
+        mut ran: JudgedRun,
         wanted: &dyn Fn(&Rule) -> bool,
         repeated: Option<&Rule>,
     ) -> Result<Proven, Stopped> {
+        if ran.broken.first().is_some_and(|rule| rule.expect == NO_FAILED_DIGEST && wanted(rule))
+            && let Some(why) = self.digest_failure_without_faults(plan)?
+        {
+            ran.broken.remove(0);
+            if ran.broken.is_empty() {
+                return Ok(Err(format!("with these settings and no fault, {why}")));
+            }
+        }
         let Some(rule) = ran.broken.first().cloned() else { return Ok(Ok(None)) };
         let next = plan_for_proof(plan, &ran, &rule);
         let tries_restart = next.restarted != plan.restarted;
@@ -122,6 +131,12 @@ impl Lab<'_> {
             (Ok(None) | Err(_), Some(rule)) => Ok(Some(Shown { plan: plan.clone(), rule, ran })),
             (proven, _) => proven,
         })
+    }
+
+    /// The baseline has tried the digest only with the default settings, and another setting may not fit its command.
+    fn digest_failure_without_faults(&self, plan: &Plan) -> Result<Option<Inconclusive>, Stopped> {
+        let calm = Plan { seed: plan.seed, settings: plan.settings.clone(), ..Plan::default() };
+        Ok(self.run(&calm)?.err().filter(|why| matches!(why, Inconclusive::NoDigest { .. })))
     }
 
     pub(crate) fn examine(
