@@ -29,7 +29,7 @@ fn long_campaign_of(scenario: &str, arguments: &[&str], then: impl FnOnce(&Child
         .expect("the program is built");
     let mut lines = BufReader::new(run.stderr.take().expect("piped")).lines();
     // What the program says of the folder comes before it takes signals.
-    let logged = lines.by_ref().map_while(Result::ok).find(|line| !line.contains("campaign"));
+    let logged = lines.by_ref().map_while(Result::ok).find(|line| !line.contains("test run"));
     assert!(logged.is_some(), "the first run logs what happens in it");
     then(&run);
     lines.for_each(drop);
@@ -64,14 +64,14 @@ fn two_campaigns_do_not_write_to_one_folder() {
     let out = fresh("shared");
     let ended = long_campaign(&["--out", text(&out)], |run| {
         let second = ["run", "raft/leader-killed", "--seeds", "1", "--out", text(&out)];
-        ends(&second, 2, &["another campaign is writing to", "--out"]);
+        ends(&second, 2, &["another test run is writing to", "--out"]);
         send(Signal::INT, run);
     });
     assert_eq!(ended, Some(130));
     ends(
         &["run", "raft/leader-killed", "--seeds", "1", "--out", text(&out)],
         0,
-        &["holds another campaign", "replaces it when it is complete"],
+        &["contains another test run", "replaces it when it is complete"],
     );
 }
 
@@ -91,7 +91,7 @@ fn a_stopped_campaign_leaves_the_complete_one_in_its_folder() {
         content(&out).into_iter().partition(|(name, _)| name.starts_with("unfinished"));
     assert!(kept == complete, "{:?}", kept.keys());
     assert!(stopped.contains_key(Path::new("unfinished/report.html")), "{:?}", stopped.keys());
-    ends(&["report", text(&out)], 3, &["unfinished has a later campaign, which is not complete"]);
+    ends(&["report", text(&out)], 3, &["unfinished has a later test run, which is not complete"]);
     assert_eq!(run_to(&out, &campaign, &[]), 3);
     assert!(content(&out) == complete, "the complete campaign that came last is there, and nothing else");
 }
@@ -251,14 +251,14 @@ fn merged_parts_are_the_folder_of_one_machine_byte_for_byte() {
     let later = parts[0].join("unfinished");
     std::fs::create_dir(&later).expect("it can be made");
     std::fs::copy(whole.join("campaign.json"), later.join("campaign.json")).expect("there is room");
-    ends(&merge(vec!["3", "1", "2"]), 66, &["has a later campaign", "--resume"]);
+    ends(&merge(vec!["3", "1", "2"]), 66, &["has a later test run", "--resume"]);
     std::fs::remove_dir_all(&later).expect("it is ours");
     // Editors leave out the last end of line.
     let runs = parts[0].join("runs.jsonl");
     let bytes = std::fs::read(&runs).expect("it has runs");
     std::fs::write(&runs, bytes.trim_ascii_end()).expect("there is room");
     assert_eq!(run_to(&merged, &campaign[..2], &["--seeds", "1"]), 0);
-    ends(&merge(vec!["3", "1", "2"]), 3, &["holds another campaign (other scenarios or seeds)"]);
+    ends(&merge(vec!["3", "1", "2"]), 3, &["contains another test run (other scenarios or seeds)"]);
     let merged = content(&merged);
     let whole = content(&whole);
     assert_eq!(merged.keys().collect::<Vec<_>>(), whole.keys().collect::<Vec<_>>());
@@ -292,7 +292,7 @@ fn a_part_replaces_no_baseline() {
     let run =
         ["run", "raft/leader-killed", "--seeds", "1..4", "--partition", "slice:1/2", "--out", text(&out)];
     let save = ["--save-baseline", text(&baseline)];
-    ends(&[&run[..], &save].concat(), 2, &["slice:1/2 is no baseline", "firedrill merge"]);
+    ends(&[&run[..], &save].concat(), 2, &["slice:1/2 cannot be a baseline", "firedrill merge"]);
     assert_eq!(std::fs::read_to_string(&baseline).expect("it is there"), "the old one");
 }
 
@@ -326,7 +326,7 @@ fn a_folder_with_capsules_and_results_is_run_without_them() {
     assert!(results.join("capsules").is_dir() && results.join("summary.json").is_file());
     ends(&run, 3, &[]);
     ends(&["list", text(&folder)], 0, &[]);
-    ends(&["run", text(&known)], 9, &["only capsules", "firedrill replay"]);
+    ends(&["run", text(&known)], 9, &["only reproducers", "firedrill replay"]);
     std::fs::write(folder.join("summary.json"), "{}").expect("there is room");
     ends(&["list", text(&folder)], 65, &["summary.json:1"]);
 }

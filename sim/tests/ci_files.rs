@@ -100,7 +100,7 @@ fn gnu_parallel_runs_all_parts_and_merges_them() {
     assert!(folder.join("all/report.html").is_file());
     // Parts of another campaign are not merged as if they were new.
     let (code, told) = run(&drills.replace("1..3", "1..4"));
-    assert!(code == Some(2) && told.contains("part-1 holds another campaign"), "{code:?}: {told}");
+    assert!(code == Some(2) && told.contains("part-1 contains another test run"), "{code:?}: {told}");
 }
 
 /// The commands in a text, which begin with the program's name and end with a seed.

@@ -93,7 +93,7 @@ fn life(service: &str, files: &str) {
     let replay = said.lines().find_map(|line| line.find("firedrill replay ").map(|at| &line[at..]));
     let replay = replay.filter(|it| it.contains("--digest")).unwrap_or_else(|| panic!("no replay: {said}"));
     let replayed = run(replay, &laptop, ["replay", ""], 3);
-    assert!(!replayed.contains("another run"), "{replayed}");
+    assert!(!replayed.contains("differs from the original"), "{replayed}");
 
     job("accepted", 21_000, "--accept risks.yaml", 0);
     assert!(result("accepted", "report.md").contains("The network is slow"));

@@ -120,7 +120,7 @@ services:
 
         folder.write("compose.yaml", &folder.read("cured.yaml"));
         folder.says(&format!("replay {capsule} --real"), 0, &["compose.yaml has changed", "violation: gone"]);
-        folder.says(&format!("{run} --resume"), 2, &["another campaign"]);
+        folder.says(&format!("{run} --resume"), 2, &["another test run"]);
         folder.run(&run, 0);
     }
 
@@ -192,7 +192,7 @@ secrets: {login: {file: login}}
         let replay = format!("replay {}", after.lines().next().unwrap_or_default());
         folder.run(&replay, 1);
         folder.write("compose.yaml", &folder.read("cured.yaml"));
-        folder.says(&replay, 65, &["another run", "compose.yaml has changed", "leave out --setup"]);
+        folder.says(&replay, 65, &["a different run", "compose.yaml has changed", "leave out --setup"]);
     }
 
     #[test]
@@ -284,7 +284,7 @@ secrets: {login: {file: login}}
         let printed = folder.says(run, 0, &["fork/product.yaml has changed", "untested", "Add a replica."]);
         assert!(!printed.contains(PASSWORD));
         folder.write(file, &product.replace("4s", "8s"));
-        folder.says(run, 2, &["the folder of a server", "new --update"]);
+        folder.says(run, 2, &["a server profile", "new --update"]);
     }
 
     #[test]
@@ -299,7 +299,7 @@ secrets: {login: {file: login}}
         folder.says(
             "new --from compose.yaml --real --out drills",
             0,
-            &["db (Own)", "as the server's folder says"],
+            &["db (Own)", "as the server profile says"],
         );
         assert!(folder.read("drills/process-killed.json").contains(r#""target":"primary""#));
         folder.run("run drills/process-killed.json --real --seeds 1", 0);
@@ -326,7 +326,7 @@ secrets: {login: {file: login}}
         folder.says(
             "new --from compose.yaml --real --out drills",
             0,
-            &["data nodes: db", "end before a drill begins: job", "192.168.7.7 is the Docker host"],
+            &["data nodes: db", "exit before a drill begins: job", "192.168.7.7 is the Docker host"],
         );
         let replay = "replay drills/process-killed.json --real --seed 1";
         let seen = [
@@ -416,6 +416,6 @@ secrets: {login: {file: login}}
         let folder = project("compose-ended");
         let other = "  other:\n    image: redis:7\n    command: sh -c 'timeout 2 redis-server; true'\n";
         folder.write("compose.yaml", &(folder.read("compose.yaml") + other));
-        folder.says("new --from compose.yaml --real --out drills", 65, &["other has ended with exit code 0"]);
+        folder.says("new --from compose.yaml --real --out drills", 65, &["other has exited with code 0"]);
     }
 }

@@ -539,7 +539,7 @@ fn without_a_file_of_the_servers_haproxy_cfg_tells_how_many_there_are() {
         said["summary"],
         "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 30.0 s, behind HAProxy"
     );
-    assert!(said["assumed"].to_string().contains("writes are led to replicas too"), "{said}");
+    assert!(said["assumed"].to_string().contains("writes go to replicas too"), "{said}");
 }
 
 const LOCKED: &str = "requirepass hush\nmasterauth hush\n";

@@ -103,7 +103,7 @@ fn a_fault_that_harms_nothing_is_refused_and_what_can_never_come_true_is_doubted
     ends(&["validate", text(&hopeless)], 0, &["warning", "quorum of 4 among 3 sentinels"]);
     let crowd = r#"{"cut": {"target": "primary", "at": "9s", "with_clients": 9}}, {"crash": {"#;
     let crowded = spoiled("crowded.json", r#"{"crash": {"#, crowd);
-    ends(&["validate", text(&crowded)], 0, &["warning", "takes 9 clients along, and the workload has 4"]);
+    ends(&["validate", text(&crowded)], 0, &["warning", "isolates 9 clients, but the workload has only 4"]);
     let nowhere = ["node", "--role", "sentinel", "--listen", "0.0.0.0:26379", "--data", "s1"];
     ends(
         &[&nowhere[..], &["--primary", "127.0.0.1:6379"]].concat(),
@@ -219,19 +219,19 @@ fn a_new_campaign_replaces_the_one_in_its_folder_and_says_so() {
     ends(&["run", text(&strict), "--seeds", "3", "--out", text(&folder)], 3, &[]);
     let capsule = folder.join("capsules/sentinel-primary-crash-3.json");
     ends(&["replay", text(&capsule), "--seed", "3"], 2, &["has its own seed"]);
-    ends(&["check", text(&folder)], 65, &["is a campaign", "records"]);
+    ends(&["check", text(&folder)], 65, &["contains the results of a test run", "records"]);
     let junit =
         program(&["report", text(&folder), "--format", "junit"]).output().expect("the program is built");
     assert!(String::from_utf8_lossy(&junit.stdout).contains("capsules/sentinel-primary-crash-3.json"));
     let notes = folder.join("records/notes.txt");
     std::fs::write(&notes, "mine").expect("there is room");
     let again = ["run", "raft/leader-killed", "--seeds", "1", "--out", text(&folder)];
-    ends(&again, 0, &["holds another campaign", "replaces it when it is complete"]);
+    ends(&again, 0, &["contains another test run", "replaces it when it is complete"]);
     assert!(!capsule.exists() && notes.exists(), "what it left, and nothing else");
     let told = program(&again).output().expect("the program is built").stderr;
-    assert!(!String::from_utf8_lossy(&told).contains("another campaign"), "the same one is no other");
+    assert!(!String::from_utf8_lossy(&told).contains("another test run"), "the same one is no other");
     std::fs::write(folder.join("campaign.json"), r#"{"name": "spring sale"}"#).expect("there is room");
-    ends(&again, 66, &["holds no campaign"]);
+    ends(&again, 66, &["contains no test run"]);
 }
 
 #[test]
@@ -338,7 +338,7 @@ fn a_campaign_that_was_stopped_is_reported_as_what_it_is() {
     assert_eq!(run.wait().expect("it ends").code(), Some(130));
     let report = program(&["report", text(&out)]).output().expect("the program is built");
     let told = String::from_utf8_lossy(&report.stdout);
-    assert!(told.contains("INCONCLUSIVE") && told.contains("stopped before its end"), "{told}");
+    assert!(told.contains("INCONCLUSIVE") && told.contains("stopped early"), "{told}");
 }
 
 #[test]

@@ -204,6 +204,6 @@ fn the_recommended_fix_is_a_trade_off_and_the_old_gate_can_be_restored() {
 fn a_faster_recovery_that_breaks_a_lower_bound_is_not_worse() {
     let folder = Folder::new("lower-bound");
     let compare = "compare memgraph/main-killed --b version=3.13 --runs 8";
-    folder.says(compare, 0, &["IMPROVED recovery", "is no upper limit"]);
+    folder.says(compare, 0, &["IMPROVED recovery", "is not an upper limit"]);
     folder.run(&format!("{compare} --gate all"), 7);
 }

@@ -42,7 +42,7 @@ fn changed(name: &str, from: &str, old: &str, new: &str) -> PathBuf {
 #[test]
 fn files_of_a_newer_version_are_refused_by_their_number() {
     let plan = changed("plan", "campaign", "{\n", "{\n  \"campaign\": 2, \"news\": 1,\n");
-    ends(&["report", text(&plan)], 66, &["a campaign of version 2", "use a newer firedrill"]);
+    ends(&["report", text(&plan)], 66, &["version 2 of the format `campaign`", "use a newer firedrill"]);
     let runs = changed("runs", "campaign", "{\"scenario\"", "{\"run\":2,\"scenario\"");
     ends(&["report", text(&runs)], 66, &["line 1: a run of version 2", "use a newer firedrill"]);
     let baseline = runs.join("runs.jsonl");
@@ -50,9 +50,9 @@ fn files_of_a_newer_version_are_refused_by_their_number() {
     let capsule = changed("capsule", "campaign/capsules", "\"capsule\": 1", "\"capsule\": 2, \"news\": 1");
     let capsule = capsule.join("released-small-3.json");
     for command in ["replay", "shrink", "why"] {
-        ends(&[command, text(&capsule)], 65, &["a capsule of version 2", "use a newer firedrill"]);
+        ends(&[command, text(&capsule)], 65, &["version 2 of the format `capsule`", "use a newer firedrill"]);
     }
-    ends(&["run", text(&capsule)], 65, &["this is the capsule of a run", "`firedrill replay`"]);
+    ends(&["run", text(&capsule)], 65, &["this is the reproducer (capsule) of a run", "`firedrill replay`"]);
 }
 
 #[test]

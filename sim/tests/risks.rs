@@ -85,7 +85,7 @@ fn a_result_without_evidence_is_not_accepted() {
 #[test]
 fn a_mistake_in_a_risk_is_refused_with_its_place() {
     for (fields, why) in
-        [("until: 2027-02-30", "write a day"), ("untill: 2027-02-01", "untill"), ("kinds: [lost]", "lost")]
+        [("until: 2027-02-30", "write a date"), ("untill: 2027-02-01", "untill"), ("kinds: [lost]", "lost")]
     {
         accepting("mistaken", &[], fields).says(
             "run cut.json --accept risks.yaml",

@@ -105,7 +105,7 @@ fn files_are_read_as_editors_save_them() {
         assert_eq!(decode(&bytes, "s.json").expect("it says how it is written"), SCENARIO);
     }
     let latin = decode(b"{\n  \"story\": \"caf\xe9\"", "s.json").expect_err("nobody can tell").to_string();
-    assert!(latin.starts_with("s.json:2:16: the byte 0xE9 is no UTF-8"), "{latin}");
+    assert!(latin.starts_with("s.json:2:16: the byte 0xE9 is not valid UTF-8"), "{latin}");
 }
 
 #[test]
@@ -119,7 +119,7 @@ fn what_would_never_end_or_fit_is_refused_at_its_line() {
         (
             "\"200/s\"",
             "\"1/s\", \"phases\": [{\"from\": \"25h\", \"rate\": \"2/s\"}]",
-            "s.json:9:77: a phase begins within the day",
+            "s.json:9:77: a phase must begin within the first day",
         ),
         ("sentinel/primary-crash", "", "s.json:4:11: a scenario needs a name"),
         ("1..100", "5..1", "s.json:24:12: `5..1` is not a set of seeds"),
@@ -150,7 +150,7 @@ fn a_name_that_nothing_has_is_refused_with_the_nearest_one() {
             "`sentinel-9`",
             "sentinel-",
         ),
-        (r#"{"crash": {"target": "primry", "at": "20s"}}"#, "target", "`primry` is no target", "`primary`"),
+        (r#"{"crash": {"target": "primry", "at": "20s"}}"#, "target", "`primry` matches no target", "`primary`"),
         (r#"{"crash": {"target": "primary:1", "at": "20s"}}"#, "target", "has 1 shards", ""),
         (r#"{"crash": {"target": "same", "at": "20s"}}"#, "target", "this is the first", ""),
         (
@@ -169,13 +169,13 @@ fn a_name_that_nothing_has_is_refused_with_the_nearest_one() {
     assert!(complaint_about(rename).contains("there is no host name to change"), "clients dial addresses");
     let by_name = r#""quorum": 2, "client": {"finds_primary_by": "name"}"#;
     let by_name = with_faults(rename).replacen("\"quorum\": 2", by_name, 1);
-    let told = load_text(&by_name, "s.json").expect_err("`client` is no zone").to_string();
-    assert!(told.contains("`client` is no zone of this system") && told.contains("`clients`"), "{told}");
+    let told = load_text(&by_name, "s.json").expect_err("`client` is not a zone").to_string();
+    assert!(told.contains("`client` is not a zone of this system") && told.contains("`clients`"), "{told}");
     let everywhere = by_name.replacen("\"zone\": \"client\"", "\"zone\": \"everywhere\"", 1);
     load_text(&everywhere, "s.json").unwrap_or_else(|error| panic!("{error}"));
     let links = r#""network": {"links": [{"between": ["clients", "zone-11"], "latency": {"p50": "1ms", "p99": "2ms"}}]},
   "probe""#;
-    assert!(complaint("\"probe\"", links).contains("`zone-11` is no zone or region"), "links");
+    assert!(complaint("\"probe\"", links).contains("`zone-11` is not a zone or region"), "links");
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn commands_that_get_no_answer_have_an_effect() {
 #[test]
 fn another_address_is_refused_where_nodes_keep_theirs() {
     let away = r#"{"crash": {"target": "primary", "at": "20s", "forever": true, "new_address": true}}"#;
-    assert!(complaint_about(away).contains("gets no new address"), "it never comes back");
+    assert!(complaint_about(away).contains("cannot get a new address"), "it never comes back");
     let raft = include_str!("../../scenarios/raft/leader-killed.json");
     let moved = raft.replacen("\"crash\": {", "\"crash\": { \"new_address\": true,", 1);
     let told =
@@ -242,10 +242,10 @@ fn trouble_with_host_names_is_refused_where_there_are_none() {
 #[test]
 fn a_setting_in_the_wrong_object_is_told_its_place() {
     let told = complaint("\"quorum\": 2", "\"persistence\": \"none\"");
-    assert!(told.contains("help: `persistence` stands in `system.sentinel.data`"), "{told}");
+    assert!(told.contains("help: `persistence` belongs in `system.sentinel.data`"), "{told}");
     let told = complaint("\"quorum\": 2", "\"appendonly\": \"yes\"");
     assert!(
-        told.contains("help: `appendonly` is written as `persistence`: `persistence` stands in"),
+        told.contains("help: `appendonly` is written as `persistence`: `persistence` belongs in"),
         "{told}"
     );
 }
@@ -349,8 +349,8 @@ fn a_repeated_fault_may_begin_before_the_load() {
 #[test]
 fn a_cut_with_half_a_repetition_begins_once_with_a_warning() {
     for (repeats, said) in [
-        (r#""every": "3s""#, "how often it begins in all"),
-        (r#""times": 2"#, "how long after each other"),
+        (r#""every": "3s""#, "how often the fault begins in total"),
+        (r#""times": 2"#, "the time from one start to the next"),
         (r#""times": 0"#, "leave `times` out"),
     ] {
         let cut = format!(r#"{{"cut": {{"target": "primary", "at": "20s", "for": "1s", {repeats}}}}}"#);
@@ -447,7 +447,7 @@ fn registers_are_refused_where_every_node_takes_writes() {
     let path = root().join("agent/writers-anywhere-causal.json");
     let text = std::fs::read_to_string(path).expect("it is committed").replacen("append", "register", 1);
     let told = load_text(&text, "s.json").expect_err("it has lists only").to_string();
-    assert!(told.contains("where every node takes writes there are lists only"), "{told}");
+    assert!(told.contains("in which every node accepts writes supports only lists"), "{told}");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn an_installation_gives_the_same_run_from_any_folder_and_replay_names_a_file_th
     };
     replay("a.json --seed 1 --capsule a.capsule");
     assert!(folder.read("a.capsule").contains("here/greeting"));
-    assert!(!replay("a.capsule").contains("since the capsule was made"));
+    assert!(!replay("a.capsule").contains("since the reproducer was made"));
     folder.write("here/greeting", "good morning\n");
     assert!(replay("a.capsule").contains("here/greeting has changed"));
     folder.write(

@@ -170,7 +170,7 @@ fn the_reservations_of_an_import_reach_every_report_of_its_drills() {
     assert_summaries_say(
         &folder,
         "1",
-        &["Derived from sentinel.conf and redis.conf, with the reservations below"],
+        &["Derived from sentinel.conf and redis.conf, with the caveats below"],
     );
     assert!(!summaries(&folder, "1").concat().contains("edited"));
     std::fs::remove_dir_all(folder.0.join("drills")).expect("it is ours");

@@ -304,7 +304,7 @@ fn a_run_in_which_the_machine_let_a_process_stand_still_is_no_evidence() {
     let mut said = String::new();
     parent.stderr.take().expect("piped").read_to_string(&mut said).expect("text");
     assert_eq!(parent.wait().expect("it is ours").code(), Some(6), "{said}");
-    assert!(said.contains("no evidence"), "{said}");
+    assert!(said.contains("run discarded"), "{said}");
     let _ = std::fs::remove_dir_all(folder);
 }
 

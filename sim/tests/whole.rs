@@ -22,7 +22,7 @@ fn a_deployment_is_whole_only_after_its_old_primary_follows_the_new_one() {
     let (run, printed) = model("whole-after", &json!({}), 0);
     let after = run["measurement"]["whole"]["after"]["ms"].as_f64().unwrap();
     // Sentinels demote a returning primary only after it has claimed that role for 8 s.
-    assert!((16_000.0..30_000.0).contains(&after) && printed.contains("whole again"), "{after}: {printed}");
+    assert!((16_000.0..30_000.0).contains(&after) && printed.contains("full recovery"), "{after}: {printed}");
 }
 
 #[test]
@@ -30,7 +30,7 @@ fn a_member_that_stays_away_or_cannot_replicate_is_named() {
     let away = json!({"faults": [{"crash": {"target": "sentinel-2", "at": "15s", "forever": true}}]});
     let (run, printed) = model("whole-away", &away, 4);
     assert!(
-        printed.contains("not whole again") && printed.contains("sentinel-2 is not running"),
+        printed.contains("not fully recovered") && printed.contains("sentinel-2 is not running"),
         "{printed}"
     );
     assert_eq!(run["measurement"]["whole"]["after"]["censored"], true);
@@ -83,7 +83,7 @@ fn a_deployment_that_is_not_whole_before_the_first_fault_does_not_pass() {
     let data = json!({"requirepass": "word", "masterauth": "word", "without_masterauth": ["data-2"]});
     let system = json!({"sentinel": {"data": data, "auth-pass": "word", "client": {"password": "word"}}});
     let (_, printed) = model("whole-start", &json!({ "system": system }), 4);
-    assert!(printed.contains("not whole before any fault"), "{printed}");
+    assert!(printed.contains("not healthy before the first fault"), "{printed}");
 }
 
 #[test]
@@ -138,7 +138,7 @@ services:
     #[ignore = "needs the images of .ci/images"]
     fn a_replica_that_cannot_start_twice_or_lacks_a_restart_policy_fails_its_drill() {
         let folder = project("whole-sound", "", "");
-        folder.says(&format!("{RUN} rolling-kill"), 0, &["whole again"]);
+        folder.says(&format!("{RUN} rolling-kill"), 0, &["full recovery"]);
         folder.write("compose.yaml", &folder.read("compose.yaml").replacen("restart: always, ", "", 1));
         folder.says(&format!("{RUN} rolling-kill"), 4, &["a is not running"]);
 

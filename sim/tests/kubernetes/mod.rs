@@ -13,7 +13,7 @@ fn wrong_hints_are_refused_before_anything_starts() {
         ("nodes: 2", "nodes: 0", "from 1 to 30 `nodes`"),
         ("nodes: 2", "node: 2", "store.yaml:7: firedrill/hints.node"),
         ("nodes: 2", "dns_pods: no", "firedrill/hints.dns_pods is not valid"),
-        ("firedrill/hints", "firedrill/nodes", "write the hints in `firedrill/hints`"),
+        ("firedrill/hints", "firedrill/nodes", "write the settings in `firedrill/hints`"),
     ] {
         folder.write("store.yaml", &STORE.replace(right, wrong));
         folder.says("new --from store.yaml --real --out drills", 65, &[words]);

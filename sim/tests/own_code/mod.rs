@@ -243,7 +243,7 @@ fn a_fault_that_own_code_cannot_feel_makes_a_run_inert_and_the_drill_inconclusiv
         (r#"{"disk": {"target": "primary", "at": "5s", "harm": "stuck"}}"#, "own::fs"),
         (
             r#"{"clock": {"target": "primary", "at": "5s", "for": "5s", "jump": "1h"}}"#,
-            "nobody read this clock",
+            "no process read this clock",
         ),
     ] {
         let drill = Drill::text(&with_fault(fault), "crash.json", toy(true), |env| Lists { env, at: 0 });

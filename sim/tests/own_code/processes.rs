@@ -67,7 +67,7 @@ fn a_panic_ends_the_process_once_and_is_reported_with_its_line() {
     let drill = Drill::text(&with_fault(""), "crash.json", server, |_| Nobody);
     let failed = catch_unwind(AssertUnwindSafe(|| drill.run("1"))).expect_err("it is noticed");
     let message = failed.downcast_ref::<String>().expect("a text");
-    assert!(message.contains("own code panicked"), "{message}");
+    assert!(message.contains("your code panicked"), "{message}");
     let place = format!("processes.rs:{line}");
     for server in ["one", "two"] {
         let crashes = message.lines().filter(|text| text.starts_with(&format!("{server} crashed at 2.0")));

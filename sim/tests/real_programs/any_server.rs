@@ -158,7 +158,7 @@ fn merging_starts_no_program_unless_the_command_line_asks_for_it() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_disk_fault_excuses_the_exit_of_its_node_and_no_other_crash() {
     for (name, ending, target, exit, words) in [
-        ("exits", "exit 1", "side-1", 0, "a fault made a program end"),
+        ("exits", "exit 1", "side-1", 0, "a fault made a process exit"),
         ("elsewhere", "exit 1", "db-1", 6, "a program crashed"),
         ("segfault", "kill -SEGV $$", "side-1", 6, "a program crashed"),
     ] {
@@ -179,7 +179,7 @@ fn a_disk_fault_excuses_the_exit_of_its_node_and_no_other_crash() {
 fn a_failed_set_up_command_is_quoted_without_its_passwords() {
     let mut patch = process(&json!({"set_up": ["true", "echo {{ word }} > f; ls /nope"]}));
     patch["settings"] = json!({"word": "hunter2"});
-    let quoted = "`echo {{ word }} > f; ls /nope` of db-1 ended with exit code 2";
+    let quoted = "`echo {{ word }} > f; ls /nope` of db-1 exited with code 2";
     let said = folder("programs-set-up", &patch).says("run a.json --backend binary", 6, &[quoted]);
     assert!(!said.contains("hunter2"), "{said}");
     let literal =

@@ -83,7 +83,7 @@ fn a_printed_replay_checks_its_digest_and_names_what_differs() {
     folder.says(&changed(&[0, 17]), 1, &["ANOTHER RUN", "the build of Firedrill differs"]);
     folder.says(&changed(&[0, 37]), 1, &["ANOTHER RUN", "the host's CPU differs"]);
     folder.says(&changed(&[0, 40]), 5, &["NOT DETERMINISTIC", "the host's kernel differs"]);
-    folder.says(&format!("{} --logs", changed(&[0])), 0, &["another run than the original"]);
+    folder.says(&format!("{} --logs", changed(&[0])), 0, &["this run differs from the original"]);
     folder.says(&replay(&digest[..21]), 2, &["the whole value"]);
 
     let mut capsule: Value = serde_json::from_str(&folder.read("results/capsules/a-1.json")).unwrap();

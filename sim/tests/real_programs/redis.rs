@@ -54,7 +54,7 @@ fn the_real_program_confirms_a_sweep_and_is_compared_with_its_model() {
     folder.says(
         "sweep a.json --vary down-after=2s,3s --seeds 1..10 --confirm redis-server",
         0,
-        &["Redis 7", "holds"],
+        &["Redis 7", "the result is confirmed"],
     );
     folder.says(
         "compare a.json --a backend=kernel --b run=redis-server --seeds 1..4",
