@@ -150,7 +150,12 @@ fn a_name_that_nothing_has_is_refused_with_the_nearest_one() {
             "`sentinel-9`",
             "sentinel-",
         ),
-        (r#"{"crash": {"target": "primry", "at": "20s"}}"#, "target", "`primry` matches no target", "`primary`"),
+        (
+            r#"{"crash": {"target": "primry", "at": "20s"}}"#,
+            "target",
+            "`primry` matches no target",
+            "`primary`",
+        ),
         (r#"{"crash": {"target": "primary:1", "at": "20s"}}"#, "target", "has 1 shards", ""),
         (r#"{"crash": {"target": "same", "at": "20s"}}"#, "target", "this is the first", ""),
         (

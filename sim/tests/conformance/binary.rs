@@ -32,7 +32,8 @@ fn program(row: usize, puppet: u8) -> Program {
     program.log = Box::new(|| {
         Box::new(|line| {
             let cue = line.split_once("Z ").map(|(_, cue)| cue);
-            let cue = cue.filter(|cue| !cue.starts_with("listens") && !cue.contains("signal again to exit now"));
+            let cue =
+                cue.filter(|cue| !cue.starts_with("listens") && !cue.contains("signal again to exit now"));
             cue.map(|cue| (Shard(0), Observation::Note(cue.to_owned()))).into_iter().collect()
         })
     });

@@ -199,9 +199,10 @@ impl BinaryWorld {
         let is_service = member.class == NodeClass::Service;
         if let Some(restarts) = restarts.filter(|restarts| restarts.is_looping(now)) {
             // A service that succeeds again and again is a periodic job.
+            // The words of this problem become the name of a cause, which users have stored in their accepted risks.
             let how = restarts.exit.map(|exit| format!(", last with {exit}")).unwrap_or_default();
             return (!is_service || restarts.exit != Some(Exit::Code(0)))
-                .then(|| format!("keeps restarting: it has exited {} times{how}", restarts.ends));
+                .then(|| format!("keeps restarting: it has ended {} times{how}", restarts.ends));
         }
         let awaits_next_round = || {
             real.is_some_and(|real| real.exit == Some(Exit::Code(0)))

@@ -24,7 +24,8 @@ impl Failure {
 
     /// A process that exits by itself usually says why in its last line. A signal may interrupt it at any line.
     pub(super) fn of_exit(exit: Option<Exit>, lines: &[String]) -> Failure {
-        let how = exit.map_or("it is killed".to_owned(), |exit| format!("it exits with {exit}"));
+        // These words are part of the name of a cause, which users have stored in their accepted risks.
+        let how = exit.map_or("it is killed".to_owned(), |exit| format!("it ends with {exit}"));
         let identity = match (exit, lines.last()) {
             (Some(Exit::Code(_)), Some(line)) => format!("{how}: {}", lasting_words(line)),
             _ => how.clone(),
@@ -120,6 +121,6 @@ mod tests {
         }
         let repeated = series.repeated().unwrap();
         assert_eq!(repeated.times, 3);
-        assert_eq!(repeated.how, "it exits with exit code 2, or it fails its probe (timeout)");
+        assert_eq!(repeated.how, "it ends with exit code 2, or it fails its probe (timeout)");
     }
 }
