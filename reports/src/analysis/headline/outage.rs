@@ -50,7 +50,10 @@ fn longest_recovery(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> (S
     };
     let slowest = &result.summary;
     if slowest.recovery().samples == 0 {
-        lines.push("That is the longest time between two writes that were kept, because no fault was injected from which to count.".to_owned());
+        lines.push(
+            "That is the longest time between two writes that were kept, because no fault was injected."
+                .to_owned(),
+        );
     }
     lines.extend(distribution(slowest));
 

@@ -59,9 +59,11 @@ pub enum Exit {
     Signal(u8),
 }
 
+/// Writes `exit code 3` or `signal 9`. The alternate form, `{:#}`, writes `code 3`, which reads better after "exited with".
 impl fmt::Display for Exit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Exit::Code(code) if f.alternate() => write!(f, "code {code}"),
             Exit::Code(code) => write!(f, "exit code {code}"),
             Exit::Signal(signal) => f.write_str(&Sentence::Signal.with(&[signal])),
         }

@@ -49,7 +49,7 @@ fn a_command_that_never_succeeds_is_quoted_with_its_output() {
     });
     assert_eq!(
         Stage::with(vec![server("sleep 1000")], 1, deployment).problems(),
-        "the command `join` in `once` of node-0 did not succeed within 180 s. It exited with exit code 3. Its last lines:\n  no such peer"
+        "the command `join` in `once` of node-0 did not succeed within 180 s. It exited with code 3. Its last lines:\n  no such peer"
     );
 }
 

@@ -48,7 +48,7 @@ enum PlaceKind {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
-    #[error("`{0}` is not a target in this system")]
+    #[error("`{0}` matches no target of this system")]
     Unknown(String),
     #[error("`{0}` names no rack: say in `racks` which nodes share one")]
     NoRacks(String),

@@ -103,7 +103,7 @@ pub(crate) fn digest_of_probe() -> io::Result<String> {
         (Some(Exit::Code(0)), None) => Ok(linux.tracer.hash().hex()),
         (_, Some(problem)) => Err(io::Error::other(problem.clone())),
         (exit, None) => {
-            Err(io::Error::other(exit.map_or("it hangs".to_owned(), |it| format!("it exited with {it}"))))
+            Err(io::Error::other(exit.map_or("it hangs".to_owned(), |it| format!("it exited with {it:#}"))))
         }
     }
 }
@@ -299,7 +299,7 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, LoneFailure> {
     let why = match (linux.problems().first(), ended) {
         (None, Some(Exit::Code(0))) => return Ok(String::from_utf8_lossy(&output).into_owned()),
         (Some(problem), _) => format!("cannot be simulated: {problem}"),
-        (None, Some(exit)) => format!("exited with {exit}"),
+        (None, Some(exit)) => format!("exited with {exit:#}"),
         (None, None) => format!("did not exit within {} s", SET_UP_WITHIN / SECOND),
     };
     let mut lines = LastLines::default();

@@ -309,7 +309,7 @@ impl BinaryWorld {
         let has_failed = exit != Exit::Code(0)
             && !(is_ending && [Exit::Signal(signal), Exit::Code(128 + signal)].contains(&exit));
         if self.real(node).client.is_some() && !is_ending {
-            self.fail(node, &format!("exited with {exit}, but a client must answer until its input ends"));
+            self.fail(node, &format!("exited with {exit:#}, but a client must answer until its input ends"));
         } else if !self.has_had_fault
             && !self.has_sandbox(node)
             && restart_after.is_none()
@@ -328,7 +328,7 @@ impl BinaryWorld {
         let real = self.real(node);
         real.exit = Some(exit);
         real.ended_at = Some((real.ended_at.map_or(now, |(first, _)| first), now));
-        self.keep_start_line(node, &format!("[exited with {exit}]"));
+        self.keep_start_line(node, &format!("[exited with {exit:#}]"));
         self.end(node, Life::Exited);
         if is_container && self.shared.real_time.is_none() {
             self.container_ended(node, exit);

@@ -209,7 +209,7 @@ impl BinaryWorld {
             once.failure = None;
             self.run_once(node);
         } else {
-            once.failure = Some(format!("exited with {exit}{}", lines.explanation(&[])));
+            once.failure = Some(format!("exited with {exit:#}{}", lines.explanation(&[])));
             self.plan_after(RETRY_AFTER, Task::Once(node));
         }
     }

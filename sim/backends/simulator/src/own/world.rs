@@ -36,7 +36,7 @@ const UNREAD: &str = "no process read this clock";
 const UNREAD_HERE: &str =
     "no process read this clock; on this platform, std::time shows the real one: use Env::wall_clock";
 const ABSENT: &str = "the process was not running";
-const UNUSED: &str = "the process made no call of own::fs or Env::sync that this fault affects";
+const UNUSED: &str = "the process made no call to own::fs or Env::sync that this fault affects";
 
 /// Makes the future of a process, once for each incarnation.
 pub enum Make {

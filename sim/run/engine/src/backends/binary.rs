@@ -278,7 +278,7 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     let end = Span(outcome.records.end.time_since(START));
     let failure = problem.or_else(|| match exit {
         Some(Exit::Code(0)) => None,
-        Some(exit) => Some(format!("it exited with {exit}")),
+        Some(exit) => Some(format!("it exited with {exit:#}")),
         None if end < at => Some(format!("the run ends earlier, at {end}")),
         None => Some("it was still running when the run ended".to_owned()),
     });

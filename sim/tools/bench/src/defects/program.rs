@@ -89,7 +89,7 @@ impl Half<'_> {
             let error = self.error_in("new.log")?;
             return Err(match status.code() {
                 Some(INVALID_INPUT) => Stop::Refused(error),
-                _ => Stop::Failed(format!("`new` exited with {status}: {error}")),
+                _ => Stop::Failed(format!("`new` failed with {status}: {error}")),
             });
         }
         let mut names = Vec::new();
@@ -147,7 +147,7 @@ impl Half<'_> {
         let log = format!("{output}.log");
         let status = self.execute(&mut run, &json, &log)?;
         if !Verdict::BY_WEIGHT.iter().any(|verdict| status.code() == Some(verdict.exit().into())) {
-            return Err(Stop::Failed(format!("`run` exited with {status}: {}", self.error_in(&log)?)));
+            return Err(Stop::Failed(format!("`run` failed with {status}: {}", self.error_in(&log)?)));
         }
         self.results_in(&json)
     }

@@ -143,10 +143,10 @@ impl BinaryWorld {
         let is_finished = self.is_container(node) && self.container_state(node).is_finished;
         match self.programs[&node].exit {
             Some(exit) if is_finished => {
-                (Symptom::StaysDown, format!("had exited with {exit}, and nothing restarted it"))
+                (Symptom::StaysDown, format!("had exited with {exit:#}, and nothing restarted it"))
             }
             Some(exit) => {
-                (Symptom::BackOff, format!("had exited with {exit}, and waited for its next start"))
+                (Symptom::BackOff, format!("had exited with {exit:#}, and waited for its next start"))
             }
             None => (Symptom::NotRunning, "was not running".to_owned()),
         }

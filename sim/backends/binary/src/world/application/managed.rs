@@ -73,7 +73,7 @@ impl BinaryWorld {
             return self.fail(
                 node,
                 &format!(
-                    "could not be {what}: the command exited with {exit} (`{}`)",
+                    "could not be {what}: the command exited with {exit:#} (`{}`)",
                     line.unwrap_or_default()
                 ),
             );

@@ -190,7 +190,7 @@ impl BinaryWorld {
         match (condition, final_exit) {
             (Condition::Started, _) => Ok(self.programs[&node].starts > 0 && managed.first_start.is_none()),
             (Condition::Completed, Some(Exit::Code(0))) => Ok(true),
-            (_, Some(exit)) => Err(format!("exited with {exit}")),
+            (_, Some(exit)) => Err(format!("exited with {exit:#}")),
             (Condition::Completed, None) => Ok(false),
             (Condition::Healthy, None) if managed.spec.health_check.is_none() => {
                 Err("has no health check".to_owned())

@@ -336,7 +336,7 @@ impl Watch<'_> {
             })?;
         let is_server = self.memory.have_served.contains(&node) && !self.subject.hints.tests_application();
         (!is_server).then(|| {
-            self.obstacle(first, &format!("has exited with {exit}, and {} needs it", self.name(node)))
+            self.obstacle(first, &format!("has exited with {exit:#}, and {} needs it", self.name(node)))
         })
     }
 
@@ -378,7 +378,7 @@ impl Watch<'_> {
         Some(self.obstacle(
             node,
             &format!(
-                "has started {} times, and last exited with {exit}. {advice}",
+                "has started {} times, and last exited with {exit:#}. {advice}",
                 state.starts,
                 advice = self.subject.wording().how_to_ignore()
             ),
@@ -396,7 +396,7 @@ impl Watch<'_> {
             let how = if state.is_finished { "has exited" } else { "keeps exiting" };
             let obstacle = self.obstacle(
                 node,
-                &format!("{how} with {exit}. {advice}", advice = self.subject.wording().how_to_ignore()),
+                &format!("{how} with {exit:#}. {advice}", advice = self.subject.wording().how_to_ignore()),
             );
             return Err(Obstacle { is_final: state.is_finished, ..obstacle });
         }

@@ -80,9 +80,9 @@ impl Proxy {
             found.assumed.push("the other proxies run beside nodes of Patroni too".to_owned());
         } else if hosts.iter().any(Vec::is_empty) {
             let keys = if self.keepalived.is_some() { "`unicast_src_ip`" } else { "an address in `bind`" };
-            found
-                .assumed
-                .push(format!("HAProxy has a machine of its own: the files do not say ({keys} sets it)"));
+            found.assumed.push(format!(
+                "HAProxy has a machine of its own: the files do not show where it runs ({keys} sets that)"
+            ));
         }
         // Two files of keepalived with one address are copies, because a machine cannot be its own backup.
         for at in 1..placed.len() {
