@@ -120,7 +120,7 @@ fn a_feature_of_the_cpu_reaches_set_up_and_server_and_an_unknown_one_is_named() 
     with(&["rdrand"]);
     folder.says("run a.json --real", NEVER_SERVED, &["no write ever succeeded"]);
     with(&[]);
-    folder.says("run a.json --real", 6, &["exit code 3"]);
+    folder.says("run a.json --real", 6, &["exited with code 3"]);
     with(&["avx1024"]);
     folder.says("run a.json --real", 6, &["unknown feature `avx1024`", "avx512f"]);
 }

@@ -99,7 +99,7 @@ fn a_command_runs_inside_the_world_at_its_moment() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_client_that_dies_hangs_or_prints_something_else_never_passes() {
     for (name, ending, exit, words) in [
-        ("dies", "exit 3", 6, "exit code 3"),
+        ("dies", "exit 3", 6, "exited with code 3"),
         ("hangs", "sleep 1000", 4, "a client hung"),
         ("chats", "echo hello", 6, "hello"),
     ] {
