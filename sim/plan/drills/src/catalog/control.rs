@@ -9,7 +9,7 @@ const NAME: &str = "unsafe-settings";
 
 pub(super) const GROUP: Group = Group {
     title: "The control",
-    about: "Each [system that comes with Firedrill](servers.md) shows with this drill that the others could detect a loss.",
+    about: "For each [built-in system](servers.md), this drill proves that the other drills could detect a loss.",
     needs: &[],
     drills: &[UNSAFE_SETTINGS],
 };

@@ -16,7 +16,7 @@ const REPLICAS_MAX: usize = 3;
 
 pub(super) const GROUP: Group = Group {
     title: "The application's path",
-    about: "Each [container on the path](../internals/discovery.md#the-path) fails alone, while its machine runs on. It gets one of these drills, as in \
+    about: "Each [container on the path](../internals/discovery.md#the-path) fails alone, while its machine keeps running. It gets one of these drills, as in \
         `dependency-restart-cache`. The proxies to which the clients connect have `proxy-lost` and `rolling-kill` instead.",
     needs: &[Need::Dependency],
     drills: &[DEPENDENCY_DOWN, DEPENDENCY_RESTART],

@@ -87,7 +87,7 @@ pub(super) const DISK_HANGS: Drill = Drill {
     title: "The primary's disk hangs",
     topic: Topic::Disks,
     failure_rank: None,
-    about: "The disk answers nothing for a long time, while the process runs on.",
+    about: "The disk hangs for a long time, while the process keeps running.",
     needs: &[Need::Peer, Need::Syncs],
     on_models: OnModels::If(|model| model.fails_over() && model.has_log && !model.is_memgraph()),
     evidence: &[],

@@ -125,7 +125,7 @@ const FLAPPING_LINK: Drill = Drill {
     title: "One link flaps",
     topic: Topic::Network,
     failure_rank: None,
-    about: "The link between the primary and one replica fails again and again, each time for longer than the detection takes.",
+    about: "The link between the primary and one replica fails repeatedly, each time for longer than the detection takes.",
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],

@@ -10,19 +10,20 @@ const INTRODUCTION: &str = "\
 
 Firedrill writes these drills for a [Compose file](compose.md), for [manifests](kubernetes.md) and for a [description](any-server.md) of
 real programs. `new` and `run` name each drill that your deployment does not get, with the reason. `new --format json` has that list in
-`omitted`. A need such as `switchover` is a [field](folders.md#the-fields) of a `server.yaml`, or of the [hint `drills`](compose.md#hints).
+`omitted`. In the column *Needs*, a name such as `switchover` is a [field](profiles.md#the-fields) of a server profile, or of the
+[setting `drills`](configuration.md#settings).
 
 Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
-[whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
-cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
-can show. A drill that *watches long* [waits for late failures](whole.md#how-long-a-drill-waits), and a *race* gets [more seeds](speed.md).
+[healthy](recovery.md) before the first fault, and must fully recover after the last. A *long* fault lasts at least 10 s more than the
+recovery target, so a system cannot pass by waiting for the fault to end. Before the first fault, the load runs for longer than the RPO, up
+to five minutes, so that a larger loss can show.
 
 ## Evidence
 
 Each fault must have an effect, such as a dropped packet or a changed reading of a clock. Some drills must also show the facts in the column
-*Evidence*, which their scenarios list in `probe.evidence`. A run that would pass without them is inconclusive. Real Docker hides the
-traffic, the volumes and the programs, so its results name the evidence that they lack. The report lists the failures that got no drill
-under *Not tested*.
+*Evidence*, which their scenarios list in `probe.evidence`. A run that would pass without them is inconclusive. On real Docker, Firedrill
+cannot see the traffic, the volumes or the programs, so those results list the evidence that is missing. The report lists the failures that
+got no drill under *Not tested*.
 
 Behind a proxy or an application, a writer counts only if one of its values arrives, and health checks do not. If the traffic never shows a
 value, as with TLS, any traffic counts, and the result says so.
@@ -35,7 +36,7 @@ value, as with TLS, any traffic counts, and the result says so.
 Without `--rpo`, no write may be lost. With asynchronous replication, a loss may be as long as the settings allow, plus the interval between
 two probes, which is usually at most 250 ms:
 
-| Fault | The writes of this time may be lost | Examples |
+| Fault | Period whose writes may be lost | Examples |
 |---|---|---|
 | A machine fails. | The time until a write is on a disk or a replica (`unsynced`). | It is 2 s with `appendfsync everysec`, and 1 s by default. |
 | The primary is isolated. | The time until it refuses writes (`fencing`). | It follows from `min-replicas-max-lag`, `cluster-node-timeout` or Patroni's `ttl`. |
@@ -56,18 +57,20 @@ fn fact(evidence: &Evidence) -> &'static str {
         Evidence::Writer => "A writer reached the isolated primary.",
         Evidence::Lag => "The replicas lacked a write.",
         Evidence::DataGone => "The data was gone.",
-        Evidence::OtherRelease => "Another program ran.",
+        Evidence::OtherRelease => "The other release ran.",
         Evidence::Contention => "Operations were concurrent.",
-        Evidence::Inventory => "[Your own data](whole.md#your-own-data) is compared.",
+        Evidence::Inventory => "[Your own data](recovery.md#your-own-data) is compared.",
         other => unreachable!("the manual does not explain {other:?}"),
     }
 }
 
 fn remark(pitfall: &Pitfall) -> &'static str {
     match pitfall {
-        Pitfall::ShortRace => " *It is a race.*",
-        Pitfall::LateFailure => " *It watches long.*",
-        Pitfall::SideService => " *It compares [the other containers](steady-state.md).*",
+        Pitfall::ShortRace => {
+            " *It is a short race, so it gets [more seeds](real-programs.md#which-seeds-run).*"
+        }
+        Pitfall::LateFailure => " *It [waits for late failures](recovery.md#how-long-a-drill-waits).*",
+        Pitfall::SideService => " *It checks the [side services](recovery.md#side-services).*",
     }
 }
 

@@ -288,7 +288,7 @@ const PROXY_KILLED: Drill = Drill {
     title: "A proxy crashes",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "The process of each proxy in turn is down for a long time, while its machine runs on.",
+    about: "The process of each proxy in turn is down for a long time, while its machine keeps running.",
     needs: &[Need::Proxy, Need::NoContainers],
     on_models: OnModels::Never,
     evidence: &[],

@@ -10,7 +10,7 @@ use crate::standard::in_words;
 
 pub(super) const GROUP: Group = Group {
     title: "Operators",
-    about: "Only the containers fail in these drills, and their nodes run on. [Operators](operators.md) says how one is recognised.",
+    about: "Only the containers fail in these drills, and their nodes keep running. [Operators](operators.md) says how one is recognised.",
     needs: &[Need::OwnDatabase, Need::Operator],
     drills: &[OPERATOR_LOST, OPERATOR_LOST_WITH_PRIMARY, OPERATOR_RESTARTED],
 };
@@ -43,8 +43,8 @@ const OPERATOR_LOST_WITH_PRIMARY: Drill = Drill {
     title: "The operator fails together with the primary",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "One of its pods and the primary are down for a long time, as if they shared a node. Each of its pods has a turn, so one \
-            turn takes the leader.",
+    about: "One of its pods and the primary are down for a long time, as if they shared a node. That is repeated for each of its pods, so one \
+            round hits the leader.",
     needs: &[Need::Failover],
     on_models: OnModels::Never,
     evidence: &[],

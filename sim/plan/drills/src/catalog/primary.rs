@@ -274,7 +274,7 @@ const MANAGER_HANGS: Drill = Drill {
     title: "The primary's manager hangs",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "A manager such as Patroni stops for a long time, while its database runs on. Without a proxy, one client loses its way to \
+    about: "A manager such as Patroni stops for a long time, while its database keeps running. Without a proxy, one client cannot reach \
             that database, and tries any second primary.",
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
     on_models: OnModels::Never,

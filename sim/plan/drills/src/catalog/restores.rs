@@ -206,7 +206,7 @@ const TO_POINT: Drill = Drill {
     title: "A mistake is undone",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "The commands of `mistake` delete data, and the next backup includes that. The moment before is restored.",
+    about: "The commands of `mistake` delete data, and the next backup includes that. The state just before the mistake is restored.",
     needs: &[Need::Mistake],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],

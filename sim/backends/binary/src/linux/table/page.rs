@@ -16,7 +16,7 @@ Use this page to look up how the simulated Linux differs from Linux 6.1. Each ca
 
 A *plain node* is one that is not a container.
 
-Each run in `runs.jsonl` names what it has met, under `approximated` and `refused`. The terminal and the report show the
+Each run in `runs.jsonl` lists the entries that it encountered, under `approximated` and `refused`. The terminal and the report show the
 entries that are marked **verdict** here, because those can change a result.
 
 ";

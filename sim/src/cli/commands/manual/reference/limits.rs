@@ -27,7 +27,7 @@ const LIMITS: [(&str, &[Limit]); 4] = [
             ("Combinations of values in a sweep", "run/engine/src/explore/points.rs", "POINTS_MAX"),
             ("Values in one range of `--vary`", "run/engine/src/explore/vary.rs", "STEPS_MAX"),
             ("Runs that `run --for` adds", "src/cli/support/budget.rs", "RUNS_MAX"),
-            ("Capsules that a campaign keeps of each scenario", "src/cli/support/keep.rs", "CAPSULES_MAX"),
+            ("Reproducers that a test run keeps per scenario", "src/cli/support/keep.rs", "CAPSULES_MAX"),
         ],
     ),
     (
@@ -68,8 +68,8 @@ fn constant(file: &str, name: &str) -> Option<u64> {
 
 pub(super) fn page() -> String {
     let mut out = "# Limits\n\nUse this page to check whether your input is too large. For example, a scenario with 10,000 operations \
-        per second for a day has too many operations, and `firedrill validate` says so. What the simulation leaves out is \
-        described elsewhere: for [the models](../internals/README.md) and for [real programs](real-programs.md#limits).\n\n"
+        per second for a day has too many operations, and `firedrill validate` says so. Other pages describe what \
+        the simulation leaves out of [the models](../internals/README.md) and of [real programs](real-programs.md#limits).\n\n"
         .to_owned();
     for (heading, limits) in LIMITS {
         let row = |(what, file, name): &Limit| {

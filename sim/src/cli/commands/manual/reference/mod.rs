@@ -110,7 +110,7 @@ fn metrics() -> String {
      An underscore means the same as the dot, so `rpo.writes_max` is `rpo.writes.max`. Without a suffix, the expectation \
      applies to each run, unless the metric is a number of runs.\n\n\
      The column *Exit* gives the [exit code](exit-codes.md) of a broken expectation. \"1 or 3\" means 1 if the expectation \
-     allows none at all, and 3 if it sets a threshold.\n\n"
+     requires a value of zero, and 3 if it sets a threshold.\n\n"
         .to_owned()
         + &table(&["Metric", "Other names", "Unit", "Exit", "Meaning"], rows)
 }
