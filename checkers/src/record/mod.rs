@@ -16,6 +16,8 @@ pub mod behaviour;
 #[doc(hidden)]
 pub mod cluster;
 #[doc(hidden)]
+pub mod code;
+#[doc(hidden)]
 pub mod data;
 #[doc(hidden)]
 pub mod holds;

@@ -108,6 +108,10 @@ pub struct Programs {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<super::holds::Hold>,
+    /// The code that instrumented programs have reached. Only records have this field.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub code: Vec<super::code::Module>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -132,6 +136,7 @@ impl Programs {
         copy.setup = None;
         copy.behaviour = None;
         copy.holds = Vec::new();
+        copy.code = Vec::new();
         copy
     }
 }

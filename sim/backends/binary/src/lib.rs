@@ -250,6 +250,8 @@ pub struct Report {
     pub holds: Vec<firedrill_checkers::record::holds::Hold>,
     #[doc(hidden)]
     pub properties: Option<firedrill_checkers::record::properties::Properties>,
+    #[doc(hidden)]
+    pub code: Vec<firedrill_checkers::record::code::Module>,
     /// The attempts of the application's checks.
     pub application: Option<firedrill_checkers::record::application::Application>,
 }

@@ -12,6 +12,7 @@ mod faults;
 mod generated;
 mod holds;
 mod hosts;
+mod instrumented;
 mod linking;
 mod machine;
 mod network;

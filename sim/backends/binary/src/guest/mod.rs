@@ -8,7 +8,7 @@
 //! (`address_space`) and writes every signal frame (`signal_frame`), so that neither depends on the host. Only `arch` knows
 //! registers and instructions.
 //!
-//! All `unsafe` code of this crate is in `arch`, `blank`, `page`, `probe`, `raw` and `stub`.
+//! All `unsafe` code of this crate is in `arch`, `blank`, `page`, `probe`, `raw`, `stub` and `voidstar`.
 
 mod address_space;
 mod affinity;
@@ -45,6 +45,8 @@ mod symbols;
 mod template;
 mod tracee;
 mod vdso;
+#[expect(unsafe_code, reason = "it is written in assembly")]
+pub mod voidstar;
 mod watchdog;
 
 pub use address_space::{AddressSpace, Area, Backing};

@@ -188,6 +188,7 @@ impl Linux {
         real: &std::path::Path,
     ) -> std::io::Result<()> {
         self.processes[self.threads[thread].process].is_hasty |= super::calibration::is_hasty(path);
+        self.look_for_stub(thread, path);
         let code = &mut self.processes[self.threads[thread].process].code;
         code.retain(|(other_start, other_end, ..)| *other_end <= start || end <= *other_start);
         code.push((start, end, offset, path.to_vec()));

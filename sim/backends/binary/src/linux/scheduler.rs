@@ -269,8 +269,8 @@ impl Linux {
                 self.set_now(self.now + CALL_NANOS);
                 self.spend(field::CALLS_LEFT);
                 let call = Call::new(&self.threads[id], id, number, arguments);
-                // A patch would become part of a loaded copy.
-                if self.threads[id].linking.is_none() {
+                // A patch would become part of a loaded copy, and the fast path serves no call of our library.
+                if self.threads[id].linking.is_none() && !self.is_call_of_library(call.node, number) {
                     self.consider_patching(&call);
                 }
                 if !self.takes_nap(&call) {

@@ -679,6 +679,7 @@ impl ProgramWorld for BinaryWorld {
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),
             properties: self.properties(),
+            code: linux.sdk.edges.modules(linux.origin),
             durable_steps: self.shared.durable_steps(),
             examined: self.examined(),
             ..self.report.clone()

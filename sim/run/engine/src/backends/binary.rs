@@ -637,6 +637,7 @@ fn programs_in(report: &Report) -> Programs {
     programs.behaviour.clone_from(&report.behaviour);
     programs.properties.clone_from(&report.properties);
     programs.holds.clone_from(&report.holds);
+    programs.code.clone_from(&report.code);
     programs.fingerprints = super::fingerprints::of(report);
     for found in &report.deviations {
         let names = if found.is_refusal { &mut programs.refused } else { &mut programs.approximated };

@@ -1,7 +1,7 @@
 //! Handles the calls that read or change a file's metadata (type, owner, permissions and times), and those that list a
 //! directory.
 
-use super::paths::At;
+use super::paths::{At, Purpose};
 use super::{Call, Halt, Reply};
 use crate::linux::abi::{encode, read_timespec, read_timeval};
 use crate::linux::credentials::{Owner, UNCHANGED, permit};
@@ -113,7 +113,7 @@ impl Linux {
     }
 
     pub(super) fn stat(&mut self, call: &Call, at: At, address: u64) -> Reply {
-        let target = self.existing(call, at)?;
+        let target = self.existing(call, at.to(Purpose::Inspect))?;
         let Status { file_system, number, mode, links, owner, size, device, modified } =
             self.status(call, &target);
         let seconds = modified.div_euclid(SECOND as i64);
@@ -179,7 +179,7 @@ impl Linux {
         if wanted & !(R_OK | W_OK | X_OK) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let target = self.existing(call, at)?;
+        let target = self.existing(call, at.to(Purpose::Inspect))?;
         self.check_target(call.process, &target, wanted)?;
         let is_checked = self.is_container(call.node) && matches!(target, Target::Inode(_));
         let is_executable = is_checked || self.status(call, &target).mode & 0o111 != 0;

@@ -230,6 +230,7 @@ impl Linux {
         }
         match Sysno::new(call.number as usize) {
             Some(number) => table::handle(self, call, number),
+            None if self.is_call_of_library(call.node, call.number) => self.serve_library(call),
             None => Err(Halt::Unsupported(
                 format!("the system call with the number {}", call.number as i32),
                 Errno::NOSYS,

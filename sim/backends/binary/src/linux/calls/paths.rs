@@ -6,6 +6,7 @@ use crate::linux::credentials::permit;
 use crate::linux::files::{Descriptor, Ends, Kind};
 use crate::linux::fs::{Body, Device, Follow, InodeId, Resolved, Restrictions, Target};
 use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
+use crate::linux::sdk::LIBRARY;
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal};
 use crate::linux::{FileId, Linux, ProcessId};
@@ -26,11 +27,20 @@ pub(super) struct At {
     path: Option<u64>,
     flags: u32,
     limits: Restrictions,
+    purpose: Purpose,
+}
+
+/// The reason for which a call names a file. Only calls that change nothing find the library for Antithesis.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Inspect,
+    Read,
+    Other,
 }
 
 impl At {
     pub(super) fn new(directory: i32, path: u64) -> At {
-        At { directory, path: Some(path), flags: 0, limits: Restrictions::default() }
+        At { directory, path: Some(path), flags: 0, limits: Restrictions::default(), purpose: Purpose::Other }
     }
 
     pub(super) fn here(path: u64) -> At {
@@ -38,7 +48,7 @@ impl At {
     }
 
     pub(super) fn descriptor(descriptor: i32) -> At {
-        At { directory: descriptor, path: None, flags: AT_EMPTY_PATH, limits: Restrictions::default() }
+        At { path: None, flags: AT_EMPTY_PATH, ..At::new(descriptor, 0) }
     }
 
     fn text(self, call: &Call) -> Result<Vec<u8>, Errno> {
@@ -48,6 +58,10 @@ impl At {
     /// With `AT_SYMLINK_NOFOLLOW` or `AT_EMPTY_PATH`.
     pub(super) fn with(self, flags: u32) -> At {
         At { flags, ..self }
+    }
+
+    pub(super) fn to(self, purpose: Purpose) -> At {
+        At { purpose, ..self }
     }
 
     pub(super) fn within(self, limits: Restrictions) -> At {
@@ -102,6 +116,12 @@ impl Linux {
         };
         if path.is_empty() {
             return Ok(Resolved { place: None, target: Some(start) });
+        }
+        if at.purpose != Purpose::Other && self.is_path_of_library(call.process, &start, &path) {
+            // The SDKs of Go and C++ abort if they see the library and cannot load it. Otherwise they write to a file.
+            let is_there = at.purpose == Purpose::Read || self.can_load_libraries(call.process);
+            let target = is_there.then(|| Target::Inode(self.library_file(call.node)));
+            return Ok(Resolved { place: None, target });
         }
         self.resolve_within(call.process, start, &path, follow, at.limits)
     }
@@ -210,11 +230,15 @@ impl Linux {
             _ if follows => Follow::Yes,
             _ => Follow::No,
         };
-        let Resolved { place, target } = self.locate(call, at, follow)?;
-        let path = place
-            .as_ref()
-            .map(|(directory, name)| self.path_for(call.process, *directory, Some(name)))
-            .unwrap_or_default();
+        let only_reads = flags & (O_ACCMODE | O_CREAT | O_TRUNC) == O_RDONLY;
+        let purpose = if only_reads { Purpose::Read } else { Purpose::Other };
+        let Resolved { place, target } = self.locate(call, at.to(purpose), follow)?;
+        let library = self.stores[call.node].tree.library;
+        let path = match (&place, &target) {
+            (Some((directory, name)), _) => self.path_for(call.process, *directory, Some(name)),
+            (None, Some(Target::Inode(inode))) if library == Some(*inode) => LIBRARY.into(),
+            (None, _) => Vec::new(),
+        };
         if let Some(Target::Inode(inode)) = target
             && flags & O_ACCMODE != O_RDONLY
         {
@@ -566,7 +590,8 @@ impl Linux {
 
     pub(super) fn readlink(&mut self, call: &Call, at: At, address: u64, size: i32) -> Reply {
         let limit = usize::try_from(size).ok().filter(|limit| *limit > 0).ok_or(Errno::INVAL)?;
-        let target = self.existing(call, at.with(AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH))?;
+        let target =
+            self.existing(call, at.with(AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH).to(Purpose::Inspect))?;
         self.check_inspection(call.process, &target)?;
         let Some(mut link) = self.link_of(call.process, &target) else {
             return Err(if at.text(call)?.is_empty() { Errno::NOENT } else { Errno::INVAL }.into());

@@ -1,10 +1,11 @@
 //! Serves the calls that only change the caller's private memory or registers. No other thread or machine can wait for them, so they
-//! take no virtual time, do not end a time slice, and are no events of the run.
+//! take no virtual time, do not end a time slice, and are no events of the run. An edge of instrumented code is treated alike.
 
 use super::{Call, Halt};
 use crate::guest::Stop;
 use crate::guest::Sysno;
 use crate::guest::layout::field;
+use crate::guest::voidstar::CALL_EDGE;
 use crate::linux::{Linux, ThreadId};
 use linux_raw_sys::general::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use std::io;
@@ -43,6 +44,12 @@ impl Linux {
                         Err(_) => unreachable!("these calls have all their options, and never wait"),
                     };
                     self.threads[id].tracee.set_result(result);
+                }
+                Stop::Call { number: CALL_EDGE, arguments: [edge, ..] }
+                    if self.is_call_of_library(self.threads[id].node, CALL_EDGE) =>
+                {
+                    self.reach_edge(edge);
+                    self.threads[id].tracee.set_result(0);
                 }
                 Stop::Fault(fault) => {
                     if let Some(stop) = self.follow_generated_code(id, fault)? {

@@ -111,6 +111,8 @@ pub struct Tree {
     pub(super) spaces: BTreeMap<SpaceId, Space>,
     /// The pages of the files in memory that have changed.
     pub(super) in_memory: BTreeMap<InodeId, PageSet>,
+    /// The library for Antithesis, once a program has asked for it.
+    pub library: Option<InodeId>,
 }
 
 impl Inode {
@@ -177,6 +179,7 @@ impl Tree {
             bound: Default::default(),
             spaces: [false, true].map(|is_in_memory| ((Tree::ROOT, is_in_memory), Space::default())).into(),
             in_memory: BTreeMap::new(),
+            library: None,
         }
     }
 

@@ -1,11 +1,15 @@
 //! Receives the output of the Antithesis SDKs, and counts the passes and failures of each property.
 //!
 //! `variables` tells programs where to write, `message` parses their lines, and `templates` finds a project's test commands.
+//! `library` offers the shared library that the SDKs prefer to a file, and `edges` records the coverage that arrives through it.
 
+mod edges;
+mod library;
 mod message;
 mod templates;
 mod variables;
 
+pub(super) use library::LIBRARY;
 pub use templates::TEMPLATES;
 
 use super::{Event, Linux, ProcessId, ThreadId};
@@ -33,6 +37,7 @@ enum Stream {
 #[derive(Clone, Default)]
 pub struct Sdk {
     pub properties: Properties,
+    pub edges: edges::Edges,
     /// A container has the folder `/opt/antithesis`.
     pub is_set_up_for_antithesis: bool,
     /// A program has stated the version of its SDK.
@@ -111,7 +116,6 @@ impl Linux {
 
     fn receive_sdk_lines(&mut self, thread: ThreadId, stream: Stream, bytes: &[u8]) {
         let process = self.threads[thread].process;
-        let node = self.node_of_thread(thread);
         let mut text = self.sdk.partial.remove(&(process, stream)).unwrap_or_default();
         text.extend_from_slice(bytes);
         for line in text.split_inclusive(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty()) {
@@ -123,12 +127,22 @@ impl Linux {
                 Err(error) if may_continue && error.is_eof() => {
                     _ = self.sdk.partial.insert((process, stream), line.to_vec())
                 }
-                Err(_) => self.reject_sdk_line(node, line, "it is not JSON"),
-                Ok(value) => match message::parse(&value) {
-                    Ok(message) => self.receive_sdk_message(thread, message, line),
-                    Err(why) => self.reject_sdk_line(node, line, why),
-                },
+                parsed => self.receive_sdk_json(thread, line, parsed),
             }
+        }
+    }
+
+    fn receive_sdk_json(
+        &mut self,
+        thread: ThreadId,
+        text: &[u8],
+        parsed: serde_json::Result<serde_json::Value>,
+    ) {
+        let node = self.node_of_thread(thread);
+        let Ok(value) = parsed else { return self.reject_sdk_line(node, text, "it is not JSON") };
+        match message::parse(&value) {
+            Ok(message) => self.receive_sdk_message(thread, message, text),
+            Err(why) => self.reject_sdk_line(node, text, why),
         }
     }
 

@@ -3,6 +3,7 @@
 use crate::guest::arch::{self, Roles};
 use crate::guest::layout::{CALL_YIELD, SHARED, STUB, TRAMPOLINES};
 use crate::guest::{AddressSpace, Memory, Region};
+use crate::linux::sdk::LIBRARY;
 use crate::linux::strace::name_of;
 use crate::linux::{Linux, ProcessId, ThreadId};
 use firedrill_stacks::{Architecture, FrameKind, Module};
@@ -193,6 +194,8 @@ impl firedrill_stacks::Process for View<'_> {
     }
 
     fn is_in_vdso(&self, address: u64) -> bool {
-        (STUB..TRAMPOLINES).contains(&address)
+        // The functions of our library for Antithesis use no stack either.
+        let is_in_library = |it: &Mapped| it.addresses.contains(&address) && it.path == LIBRARY;
+        (STUB..TRAMPOLINES).contains(&address) || self.mapped.iter().any(is_in_library)
     }
 }

@@ -1,7 +1,7 @@
 //! The conventions of system calls, and their translation into those of the simulated kernel.
 
 use crate::guest::layout::CALL_YIELD;
-use crate::guest::{Sysno, Tracee};
+use crate::guest::{Sysno, Tracee, voidstar};
 use rustix::io::Errno;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -36,6 +36,7 @@ pub fn host_number(call: Sysno) -> u64 {
 pub fn common_number(number: u64) -> u64 {
     match number % UNKNOWN {
         CALL_YIELD => CALL_YIELD,
+        number if voidstar::CALLS.contains(&number) => number,
         number => CALLS.get(&number).map_or(UNKNOWN + number, |call| call.id() as u64),
     }
 }

@@ -14,6 +14,8 @@ pub mod signal_frame;
 pub mod sites;
 #[allow(unsafe_code, reason = "it is written in assembly")]
 pub mod stub;
+#[allow(unsafe_code, reason = "it is written in assembly")]
+mod voidstar;
 
 use crate::guest::layout::PAGE_SIZE;
 use crate::guest::{NativeCall, Page, Sysno, Tracee};

@@ -17,6 +17,8 @@ pub mod stub;
 #[expect(unsafe_code, reason = "it installs a signal handler")]
 mod timestamps;
 mod vector_state;
+#[allow(unsafe_code, reason = "it is written in assembly")]
+mod voidstar;
 
 pub use timestamps::SharedTrap;
 
