@@ -1,5 +1,6 @@
 //! Remembers which kinds of log lines the runs have reached, and which of them are rare.
 
+use crate::code::CodeCoverage;
 use crate::draw::rng::PlanRng;
 use crate::elections::{Counter, Elections};
 use crate::excuses::Excuses;
@@ -51,6 +52,8 @@ pub(crate) struct Coverage {
     pub settings: BTreeMap<String, [u64; 2]>,
     #[serde(default)]
     pub elections: Elections,
+    #[serde(default, skip_serializing_if = "CodeCoverage::is_empty")]
+    pub code: CodeCoverage,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -81,6 +84,7 @@ impl Coverage {
             excuses: ran.excuses.clone(),
             digests: u64::from(ran.measurement.extra.contains_key("digests")),
             judged: ran.judged.iter().map(|symptom| (symptom.clone(), 1)).collect(),
+            code: CodeCoverage::of(ran.outcome.records.programs.iter().flat_map(|it| &it.code)),
             ..Coverage::default()
         };
         // A trial mostly repeats its history, whose lines would soon look common.
@@ -166,6 +170,7 @@ impl Coverage {
         if self.classes.add(other.classes) {
             self.last_new = self.last_new.max(run);
         }
+        self.code.add(other.code, run);
         self.digests += other.digests;
         self.excuses.add(other.excuses);
         for (label, [worked, failed]) in other.settings {

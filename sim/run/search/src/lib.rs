@@ -11,6 +11,7 @@
 #![forbid(unsafe_code)]
 
 mod baseline;
+mod code;
 mod coverage;
 mod description;
 mod draw;

@@ -194,6 +194,7 @@ impl Search {
             unworkable.map(|(label, _)| format!("No run with this setting proved anything: {label}")),
         );
         lines.extend(self.line_of_sweep());
+        lines.extend(coverage.code.line());
         if self.sweeps_alone() {
             return lines;
         }
@@ -266,7 +267,7 @@ impl Search {
         };
         let coverage = &self.coverage;
         let (known, tried) = self.durable_steps();
-        let whole = json!({
+        let mut whole = json!({
             "name": self.name, "seed": Seed(self.seed), "runs": self.runs, "partial": is_partial,
             "promises": self.promises, "left_out": self.left_out, "inconclusive": self.inconclusive, "excused": coverage.excuses,
             "findings": self.findings.iter().enumerate().map(finding).collect::<Value>(),
@@ -278,6 +279,9 @@ impl Search {
                 "sweep": { "runs": self.sweep.runs, "histories": self.sweep.recorded, "planned": self.sweep.planned, "complete": self.sweep.is_complete },
             },
         });
+        if !coverage.code.is_empty() {
+            whole["coverage"]["code"] = coverage.code.to_json();
+        }
         format!("{whole:#}\n")
     }
 }
