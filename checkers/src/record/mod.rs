@@ -18,6 +18,8 @@ pub mod cluster;
 #[doc(hidden)]
 pub mod code;
 #[doc(hidden)]
+pub mod connections;
+#[doc(hidden)]
 pub mod data;
 #[doc(hidden)]
 pub mod holds;

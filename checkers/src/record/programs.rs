@@ -112,6 +112,10 @@ pub struct Programs {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub code: Vec<super::code::Module>,
+    /// Only the records of a run that keeps its logs have this field.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connections: Option<super::connections::Connections>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -137,6 +141,7 @@ impl Programs {
         copy.behaviour = None;
         copy.holds = Vec::new();
         copy.code = Vec::new();
+        copy.connections = None;
         copy
     }
 }

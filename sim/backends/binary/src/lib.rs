@@ -249,6 +249,8 @@ pub struct Report {
     #[doc(hidden)]
     pub holds: Vec<firedrill_checkers::record::holds::Hold>,
     #[doc(hidden)]
+    pub connections: Option<firedrill_checkers::record::connections::Connections>,
+    #[doc(hidden)]
     pub properties: Option<firedrill_checkers::record::properties::Properties>,
     #[doc(hidden)]
     pub code: Vec<firedrill_checkers::record::code::Module>,

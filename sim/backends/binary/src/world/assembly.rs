@@ -266,6 +266,7 @@ impl BinaryWorld {
             self.shared.linux.allow_split_segments();
         }
         self.shared.linux.disk_history = self.shared.notes.then(Default::default);
+        self.begin_recording_connections();
         self.begin_test_commands(seed_of_run);
     }
 

@@ -8,6 +8,7 @@ mod assembly;
 mod behaviour;
 mod built_in;
 mod clients;
+mod connections;
 mod consoles;
 mod data;
 mod discovery;
@@ -675,6 +676,7 @@ impl ProgramWorld for BinaryWorld {
             witnessed: self.witnessed(),
             behaviour: self.recorded_behaviour(),
             holds: linux.recorded_holds(),
+            connections: self.recorded_connections(),
             data: self.data_use(),
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),

@@ -624,7 +624,8 @@ fn drive_to_end(
 fn finish_test_commands(world: &mut dyn ProgramWorld, of_run: Report, are_faults_over: bool) -> Report {
     world.finish_test_commands(are_faults_over);
     let Report { crashes, hanging, witnessed, data, behaviour, application, durable_steps, .. } = of_run;
-    Report { crashes, hanging, witnessed, data, behaviour, application, durable_steps, ..world.report() }
+    let report = Report { connections: of_run.connections, ..world.report() };
+    Report { crashes, hanging, witnessed, data, behaviour, application, durable_steps, ..report }
 }
 
 /// Converts the world's report into the form that the records store.
@@ -638,6 +639,7 @@ fn programs_in(report: &Report) -> Programs {
     programs.properties.clone_from(&report.properties);
     programs.holds.clone_from(&report.holds);
     programs.code.clone_from(&report.code);
+    programs.connections.clone_from(&report.connections);
     programs.fingerprints = super::fingerprints::of(report);
     for found in &report.deviations {
         let names = if found.is_refusal { &mut programs.refused } else { &mut programs.approximated };

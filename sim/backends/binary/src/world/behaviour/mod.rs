@@ -51,7 +51,7 @@ impl BinaryWorld {
     }
 
     /// Returns the member for which a node stands. A pod's successor may run in a spare slot.
-    fn member_of(&self, node: usize) -> usize {
+    pub(super) fn member_of(&self, node: usize) -> usize {
         self.shared.counterpart(self.shared.main_of(node).unwrap_or(node))
     }
 

@@ -7,6 +7,7 @@ use super::sockets::State;
 use super::stream::Path;
 use super::timers::Alarm;
 use super::{Event, HEADER_BYTES, Net, Result, SocketId};
+use firedrill_checkers::record::connections::End;
 use std::io::ErrorKind;
 use std::time::Duration;
 
@@ -26,6 +27,7 @@ impl Net {
         }
         let stream = self.stream_mut(id).filter(|stream| !stream.broken).ok_or(ErrorKind::NotConnected)?;
         if stream.connecting {
+            self.note_end(id, End::Closed);
             self.fail(id, ErrorKind::ConnectionReset);
             return Ok(());
         }
@@ -49,6 +51,7 @@ impl Net {
     /// peer again.
     pub fn disconnect(&mut self, id: SocketId) {
         if self.stream(id).is_some_and(|stream| !stream.is_finished()) {
+            self.note_end(id, End::Aborted);
             self.reset_peer(id);
             self.fail(id, ErrorKind::ConnectionReset);
         }
@@ -89,6 +92,7 @@ impl Net {
             let host = socket.host;
             self.host_mut(host).closed_ports.entry(local.port()).or_default().insert(id);
         }
+        self.note_end(id, End::Closed);
         self.end_stream(id);
         self.wind_down(id);
     }
@@ -112,6 +116,7 @@ impl Net {
 
     /// Closes a socket with a reset. It remains until the bytes in flight have arrived, so that no reset overtakes them.
     pub(super) fn abort(&mut self, id: SocketId) {
+        self.note_end(id, End::Aborted);
         self.reset_peer(id);
         let now = self.now;
         let Some(stream) = self.stream_mut(id) else { return };
@@ -123,6 +128,7 @@ impl Net {
 
     /// Breaks a connection at this end.
     pub(super) fn fail(&mut self, id: SocketId, error: ErrorKind) {
+        self.note_failure(id, error);
         let Some(stream) = self.stream_mut(id).filter(|stream| !stream.broken) else { return };
         if stream.closed || matches!(stream.alarm, Some((_, Alarm::Admit { .. }))) {
             return self.release(id);
@@ -136,6 +142,7 @@ impl Net {
     /// Forgets a socket. Its peer finds out with its next packet.
     pub(super) fn release(&mut self, id: SocketId) {
         let Some(socket) = self.sockets.remove(id) else { return };
+        self.note_release(id, socket.host);
         if let State::Stream(stream) = socket.state {
             stream.timer.and_then(|key| self.events.remove(&key));
         }

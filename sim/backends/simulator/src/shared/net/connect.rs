@@ -66,6 +66,7 @@ impl Net {
         if matches!(socket.state, State::Unconnected) {
             socket.error = None;
             socket.state = State::Stream(Box::new(Stream::connecting(self.now)));
+            self.note_dial(id);
             if self.translate(id, to) {
                 self.capture_dial(id);
                 self.send_syn(id, 0);
@@ -174,6 +175,7 @@ impl Net {
         }
         match self.next_hop(own, to) {
             Hop::Known(host) => {
+                self.note_destination(id, host);
                 let is_admitted = self
                     .way_in(id, host)
                     .is_some_and(|from| self.passes_filters((own, host), Protocol::Tcp, from, to));
@@ -276,6 +278,7 @@ impl Net {
             error: None,
             state,
         });
+        self.note_acceptance(from, accepted);
         self.establish(accepted, self.options(from).receive_buffer, round_trip);
         match options.defer_accept {
             Some(limit) => {
@@ -312,6 +315,7 @@ impl Net {
             }
         } else if self.dialling(to).is_some_and(|(host, _)| self.is_running(host)) {
             self.establish(to, window, round_trip);
+            self.note_opening(to);
             self.capture_end_of_handshake(to);
             if let Some(path) = self.stream(to).and_then(|stream| stream.path) {
                 self.confirm(path.hosts.0, path.ips.1);

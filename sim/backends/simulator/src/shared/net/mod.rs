@@ -18,6 +18,7 @@ mod congestion;
 mod connect;
 mod conversations;
 mod datagram;
+mod dials;
 mod entrances;
 mod filter;
 mod frames;
@@ -41,6 +42,8 @@ pub use capture::Capture;
 #[doc(hidden)]
 pub use conversations::{Conversation, ErrorReply, FindError};
 pub use datagram::Datagram;
+#[doc(hidden)]
+pub use dials::Dial;
 pub use filter::{Dropped, Filter, Permit};
 pub use idle::{Connection, Health};
 pub use listing::{Listed, TcpState};
@@ -203,6 +206,7 @@ pub struct Net {
     capture: Option<std::sync::Arc<capture::Recorder>>,
     split_ppm: u32,
     recorder: Option<conversations::Recorder>,
+    dials: Option<dials::Recorder>,
     mtu: u16,
 }
 
@@ -256,6 +260,7 @@ impl Net {
             capture: None,
             split_ppm: 0,
             recorder: None,
+            dials: None,
             mtu: ETHERNET_MTU,
         };
         net.add_machines(settings, addresses);

@@ -2,6 +2,7 @@
 
 mod acknowledgements;
 mod closing;
+mod dials;
 mod entrances;
 mod filter;
 mod floating;
