@@ -5,7 +5,7 @@ mod addresses;
 mod holds;
 pub(crate) mod votes;
 
-use super::lanes::{failure_word, lanes, node_name, role_word};
+use super::lanes::{failure_word, label_of, lanes, node_name, role_word};
 use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
@@ -52,6 +52,8 @@ pub struct Line {
     by_client: bool,
     /// It stays, however many other lines the timeline has.
     is_pinned: bool,
+    /// It repeats a line of a node's log.
+    pub(crate) is_log: bool,
 }
 
 impl Line {
@@ -199,6 +201,7 @@ impl TimelineBuilder<'_> {
             order: (instant.at, instant.seq),
             by_client: false,
             is_pinned: false,
+            is_log: false,
         });
     }
 
@@ -250,10 +253,11 @@ impl TimelineBuilder<'_> {
     fn faults(&mut self) {
         for fault in &self.records.journal.faults {
             let kind = if fault.planned { "ACTION" } else { "FAULT" };
+            let label = label_of(fault);
             let proof = if fault.effects == 0 { "  (no effect)" } else { "" };
-            self.add(fault.began, Weight::Key, format!("{kind}  {}{proof}", fault.label));
+            self.add(fault.began, Weight::Key, format!("{kind}  {label}{proof}"));
             if let Some(healed) = fault.healed {
-                self.add(healed, Weight::Key, format!("HEALED  end of the fault \"{}\"", fault.label));
+                self.add(healed, Weight::Key, format!("HEALED  end of the fault \"{label}\""));
             }
         }
         for how in self.records.journal.shortened.values() {
@@ -354,7 +358,7 @@ impl TimelineBuilder<'_> {
                         self.add(o.instant, self.weight(o.instant, Weight::Detail), text);
                     }
                 }
-                Fact::Mark { mark, about } => self.step(o.instant, &name, *mark, *about, &mut seen_marks),
+                Fact::Mark { mark, about } => self.step(o.instant, o.node, *mark, *about, &mut seen_marks),
                 Fact::Writable(now) => {
                     let before = writable.insert((o.node, o.shard.0), *now);
                     let new = before != Some(*now) && (before.is_some() || *now);
@@ -374,7 +378,8 @@ impl TimelineBuilder<'_> {
                     let is_first =
                         said.insert(note) && (self.records.programs.is_none() || is_first_of_second());
                     let usual = self.weight_of_note(o.node, is_first);
-                    self.add(o.instant, self.weight(o.instant, usual), format!("{name}: {note}"))
+                    self.add(o.instant, self.weight(o.instant, usual), format!("{name}: {note}"));
+                    self.lines[before].is_log = true;
                 }
                 Fact::Gauge { name: gauge, value } if gauge == SENT_AGAIN => {
                     let usual = if said.insert(gauge) { Weight::Turn } else { Weight::Repeated };
@@ -408,7 +413,7 @@ impl TimelineBuilder<'_> {
     fn step(
         &mut self,
         at: Instant,
-        name: &str,
+        node: NodeIndex,
         mark: Mark,
         about: Option<NodeIndex>,
         seen: &mut BTreeMap<(Mark, Option<NodeIndex>), u32>,
@@ -420,14 +425,23 @@ impl TimelineBuilder<'_> {
             (_, Mark::Routed) => Weight::Repeated,
             _ => Weight::Step,
         };
-        let runs_failover = mark == Mark::Elected && seen.contains_key(&(Mark::Declared, about));
+        let name = self.name(node);
+        // In a switchover, a sentinel becomes the leader although it has declared no primary down.
+        let runs_failover = mark == Mark::Elected
+            && (seen.contains_key(&(Mark::Declared, about))
+                || about != Some(node) && self.becomes_leader(node, at.at));
         let text = match about {
             Some(lost) if runs_failover => {
                 format!("{name} is elected to run the failover of {}", self.name(lost))
             }
-            _ => self.mark(name, mark, about),
+            _ => self.mark(&name, mark, about),
         };
         self.add(at, self.weight(at, usual), text);
+    }
+
+    fn becomes_leader(&self, node: NodeIndex, at: SimTime) -> bool {
+        let mut own = self.records.observations.iter().filter(|it| it.node == node && it.instant.at == at);
+        own.any(|it| it.fact == Fact::Role(Role::Leader))
     }
 
     fn mark(&self, name: &str, mark: Mark, about: Option<NodeIndex>) -> String {
@@ -652,6 +666,23 @@ mod tests {
         let at: Vec<Option<usize>> = steps.iter().map(|step| text.find(step)).collect();
         assert!(at.iter().all(Option::is_some) && at.is_sorted(), "{at:?}\n{text}");
         assert!(text.starts_with(" 1  20.400s  primary data-1; replica data-2, data-3; "), "{text}");
+    }
+
+    #[test]
+    fn a_switchover_has_no_template_and_names_the_elected_sentinel() {
+        let mut campaign = sample::campaign(sample::Size::Small);
+        let records = &mut campaign.scenarios[0].stored[0].records;
+        records.journal.faults[0].label = "operator to sentinel-2: SENTINEL FAILOVER {group}".to_owned();
+        records.observations.retain(|it| !matches!(it.fact, Fact::Mark { mark: Mark::Declared, .. }));
+        let mut all = records.observations.iter_mut();
+        let elected = all.find(|it| matches!(it.fact, Fact::Mark { mark: Mark::Elected, .. })).unwrap();
+        elected.fact = Fact::Mark { mark: Mark::Elected, about: Some(NodeIndex(0)) };
+        let mut leads = elected.clone();
+        leads.fact = Fact::Role(Role::Leader);
+        records.observations.push(leads);
+        let text = timeline(records, None, &[], true).to_text();
+        assert!(text.contains("sentinel-2 is elected to run the failover of data-1"), "{text}");
+        assert!(!text.contains("{group}"), "{text}");
     }
 
     #[test]
