@@ -35,7 +35,7 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
 }
 
 /// How long clients got no answer to writes; `None` where that says little, because answers did not last.
-fn outage(m: &Measurement) -> Option<String> {
+pub(super) fn outage(m: &Measurement) -> Option<String> {
     let longest = m.clients.no_answer?;
     let did_not_last = m.rpo.judged_ms().is_some_and(|lost| lost >= WORTH_SAYING_MS);
     match (longest.ms, longest.censored) {

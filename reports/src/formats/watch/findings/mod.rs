@@ -1,0 +1,40 @@
+//! Lists the few moments that explain a run, and chooses the one that has decided its failure.
+//!
+//! `causes` has the clues and the proofs, and `milestones` has the faults, the failovers and the first symptoms.
+
+mod causes;
+mod finding;
+mod milestones;
+
+pub(super) use finding::Finding;
+
+use super::names::Names;
+use super::verdict::Verdict;
+use crate::result::StoredRun;
+use crate::result::cause::Symptom;
+use firedrill_checkers::CompactSort;
+use firedrill_checkers::record::Operation;
+
+/// Returns the findings in order of time, and the position of the decisive one.
+pub(super) fn of(
+    run: &StoredRun,
+    verdict: &Verdict,
+    lost: &[&Operation],
+    names: &mut Names,
+) -> (Vec<Finding>, Option<usize>) {
+    // The first finding for a symptom is the decisive one, so the more specific sources come first.
+    let mut all = Vec::from_iter(milestones::first_lost_write(run, lost));
+    all.extend(causes::of(run, verdict, names));
+    all.extend(milestones::of(run, names));
+    if !all.iter().any(|it| it.explains.contains(&Symptom::SplitBrain)) {
+        all.extend(milestones::split_brain(run));
+    }
+    let is_for = |symptom: &Symptom| all.iter().position(|it| it.explains.contains(symptom));
+    let beside = [Symptom::SideService, Symptom::Loss];
+    let decisive = verdict.symptoms.iter().chain(&beside).find_map(is_for);
+    let decisive = decisive.or_else(|| all.iter().position(|it| it.look == finding::Look::Fault));
+    let mut numbered = Vec::from_iter(all.into_iter().enumerate());
+    numbered.compact_sort_by_key(|(_, it)| (it.at, it.look));
+    let decisive = numbered.iter().position(|(number, _)| Some(*number) == decisive);
+    (numbered.into_iter().map(|(_, it)| it).collect(), decisive)
+}

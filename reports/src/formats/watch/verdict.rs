@@ -1,0 +1,229 @@
+//! States the result of a run in a headline that begins with whatever decided it, and chooses the clues of its cause.
+
+use super::{cost, side_services};
+use crate::analysis::application::returns;
+use crate::analysis::damage;
+use crate::result::StoredRun;
+use crate::result::cause::{Cause, Clue, ClueKind, Symptom};
+use crate::run::clues::{Knowledge, clues};
+use crate::text::{capitalised, ms, plural};
+use firedrill_checkers::CompactSort;
+use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::record::properties::PropertyKind;
+use firedrill_checkers::text::listed;
+
+/// The public functions take the broken expectations as lines with these beginnings.
+pub(super) const NOT_MET: &str = "not met: ";
+pub(super) const INCONCLUSIVE: &str = "inconclusive: ";
+
+/// A headline states at most this many symptoms.
+const STATED: usize = 2;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    Failed,
+    Inconclusive,
+    /// The run has met its expectations, but shows damage.
+    Damaged,
+    Passed,
+}
+
+pub(super) struct Verdict {
+    pub standing: Standing,
+    pub headline: String,
+    /// The expectations that were not met, or else the reason for the standing.
+    pub remarks: Vec<String>,
+    /// The symptom that has decided the failure comes first.
+    pub symptoms: Vec<Symptom>,
+    pub clues: Vec<Clue>,
+    pub cause_in_words: Vec<String>,
+}
+
+impl Verdict {
+    pub fn of(run: &StoredRun, broken: &[String], expect: &[String], known: Option<&Cause>) -> Verdict {
+        let measured = &run.measurement;
+        let has_failed = known.is_some() || broken.iter().any(|line| !line.starts_with(INCONCLUSIVE));
+        let (standing, remarks) = match (has_failed, broken) {
+            (true, _) => (Standing::Failed, broken.to_vec()),
+            (false, []) => unbroken(measured, expect),
+            (false, _) => (Standing::Inconclusive, broken.to_vec()),
+        };
+        let mut verdict = Verdict {
+            standing,
+            headline: String::new(),
+            remarks,
+            symptoms: if has_failed { symptoms(measured, broken) } else { Vec::new() },
+            clues: Vec::new(),
+            cause_in_words: Vec::new(),
+        };
+        if !verdict.symptoms.is_empty() {
+            let cause = cause(run, &verdict.symptoms, known);
+            verdict.cause_in_words = old_primaries(run, &cause).chain(cause.sentences()).collect();
+            verdict.clues = cause.clues.iter().filter(|clue| cause.states(clue)).cloned().collect();
+        }
+        verdict.headline = verdict.sentences(measured).join(" ");
+        verdict
+    }
+
+    fn sentences(&self, measured: &Measurement) -> Vec<String> {
+        if let Some(problem) = measured.problems().first() {
+            return vec![format!(
+                "The programs did not work: {}",
+                problem.lines().next().unwrap_or_default()
+            )];
+        }
+        let of_symptom = |symptom: &Symptom| sentence(*symptom, measured);
+        let stated = Vec::from_iter(self.symptoms.iter().filter_map(of_symptom).take(STATED));
+        if !stated.is_empty() {
+            return stated;
+        }
+        // The database's clients can be content while the application or a side service is not.
+        let beside = [Symptom::Application, Symptom::SideService].iter().filter_map(of_symptom);
+        let unmet = self.remarks.first().filter(|line| line.starts_with(NOT_MET));
+        unmet
+            .map(|line| capitalised(line) + ".")
+            .into_iter()
+            .chain(beside)
+            .chain(cost::sentences(measured))
+            .collect()
+    }
+}
+
+/// Only a run that proves something and lost nothing has simply passed.
+fn unbroken(run: &Measurement, expect: &[String]) -> (Standing, Vec<String>) {
+    let has_changed = run.steady_state.as_ref().and_then(|it| it.changed()) > Some(0);
+    let (standing, words) = match damage::required(expect) {
+        _ if !run.problems().is_empty() => (Standing::Inconclusive, "Nothing was measured.".to_owned()),
+        _ if run.inert() => (Standing::Inconclusive, "A fault had no effect in this run.".to_owned()),
+        _ if !run.shortened.is_empty() => (Standing::Inconclusive, run.shortened.join("; ") + "."),
+        Some(damage) => (Standing::Damaged, capitalised(&damage::as_expected(damage)) + "."),
+        None => {
+            let is_damaged = run.rpo.lost_any() || run.stuck || has_changed;
+            let standing = if is_damaged { Standing::Damaged } else { Standing::Passed };
+            (standing, "This run met all expectations.".to_owned())
+        }
+    };
+    (standing, vec![words])
+}
+
+fn symptoms(measured: &Measurement, broken: &[String]) -> Vec<Symptom> {
+    let expectations = broken.iter().map(|line| line.trim_start_matches(NOT_MET));
+    let expectations = expectations.filter_map(|line| line.split("; ").next());
+    // An expectation that requires damage is broken by the lack of a symptom.
+    let limits = expectations.filter(|text| damage::required([&(*text).to_owned()]).is_none());
+    let mut all = Vec::new();
+    for symptom in limits.filter_map(Symptom::of).chain(measured.stuck.then_some(Symptom::Outage)) {
+        if !all.contains(&symptom) {
+            all.push(symptom);
+        }
+    }
+    let mut anomalies = measured.transactions.iter().flat_map(|it| &it.anomalies);
+    let has_anomaly = anomalies.any(|it| it.breaks_promise);
+    // A lost write also breaks linearizability, and is the plainer statement.
+    all.compact_sort_by_key(|symptom| match symptom {
+        Symptom::Property => 0,
+        Symptom::Inconsistency if has_anomaly && !measured.rpo.lost_any() => 1,
+        Symptom::Application => 2,
+        Symptom::SideService => 3,
+        Symptom::Loss => 4,
+        Symptom::Inconsistency => 6,
+        _ => 5,
+    });
+    all
+}
+
+fn cause(run: &StoredRun, symptoms: &[Symptom], known: Option<&Cause>) -> Cause {
+    // The cause of a scenario may quote other runs, whose moments mean nothing in this one.
+    let is_own = |clue: &&Clue| !clue.text.starts_with("Seed ");
+    let mut all = Vec::from_iter(known.iter().flat_map(|it| &it.clues).filter(is_own).cloned());
+    let is_explained = |symptom: &Symptom| all.iter().any(|clue| clue.explains.contains(symptom));
+    if !symptoms.iter().all(is_explained) && run.measurement.problems().is_empty() {
+        all.extend(clues(&run.records, &run.measurement, &Knowledge::default()));
+    }
+    Cause::of(run.seed, &all, symptoms)
+}
+
+/// The clue of a changed side service says only what it does, and its connections may show why.
+fn old_primaries(run: &StoredRun, cause: &Cause) -> impl Iterator<Item = String> {
+    let changed = cause.clues.iter().filter(|clue| clue.clue_kind() == ClueKind::ChangedContainer);
+    changed.filter_map(|clue| {
+        let since = side_services::changes(run, &clue.member).first()?.since;
+        Some(side_services::old_primary(run, &clue.member, since)?.sentence)
+    })
+}
+
+/// Returns the sentence about a symptom, if the run shows it.
+fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
+    match symptom {
+        Symptom::Application => application(measured),
+        Symptom::Inconsistency => inconsistency(measured),
+        Symptom::Outage if measured.never_served => Some("No request ever succeeded.".to_owned()),
+        Symptom::Outage => outage(measured),
+        Symptom::Loss => damage::loss(&measured.rpo).map(|loss| capitalised(&loss) + "."),
+        Symptom::SplitBrain => match &measured.split_brain.shared_address {
+            Some(shared) => Some(damage::shared_address(shared) + "."),
+            None if measured.split_brain.ms > 0.0 => {
+                Some(format!("Two primaries accepted writes for {}.", ms(measured.split_brain.ms)))
+            }
+            None => None,
+        },
+        Symptom::Redundancy => {
+            let problem = measured.whole.as_ref()?.flaws.first()?;
+            Some(format!("The deployment did not fully recover: {}.", problem.what))
+        }
+        Symptom::Failover => {
+            Some(format!("The run had {}.", plural(measured.failover.count.into(), "failover")))
+        }
+        Symptom::SideService => {
+            let changed = measured.steady_state.as_ref()?.containers.iter().filter(|it| it.has_changed());
+            let names = Vec::from_iter(changed.map(|it| it.name.as_str()));
+            let noun = if names.len() > 1 { "services" } else { "service" };
+            (!names.is_empty()).then(|| {
+                format!("The side {noun} {} did not return to normal after the fault.", listed(&names))
+            })
+        }
+        Symptom::Property => {
+            let (property, failure) = measured.properties()?.first_failure()?;
+            let noun = if property.kind == PropertyKind::Exit { "test command" } else { "assertion" };
+            Some(format!("The {noun} \u{201c}{}\u{201d} failed on {}.", property.message, failure.node))
+        }
+        _ => None,
+    }
+}
+
+fn application(measured: &Measurement) -> Option<String> {
+    let it = measured.application.as_ref()?;
+    let recovery = it.recovery.filter(|span| span.ms > 0.0)?;
+    let what = if recovery.censored { "did not recover" } else { "had an outage" };
+    Some(format!("The application {} {what}: {}.", it.service, returns(it)))
+}
+
+fn outage(measured: &Measurement) -> Option<String> {
+    match measured.rto.judged().filter(|span| span.ms > 0.0) {
+        Some(span) if span.censored => Some(format!("Writes did not recover within {}.", ms(span.ms))),
+        Some(span) => Some(format!("Writes recovered after {}.", ms(span.ms))),
+        None if measured.clients.no_answer?.ms > 0.0 => cost::outage(measured),
+        None => None,
+    }
+}
+
+fn inconsistency(measured: &Measurement) -> Option<String> {
+    let anomalies = measured.transactions.iter().flat_map(|it| &it.anomalies);
+    let forbidden = Vec::from_iter(anomalies.filter(|it| it.breaks_promise).map(|it| it.kind.name()));
+    if !forbidden.is_empty() {
+        return Some(format!("Transactions showed a forbidden anomaly: {}.", listed(&forbidden)));
+    }
+    if let Some(it) = measured.application.as_ref().filter(|it| it.violations > Some(0)) {
+        return Some(format!("The application {} broke its invariant.", it.service));
+    }
+    match &measured.linearizable {
+        Linearizability::Violated { key, why, .. } => {
+            let kind = why.split(": ").next().unwrap_or_default();
+            Some(format!("The history of {key} is not linearizable ({kind})."))
+        }
+        _ if measured.reads.stale > 0 => {
+            Some(format!("Clients got {}.", plural(measured.reads.stale, "stale read")))
+        }
+        _ => None,
+    }
+}
