@@ -169,7 +169,12 @@ fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
         },
         Symptom::Redundancy => {
             let problem = measured.whole.as_ref()?.flaws.first()?;
-            Some(format!("The deployment did not fully recover: {}.", problem.what))
+            Some(match problem.member.as_str() {
+                "" => format!("The deployment did not fully recover: {}.", problem.what),
+                member => {
+                    format!("The deployment did not fully recover: {member} still has a problem at the end.")
+                }
+            })
         }
         Symptom::Failover => {
             Some(format!("The run had {}.", plural(measured.failover.count.into(), "failover")))

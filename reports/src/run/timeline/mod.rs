@@ -299,8 +299,8 @@ impl TimelineBuilder<'_> {
                 Life::Exited => "exits by itself",
                 Life::Killed => "is killed",
                 Life::HostLost => "goes down with its host",
-                Life::Paused => "stands still",
-                Life::Resumed => "runs again",
+                Life::Paused => "is paused",
+                Life::Resumed => "is resumed",
                 Life::Isolated => "is cut off",
                 Life::Rejoined => "is no longer cut off",
             };
@@ -455,6 +455,7 @@ impl TimelineBuilder<'_> {
             Mark::Fenced => format!("{name} knows {whom} fenced"),
             Mark::Promoting if own => format!("{name} promotes itself"),
             Mark::Promoting => format!("{name} promotes {whom}"),
+            Mark::Promoted if own => format!("{name} is promoted"),
             Mark::Promoted => format!("{name} sees {whom} promoted"),
             Mark::Writable => format!("{name} accepts writes as the new primary"),
             Mark::Routed => format!("{name} sends clients to {whom}"),

@@ -36,12 +36,14 @@ fn clue(run: &StoredRun, clue: &Clue, names: &mut Names) -> Finding {
     if clue.clue_kind() == ClueKind::FailedProperty {
         let failure = run.measurement.properties().and_then(|it| it.first_failure());
         blocks.extend(failure.and_then(|(_, it)| it.stack.as_ref()).map(|stack| Block {
-            heading: "Stack".to_owned(),
             lines: stack.below("").trim().lines().map(|line| (line.trim().to_owned(), false)).collect(),
             ..Block::default()
         }));
     }
-    let kind = capitalised(&clue.kind.replace('-', " "));
+    let kind = match clue.clue_kind() {
+        ClueKind::NotWhole => "Not recovered".to_owned(),
+        _ => capitalised(&clue.kind.replace('-', " ")),
+    };
     Finding {
         at: time(clue.at_ms),
         node: (!clue.member.is_empty()).then(|| names.add(&clue.member)),

@@ -25,7 +25,12 @@ pub(super) fn of(
     // The first finding for a symptom is the decisive one, so the more specific sources come first.
     let mut all = Vec::from_iter(milestones::first_lost_write(run, lost));
     all.extend(causes::of(run, verdict, names));
-    all.extend(milestones::of(run, names));
+    let mut further = milestones::of(run, names);
+    further.retain(|it| {
+        it.look != finding::Look::Problem
+            || !all.iter().any(|own| own.node == it.node && own.at.0.abs_diff(it.at.0) <= 1)
+    });
+    all.extend(further);
     if !all.iter().any(|it| it.explains.contains(&Symptom::SplitBrain)) {
         all.extend(milestones::split_brain(run));
     }

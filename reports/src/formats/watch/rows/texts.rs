@@ -4,6 +4,7 @@ use crate::formats::watch::findings::Finding;
 use crate::formats::watch::names::of_node;
 use crate::formats::watch::table::{Row, Tone};
 use crate::result::StoredRun;
+use crate::run::lanes::label_of;
 use crate::run::timeline::{Line, Weight, timeline};
 use firedrill_checkers::record::{Fact, MessageRecord, Note, Records};
 
@@ -31,11 +32,14 @@ pub fn events(run: &StoredRun, findings: &[Finding]) -> Vec<Row> {
     let lines = timeline(&run.records, Some(&run.measurement), &run.violations, true).lines;
     let is_fault = |line: &Line| {
         let mut faults = run.records.journal.faults.iter();
-        faults.any(|it| it.began.at == line.at || it.healed.is_some_and(|end| end.at == line.at))
+        faults.any(|it| {
+            let is_now = it.began.at == line.at || it.healed.is_some_and(|end| end.at == line.at);
+            is_now && line.text.contains(&label_of(it))
+        })
     };
     let event = |line: Line| {
         let tone = match line.weight {
-            Weight::Key if is_fault(&line) && !line.is_symptom() => Tone::Fault,
+            Weight::Key if is_fault(&line) => Tone::Fault,
             Weight::Key | Weight::Turn => Tone::Key,
             _ => Tone::Plain,
         };

@@ -135,6 +135,7 @@ function gapsIn({ left, right }, taken) {
 /** Writes the labels from the topmost band down. Each takes the first gap that it fits into, or else the widest. */
 function paintLabels({ pen, colour, box }, placed, top, height, isCrowded) {
   const taken = [];
+  const isHatched = placed.some((it) => LOOKS[it.band.look].hatch);
   for (const it of placed.filter(({ band, left, right }) => band.label && right - left > 30).reverse()) {
     const look = LOOKS[it.band.look];
     // A label hides the marks below it, so it stays short in a lane with marks.
@@ -144,13 +145,18 @@ function paintLabels({ pen, colour, box }, placed, top, height, isCrowded) {
     const gap = gaps.find(([, width]) => width >= pen.measureText(full).width + 8) ?? gaps.sort((a, b) => b[1] - a[1])[0];
     const text = gap ? fitted(pen, full, Math.min(roomMax, gap[1] - 8)) : "";
     const width = pen.measureText(text).width + 7;
-    if (text && (isCrowded || look.hatch)) box(look.fill ?? "ground", gap[0] + 1, top + 1, width, height - 2);
+    if (text && (isCrowded || isHatched)) box(look.fill ?? "ground", gap[0] + 1, top + 1, width, height - 2);
     pen.fillStyle = colour(look.ink ?? "text");
     if (text) pen.fillText(text, gap[0] + 4, top + height / 2 + 0.5);
     if (look.fill) taken.push([it.left, it.right]);
     else if (text) taken.push([gap[0], gap[0] + width]);
     taken.sort(([a], [b]) => a - b);
   }
+}
+
+/** A short fault has no room for its label, which therefore gets the space up to the next fault. */
+function withRoomBeside(placed, width) {
+  return placed.map((it, i) => (it.right - it.left > 80 ? it : { ...it, left: it.right + 1, right: placed[i + 1]?.left ?? width }));
 }
 
 function paintLane(surface, lane, top, height) {
@@ -163,7 +169,7 @@ function paintLane(surface, lane, top, height) {
   for (const column of new Set(lane.errors.map((row) => Math.floor(x(tables.logs.at[row]))))) {
     box("failed", column, top + height - 3, 2, 4);
   }
-  paintLabels(surface, placed, top, height, lane.rows.length > 0 || lane.is_detail);
+  paintLabels(surface, lane.group === "faults" ? withRoomBeside(placed, width) : placed, top, height, lane.rows.length > 0 || lane.is_detail);
 }
 
 function paintLanes(lanes, laneHeight) {

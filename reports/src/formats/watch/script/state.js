@@ -21,8 +21,9 @@ const listen = (changes, listener) => changes.forEach((change) => document.addEv
 
 function setView(from, length) {
   const width = clamp(length, SHORTEST_VIEW, END);
-  state.from = clamp(from, 0, END - width);
-  state.until = state.from + width;
+  const start = clamp(from, 0, END - width);
+  if (start === state.from && start + width === state.until) return;
+  Object.assign(state, { from: start, until: start + width });
   announce("view-changed");
 }
 
