@@ -56,8 +56,7 @@ impl Draws {
     pub(super) fn new(mut settings: ThreadDelays, now: SimTime) -> Draws {
         let by_site = |holds: Vec<PlannedHold>| {
             let mut sites = BTreeMap::<_, VecDeque<_>>::new();
-            // The earlier holds belong to an earlier repetition of the fault.
-            for hold in holds.into_iter().filter(|hold| hold.from.0 + LATE_BEGINNING >= now.0) {
+            for hold in holds {
                 let PlannedHold { point, from, skip, is_after, micros } = hold;
                 sites.entry(SiteId::of(&point)).or_default().push_back(Drawn {
                     from,
@@ -70,6 +69,14 @@ impl Draws {
         };
         let planned = settings.only.take().map(by_site);
         Draws { settings, began: now.0, arrivals: BTreeMap::new(), planned }
+    }
+
+    /// Leaves out the named holds before `now`, which belong to an earlier repetition of the fault.
+    pub(super) fn repeated(mut settings: ThreadDelays, now: SimTime) -> Draws {
+        if let Some(holds) = &mut settings.only {
+            holds.retain(|hold| hold.from.0 + LATE_BEGINNING >= now.0);
+        }
+        Draws::new(settings, now)
     }
 
     /// The hasher alone mixes the last word too little.
@@ -198,6 +205,15 @@ mod tests {
         assert_eq!(holds(only(&all), 10), all);
         let first_of_three = *all.iter().rfind(|(number, _)| number % 3 == 0).expect("there are many");
         assert_eq!(holds(only(&[first_of_three]), 0), [first_of_three]);
+    }
+
+    #[test]
+    fn a_hold_that_waits_from_before_its_fault_happens_only_in_the_first_repetition() {
+        let early = Drawn { from: SimTime(0), skip: 0, is_after: false, micros: 500 };
+        let begins = SimTime(5_000_000);
+        let arrive = |mut draws: Draws| draws.arrive(SiteId::of("write"), 1, begins);
+        assert_eq!(arrive(Draws::new(only(&[(0, early)]), begins)), Some(early));
+        assert_eq!(arrive(Draws::repeated(only(&[(0, early)]), begins)), None);
     }
 
     #[test]

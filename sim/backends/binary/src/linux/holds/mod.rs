@@ -19,6 +19,7 @@ use draw::{Drawn, Draws, SiteId};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::holds::Hold;
 use firedrill_simulator::world::{DelayPoint, FaultId, Syscall, ThreadDelays};
+use std::collections::BTreeSet;
 
 /// A run records no more holds than this, which take about 40 MB.
 const RECORDS_MAX: usize = 200_000;
@@ -26,6 +27,8 @@ const RECORDS_MAX: usize = 200_000;
 #[derive(Clone, Default)]
 pub(super) struct Holds {
     active: Vec<Active>,
+    /// The digests of the faults that have begun so far, with their nodes.
+    begun: BTreeSet<(u32, usize)>,
     /// It changes whenever the set of the locks to watch does.
     generation: u64,
     records: Vec<Hold>,
@@ -65,7 +68,10 @@ pub(super) enum HoldState {
 
 impl Linux {
     pub fn delay_threads(&mut self, fault: FaultId, node: usize, settings: ThreadDelays) {
-        let active = Active { fault, node, draws: Draws::new(settings, self.time_in_run(self.now)) };
+        let now = self.time_in_run(self.now);
+        let is_first = self.holds.begun.insert((settings.fault, node));
+        let draws = if is_first { Draws::new(settings, now) } else { Draws::repeated(settings, now) };
+        let active = Active { fault, node, draws };
         self.holds.generation += u64::from(active.has(DelayPoint::Lock));
         self.holds.active.push(active);
     }
