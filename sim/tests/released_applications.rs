@@ -126,7 +126,11 @@ fn results_keep_their_accepted_risk_data_size_and_recovery_check() {
 fn the_folder_of_a_search_is_merged_and_its_finding_is_replayed() {
     for_each_release(|copy_of| {
         let folder = copy_of("search", "findings");
-        folder.says("merge findings --out all", 1, &["a sentinel suspects a server", "1 finding in 6 runs"]);
+        folder.says(
+            "merge findings --out all",
+            1,
+            &["a sentinel suspects a server", "1 suspected bug in 6 runs"],
+        );
         let released = stored(&folder, "findings/search.state");
         let now = stored(&folder, "all/search.state");
         assert_kept(&released["findings"], &now["findings"], "findings");

@@ -128,7 +128,11 @@ fn results_of_real_programs_are_reported_without_the_programs() {
 #[test]
 fn the_folder_of_a_search_is_merged_and_its_finding_is_replayed() {
     let folder = copy_of("search", "findings");
-    folder.says("merge findings --out all", 1, &["a sentinel suspects a server", "1 finding in 6 runs"]);
+    folder.says(
+        "merge findings --out all",
+        1,
+        &["a sentinel suspects a server", "1 suspected bug in 6 runs"],
+    );
     let released = stored(&folder, "findings/search.state");
     let now = stored(&folder, "all/search.state");
     for field in ["findings", "runs", "coverage", "seed"] {

@@ -90,7 +90,7 @@ fn lost_writes_are_a_finding_only_where_they_break_a_promise() {
     folder.says(
         "hunt deployment.json --bugs --runs 12 --out a",
         0,
-        &["no findings in 12 runs", "log templates"],
+        &["no bugs found in 12 runs", "log templates"],
     );
     folder.write("search.yaml", &(folder.read("search.yaml") + "durable: true\n"));
     folder.says("hunt deployment.json --bugs --runs 12 --out b", 1, &["acknowledge"]);

@@ -54,7 +54,7 @@ fn a_safe_server_passes_all_classes_with_any_threads_and_interruptions() {
     let whole = folder.json(&format!("{SWEEP} --jobs 1 --format json"));
     let counts = &whole["coverage"]["crash_states"];
     assert!(counts["classes"].as_u64() > Some(8) && counts["judged"] == counts["classes"], "{whole}");
-    folder.says(SWEEP, 0, &["The sweep is complete"]);
+    folder.says(SWEEP, 0, &["The crash-state search is complete"]);
     folder.says(&format!("{SWEEP} --runs 2 --out parts"), 6, &["without a verdict on any crash state"]);
     assert_eq!(folder.json(&format!("{SWEEP} --jobs 2 --out parts --format json")), whole);
 }

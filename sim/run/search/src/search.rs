@@ -236,7 +236,7 @@ impl Search {
     /// Drops the next plan if one thread would not have run it, and returns whether it has.
     fn skip_needless_trial(&mut self) -> bool {
         let Some(node) = self.failed_first_start(&self.pending[0]) else { return false };
-        let what = format!("further crash states of the first start of {node}, which has a finding");
+        let what = format!("further crash states of the first start of {node}, which already shows a bug");
         self.leave_out(what);
         self.coverage.classes.give_up(&self.pending.remove(0).purpose);
         true

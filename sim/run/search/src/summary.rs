@@ -47,7 +47,7 @@ impl Finding {
         if self.replays.is_some()
             && let Some(same) = earlier.iter().position(is_same)
         {
-            lines.push(format!("probably the same bug as finding {}", same + 1));
+            lines.push(format!("probably a duplicate of bug {}", same + 1));
         }
         lines.extend(self.caveat().map(str::to_owned));
         lines.push(format!("read it    {}", file(folder, at, "html").display()));
@@ -93,10 +93,10 @@ impl Search {
         let Counts { states, judged, inconclusive, torn, held, reordered, cut_off, .. } =
             self.coverage.classes.counts();
         if self.sweep.runs == 0 {
-            return (known > 0).then(|| format!("Durable steps: a kill or a power loss has met {tried} of the {known} that the runs reached."));
+            return (known > 0).then(|| format!("Durable steps: a kill or a power loss was injected at {tried} of the {known} that the runs reached."));
         }
         let mut line = format!(
-            "Crash states: {} of {} histories have reached {} in {} {}. A member was restarted on {} of these, and {} of those runs went on to a verdict.",
+            "Crash states: {} of {} histories have reached {} in {} {}. A member was restarted on {} of these, and {} of those runs reached a verdict.",
             self.sweep.recorded,
             self.sweep.planned,
             plural(states, "state"),
@@ -106,7 +106,7 @@ impl Search {
             count(judged)
         );
         if inconclusive > 0 {
-            line += &format!(" The runs of {} more proved nothing.", count(inconclusive));
+            line += &format!(" The runs of {} more were inconclusive.", count(inconclusive));
         }
         if torn > 0 {
             line += &format!(" In {} of the restarts, a write was torn.", count(torn));
@@ -119,10 +119,13 @@ impl Search {
             );
         }
         if cut_off {
-            line += " Further states exceeded the limits of the sweep.";
+            line += " Further states exceeded the limits of the crash-state search.";
         }
-        line +=
-            if self.sweep.is_complete { " The sweep is complete." } else { " The sweep is not complete." };
+        line += if self.sweep.is_complete {
+            " The crash-state search is complete."
+        } else {
+            " The crash-state search is not complete."
+        };
         Some(line)
     }
 
@@ -191,7 +194,7 @@ impl Search {
         let coverage = &self.coverage;
         let unworkable = coverage.settings.iter().filter(|(_, [worked, _])| *worked == 0);
         let mut lines = Vec::from_iter(
-            unworkable.map(|(label, _)| format!("No run with this setting proved anything: {label}")),
+            unworkable.map(|(label, _)| format!("Every run with this setting was inconclusive: {label}")),
         );
         lines.extend(self.line_of_sweep());
         lines.extend(coverage.code.line());
@@ -246,8 +249,8 @@ impl Search {
             0 if self.has_swept_nothing() => "inconclusive, without a verdict on any crash state".to_owned(),
             0 if self.is_inconclusive() => "inconclusive, with too few effective faults".to_owned(),
             0 if self.is_unproven => "inconclusive, because a part or a check is left out".to_owned(),
-            0 => "no findings".to_owned(),
-            findings => plural(findings, "finding"),
+            0 => "no bugs found".to_owned(),
+            findings => plural(findings, "suspected bug"),
         };
         lines.extend([String::new(), format!("{}: {result} in {}", self.name, plural(self.runs, "run"))]);
         lines.iter().map(|line| printable(line) + "\n").collect()
