@@ -100,7 +100,7 @@ const IDLE_DROPPED: Drill = Drill {
     title: "A gateway drops idle connections",
     topic: Topic::Network,
     failure_rank: None,
-    about: "No request comes for a while, and the gateway tells neither side. Keepalives prevent that.",
+    about: "No request comes for a while, and the gateway notifies neither side. Keepalives prevent that.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
@@ -123,10 +123,10 @@ const IDLE_DROPPED: Drill = Drill {
 
 const NAME_SERVER_DOWN: Drill = Drill {
     name: "name-server-down",
-    title: "The name server fails",
+    title: "The DNS fails",
     topic: Topic::Network,
     failure_rank: None,
-    about: "Look-ups fail for a minute, and the application's connections are reset.",
+    about: "DNS lookups fail for a minute, and the application's connections are reset.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
@@ -139,7 +139,7 @@ const NAME_SERVER_DOWN: Drill = Drill {
             Reset::new(target.to_string()).starting(fit.after(1_000)),
         ];
         let description = format!(
-            "The application's name server fails for {}, and its connections are reset meanwhile.",
+            "The application's DNS fails for {}, and its connections are reset meanwhile.",
             in_words(lasts)
         );
         Ok(plan(fit, &description, faults, lasts, Loss::None))
@@ -238,7 +238,7 @@ const PRIMARY_SILENT: Drill = Drill {
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::Silent)?;
         let description = format!(
-            "The primary falls silent for good, and its name moves to the standby {} later.",
+            "The primary falls silent permanently, and its name moves to the standby {} later.",
             in_words(takes)
         );
         // The standby may lack the last writes, for which the application is not to blame.
@@ -274,10 +274,10 @@ const PRIMARY_READ_ONLY: Drill = Drill {
 
 const OLD_ANSWER: Drill = Drill {
     name: "old-answer",
-    title: "The name server gives the old address",
+    title: "The DNS gives the old address",
     topic: Topic::Network,
     failure_rank: None,
-    about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
+    about: "The name moves, the old primary's connections are reset, and DNS lookups still give its address for a while.",
     needs: &[Need::ManagedDatabase, Need::Standby],
     on_models: OnModels::Never,
     evidence: &[],
@@ -292,7 +292,7 @@ const OLD_ANSWER: Drill = Drill {
             Reset::new(database(fit)?.to_string()).starting(fit.after(takes + stale / 10)),
         ];
         let description = format!(
-            "After a failover, the old primary returns read-only, and the name server keeps its address for {}.",
+            "After a failover, the old primary returns read-only, and the DNS keeps its address for {}.",
             in_words(stale)
         );
         Ok(plan(fit, &description, faults, lasts, Loss::None))

@@ -54,7 +54,7 @@ const CLOCK_JUMP: Drill = Drill {
     title: "A clock jumps",
     topic: Topic::Clocks,
     failure_rank: None,
-    about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` strike the other roles.",
+    about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` do that to the other roles.",
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
@@ -110,7 +110,7 @@ const CLOCK_DRIFT: Drill = Drill {
     title: "Clocks drift during a partition",
     topic: Topic::Clocks,
     failure_rank: None,
-    about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then cut off, as in `long-cut`.",
+    about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then partitioned, as in `long-cut`.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[Evidence::Writer],
@@ -123,7 +123,7 @@ const CLOCK_DRIFT: Drill = Drill {
         let slow = fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts);
         let (mut faults, description) = if fit.model.is_some() {
             let description = format!(
-                "The primary's clock runs 8 % slow, and it is cut off with one client for {}.",
+                "The primary's clock runs 8 % slow, and it is partitioned with one client for {}.",
                 in_words(isolation.lasts)
             );
             (vec![slow.starting(fit.start())], description)

@@ -16,7 +16,7 @@ use firedrill_scenario::faults::DnsHarm;
 
 pub(super) const GROUP: Group = Group {
     title: "Kubernetes",
-    about: "[Manifests](kubernetes.md) get these drills too. In all their drills, a power loss or a cut affects a whole node.",
+    about: "[Manifests](kubernetes.md) get these drills too. In all their drills, a power loss or a partition affects a whole node.",
     needs: &[Need::Kubernetes],
     drills: &[
         POD_DELETED,
@@ -223,7 +223,7 @@ const DNS_DOWN: Drill = Drill {
     title: "A pod is replaced while the DNS is down",
     topic: Topic::Network,
     failure_rank: None,
-    about: "The primary's pod is deleted while all look-ups of pods fail.",
+    about: "The primary's pod is deleted while all DNS lookups of pods fail.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
@@ -234,7 +234,7 @@ const DNS_DOWN: Drill = Drill {
         require(cluster.pods.uses_dns, "no pod has looked a name up")?;
         let outage = fault::dns(&Target::all(&cluster.pods.nodes), DnsHarm::Failing, lasts);
         let description = format!(
-            "The {} is deleted while the look-ups of all pods fail for {}.",
+            "The {} is deleted while the DNS lookups of all pods fail for {}.",
             fit.primary().own("pod"),
             in_words(lasts)
         );

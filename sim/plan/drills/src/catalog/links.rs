@@ -53,11 +53,11 @@ fn plan(fit: &Fit<'_>, description: &str, link: Cut, lasts: u64, outage: Expect)
 
 const PARTIAL_CUT: Drill = Drill {
     name: "partial-cut",
-    title: "One link is cut",
+    title: "A partial partition occurs",
     topic: Topic::Network,
     failure_rank: None,
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
-            The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node.",
+            The variant `-replicas` partitions all replicas from the primary, and `-arbiters` the arbiters that are not beside a data node.",
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],

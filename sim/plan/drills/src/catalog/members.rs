@@ -115,7 +115,7 @@ const REPLICA_AWAY: Drill = Drill {
     plan: Variants(|fit| {
         let size = &fit.topology.size;
         require(size.write_rate.is_some(), "no write rate is given (`--write-rate`)")?;
-        require(fit.topology.has_primary, "nothing tells which data node is the primary")?;
+        require(fit.topology.has_primary, "nothing shows which data node is the primary")?;
         let advance = size.advance.as_ref().ok_or("no command is known that advances the server's log")?;
         let plan = |(variant, victim)| stays_away(fit, &victim, advance).named(variant);
         Ok(kinds_of_replicas(fit).into_iter().map(plan).collect())
@@ -223,7 +223,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
         if plans.is_empty() && groups(fit, NodeRole::Data).len() > 1 {
             Need::Failover.check(fit)?;
         }
-        require(!plans.is_empty(), "the other drills strike each kind of member")?;
+        require(!plans.is_empty(), "the other drills already fail each kind of member")?;
         Ok(plans)
     }),
 };

@@ -157,11 +157,16 @@ fn find(name: &str) -> Option<Entry> {
     fitting.max_by_key(|entry| entry.drill.name.len())
 }
 
-/// Returns the failure of a standard drill in a few plain words, and its topic.
+/// Returns the failure of a standard drill in a few plain words, and its topic. A variant follows the title in
+/// brackets, so no two drills of a deployment have the same title.
 #[doc(hidden)]
-pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
+pub fn title_of(name: &str) -> Option<(String, Topic)> {
     let drill = all_entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?.drill;
-    Some((drill.title, drill.topic))
+    let title = match name.strip_prefix(drill.name)?.strip_prefix('-') {
+        Some(variant) => format!("{} ({})", drill.title, placement::in_words(drill.name, variant)),
+        None => drill.title.to_owned(),
+    };
+    Some((title, drill.topic))
 }
 
 /// Returns the place of a standard drill among those that fail most often, from 0. Its variants and all other drills have none.
@@ -316,4 +321,25 @@ pub(crate) fn standard_names() -> Vec<&'static str> {
 /// Whether a profile must not give this name to another drill. The names of Kubernetes' drills are free elsewhere.
 pub(crate) fn is_reserved(name: &str) -> bool {
     find(name).is_some_and(|entry| !entry.needs(Need::Kubernetes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_two_entries_have_the_same_title() {
+        let titles = std::collections::BTreeSet::from_iter(all_entries().map(|entry| entry.drill.title));
+        assert_eq!(titles.len(), all_entries().count());
+    }
+
+    #[test]
+    fn the_title_of_a_variant_names_it() {
+        let title = |name| title_of(name).expect("it is a standard drill").0;
+        assert_eq!(title("clock-jump"), "A clock jumps");
+        assert_eq!(title("clock-jump-replica"), "A clock jumps (replica)");
+        assert_eq!(title("clock-jump-in-failover"), "Clocks jump during a failover");
+        assert_eq!(title("dependency-restart-my-cache"), "A container on the path restarts (my-cache)");
+        assert_eq!(title("zone-lost-packed"), "The primary's zone fails (with packed pods)");
+    }
 }

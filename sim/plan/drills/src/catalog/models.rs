@@ -160,7 +160,7 @@ const PODS_START_TOGETHER: Drill = Drill {
     title: "All pods start together",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "All pods end at the same moment, and their successors start together.",
+    about: "All pods stop at the same moment, and their successors start together.",
     needs: &[],
     on_models: OnModels::If(has_several_pods),
     evidence: &[],
@@ -169,7 +169,7 @@ const PODS_START_TOGETHER: Drill = Drill {
         let model = fit.models()?.facts;
         let back = ALL_DOWN_MS + model.unseen_ms();
         let lasts = back + fit.recovery + 10_000;
-        let mut description = "All pods end at the same moment and start together, as after a restart of the whole Kubernetes cluster."
+        let mut description = "All pods stop at the same moment and start together, as after a restart of the whole Kubernetes cluster."
             .to_owned();
         let mut restart = fault::terminate(&Target::all(&model.servers()), 10_000, back);
         if model.loses_volumes {

@@ -132,7 +132,7 @@ impl Need {
             Need::Failover => {
                 require(topology.managed.is_none(), "the database stands for a managed one")?;
                 require(fit.names(NodeRole::Data).len() > 1, "there is only one data node")?;
-                require(topology.has_primary, "nothing tells which data node is the primary")?;
+                require(topology.has_primary, "nothing shows which data node is the primary")?;
                 require(!profile.without.contains_key("machine-lost"), "`machine-lost` is left out")
             }
             Need::Peer => {

@@ -13,6 +13,15 @@ pub(super) enum Lost {
     Zone,
 }
 
+/// Returns a variant as a title states it. The names of the placements would not explain themselves there.
+pub(super) fn in_words<'a>(drill: &str, variant: &'a str) -> &'a str {
+    match (drill, variant) {
+        ("machine-lost" | "zone-lost", "packed") => "with packed pods",
+        ("machine-lost" | "zone-lost", "fullest") => "the fullest one instead",
+        _ => variant,
+    }
+}
+
 /// Gives a drill a start of its own, in which the scheduler packs the pods.
 fn placed(mut plan: Plan, placement: Placement) -> Plan {
     let rules = if placement == Placement::Packed { "required" } else { "required and preferred" };

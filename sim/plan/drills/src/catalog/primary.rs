@@ -128,11 +128,11 @@ pub(super) const FROZEN: Drill = Drill {
 
 const LONG_CUT: Drill = Drill {
     name: "long-cut",
-    title: "The primary is cut off",
+    title: "The primary is partitioned",
     topic: Topic::Network,
     failure_rank: Some(0),
-    about: "The primary and one client are cut off for a long time. A proxy or your application keeps its way to the primary, so that \
-            writes still arrive. The variant `-machine` then cuts that way too.",
+    about: "The primary and one client are partitioned from the rest for a long time. A proxy or your application keeps its path to the primary, so that \
+            writes still arrive. The variant `-machine` then blocks that path too.",
     needs: &[],
     on_models: OnModels::All,
     evidence: &[Evidence::Writer],
@@ -156,7 +156,7 @@ const SHORT_CUT: Drill = Drill {
     title: "The network fails for a moment",
     topic: Topic::Network,
     failure_rank: None,
-    about: "The primary and one client are cut off for half the detection time, and at most 2.5 s. No failover may follow.",
+    about: "The primary and one client are partitioned from the rest for half the detection time, and at most 2.5 s. No failover may follow.",
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],

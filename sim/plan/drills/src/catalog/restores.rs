@@ -146,7 +146,7 @@ const AFTER_OUTAGE: Drill = Drill {
     title: "A backup is restored after an outage of the archive",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "The archive is first cut off for two backup intervals.",
+    about: "The archive is first unreachable for two backup intervals.",
     needs: &[Need::Archive],
     on_models: OnModels::Never,
     evidence: &[Evidence::DataGone, Evidence::Inventory],

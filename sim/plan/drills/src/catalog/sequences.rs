@@ -20,7 +20,7 @@ const LAG_MAX_MS: u64 = 300_000;
 pub(super) const GROUP: Group = Group {
     title: "Several faults",
     about: "A weakness often shows only after a failover or a restart. Unless its drill says otherwise, a fault waits until the \
-            deployment is whole again.",
+            deployment has fully recovered.",
     needs: &[Need::OwnDatabase],
     drills: &[
         ROLLING_RESTART,
@@ -37,9 +37,8 @@ pub(super) const GROUP: Group = Group {
 };
 
 fn after_failover(fit: &Fit<'_>, then: &str, step: SequenceStep, loss: Loss) -> Plan {
-    let description = format!(
-        "The primary loses power, and returns after the failover. When the deployment is whole, {then}."
-    );
+    let description =
+        format!("The primary loses power, and returns after the failover. After a full recovery, {then}.");
     fit.sequence(&description, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
 }
 
@@ -62,10 +61,10 @@ const ROLLING_RESTART: Drill = Drill {
                 false => !fit.topology.is_in_data_pod(name),
             });
             require(!members.is_empty(), "`rolling-update` replaces every pod")?;
-            "Each pod that no rolling update of the data nodes replaces is deleted in turn, when the deployment is whole."
+            "Each pod that no rolling update of the data nodes replaces is deleted in turn, after a full recovery."
         } else {
             require(members.len() > 1, "`planned-restart` restarts the only member")?;
-            "An operator restarts each member in turn, and waits each time until the deployment is whole."
+            "An operator restarts each member in turn, and waits each time for a full recovery."
         };
         let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
         Ok(fit.with_final_failover(fit.sequence(description, steps, &[Recovery, fit.lost(Loss::None)])))
@@ -160,7 +159,7 @@ const SECOND_FAILOVER: Drill = Drill {
         }
         let steps = (0..2 * shards).map(|turn| fit.power_loss(&Target::PrimaryOfShard(turn % shards).into()));
         let description = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
-                     the deployment is whole.";
+                     the deployment has fully recovered.";
         Ok(fit.sequence(description, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };

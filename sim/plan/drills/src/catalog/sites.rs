@@ -15,7 +15,7 @@ use firedrill_scenario::faults::Runbook;
 
 pub(super) const GROUP: Group = Group {
     title: "Sites",
-    about: "These drills strike the primary's [site](disasters.md). Each other site gets a variant, such as `site-lost-west`.",
+    about: "These drills fail the primary's [site](disasters.md). Each other site gets a variant, such as `site-lost-west`.",
     needs: &[Need::Sites],
     drills: &[SITE_LOST, SITE_CUT],
 };
@@ -77,16 +77,16 @@ const SITE_LOST: Drill = Drill {
 
 const SITE_CUT: Drill = Drill {
     name: "site-cut",
-    title: "A site is cut off",
+    title: "A site is partitioned",
     topic: Topic::Network,
     failure_rank: None,
-    about: "The site is cut off together with one client, and returns after the failover.",
+    about: "The site is partitioned together with one client, and returns after the failover.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
     pitfalls: &[Pitfall::LateFailure],
     plan: Variants(|fit| {
         let cut = |target: &Target, lasts| fault::cut_with_client(target, lasts).into();
-        of_each_site(fit, "is cut off with one client", Loss::Isolation, cut)
+        of_each_site(fit, "is partitioned with one client", Loss::Isolation, cut)
     }),
 };

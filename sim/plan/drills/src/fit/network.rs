@@ -76,7 +76,7 @@ impl<'a> Fit<'a> {
         );
         let lasts = self.platform.outage();
         let description = format!(
-            "A cut separates {} from the other members for {}, but not from {writer}.",
+            "A partition separates {} from the other members for {}, but not from {writer}.",
             victim.words,
             in_words(lasts)
         );

@@ -256,8 +256,10 @@ impl Injection {
     }
 
     fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Injection {
-        let description =
-            format!("A cut separates {words} and one client from everything else for {}.", in_words(lasts));
+        let description = format!(
+            "A partition separates {words} and one client from everything else for {}.",
+            in_words(lasts)
+        );
         Injection::lasting(lasts, fault::cut_with_client(target, lasts), description)
     }
 }
@@ -268,7 +270,7 @@ pub(crate) fn refused_upgrade(why: &str, help: &str) -> Error {
 
 pub(crate) fn refused_upgrade_of_model() -> Error {
     let help = "give a Compose file or manifests with --real, or use --system";
-    refused_upgrade("needs containers or a server's folder", help)
+    refused_upgrade("needs containers or a server profile", help)
 }
 
 /// Adds a release to the settings of a system, and reads them.

@@ -1,7 +1,7 @@
 //! Compares the drills of stored deployments with those that they gave before. No container runs.
 //!
 //! Each `NAME.json` beside this file is a [`Case`], and `NAME.txt` has its report and its drills. `UPDATE_GOLDEN=1` renews those texts.
-//! To store a new survey, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. A renewal of the
+//! To store a new discovery, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. A renewal of the
 //! test `stored_deployments` then starts the containers once, with the images of `FIREDRILL_IMAGES`.
 
 use firedrill_deployments::topology::FirstStart;
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 const FOLDER: &str = "tests/golden";
 
-/// A survey or the name of a description, with the options of `firedrill new`.
+/// A discovery or the name of a description, with the options of `firedrill new`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Case {
@@ -38,8 +38,8 @@ fn files_in(folder: &Path, extension: &str) -> BTreeSet<PathBuf> {
     paths.filter(|path| path.extension().is_some_and(|own| own == extension)).collect()
 }
 
-/// Completes a survey that has only its `config`.
-fn record_survey(path: &Path) {
+/// Completes a discovery that has only its `config`.
+fn record_discovery(path: &Path) {
     let mut case: Value = read(path);
     let is_new = |kind: &&str| case[*kind].as_object().is_some_and(|fields| fields.len() == 1);
     let Some(kind) = ["compose", "kubernetes"].into_iter().find(is_new) else { return };
@@ -58,7 +58,7 @@ fn record_survey(path: &Path) {
 fn draft(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
     let case: Case = read(&request.from[0]);
     let start = case.compose.map(FirstStart::from).or(case.kubernetes.map(FirstStart::from));
-    Draft::of_containers(ledger, start.expect("the case has a survey"), "hints")
+    Draft::of_containers(ledger, start.expect("the case has a discovery"), "hints")
 }
 
 /// Returns the report of a case, followed by its drills as they are written.
@@ -87,7 +87,7 @@ fn stored_deployments_get_their_stored_drills() {
     assert!(cases.len() >= 12, "{cases:?}");
     for case in cases {
         if renews {
-            record_survey(&case);
+            record_discovery(&case);
         }
         let now = written(&case).unwrap_or_else(|error| format!("error: {error}\n"));
         let path = case.with_extension("txt");
@@ -145,6 +145,22 @@ fn each_drill_of_the_manual_has_a_stored_case_and_is_never_left_out_in_silence()
 }
 
 #[test]
+fn the_drills_of_each_stored_deployment_have_distinct_titles() {
+    let mut variants = 0;
+    for path in files_in(Path::new(FOLDER), "txt") {
+        let text = std::fs::read_to_string(&path).expect("the file was listed");
+        let names = text.lines().filter_map(|line| line.strip_prefix("  \"name\": \"")?.strip_suffix("\","));
+        let mut titles = BTreeSet::new();
+        for (title, _) in names.filter_map(firedrill_drills::title_of) {
+            variants += usize::from(title.ends_with(')'));
+            assert!(titles.insert(title.clone()), "{}: two drills have the title {title}", path.display());
+        }
+        assert!(!titles.is_empty(), "{}", path.display());
+    }
+    assert!(variants > 20, "only {variants} variants were checked");
+}
+
+#[test]
 fn a_rolling_drill_ends_with_a_failover_that_alone_may_lose_writes() {
     let text = written(&Path::new(FOLDER).join("compose-sentinel.json")).unwrap();
     let drill = text.split("  \"name\": ").find(|part| part.starts_with("\"rolling-restart\"")).unwrap();
@@ -154,7 +170,7 @@ fn a_rolling_drill_ends_with_a_failover_that_alone_may_lose_writes() {
 }
 
 #[test]
-fn a_fault_can_name_the_primary_of_pods_only_if_their_survey_found_one() {
+fn a_fault_can_name_the_primary_of_pods_only_if_their_discovery_found_one() {
     for (name, is_valid) in [("kubernetes-sentinel", true), ("kubernetes-no-primary", false)] {
         let case: Value = read(&Path::new(FOLDER).join(name).with_extension("json"));
         let faults = json!([{ "crash": { "target": "primary", "at": "5s" } }]);

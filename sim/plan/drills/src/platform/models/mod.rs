@@ -162,7 +162,7 @@ impl Platform for Models<'_> {
     fn isolate(&self, victim: &Victim) -> Injection {
         let lasts = self.long();
         let description = format!(
-            "{} and one client are cut off from everything else for {}.",
+            "{} and one client are partitioned from everything else for {}.",
             victim.as_subject(),
             in_words(lasts)
         );
