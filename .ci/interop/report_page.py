@@ -70,7 +70,7 @@ def on_paper(page: Path) -> None:
         browser.click(".cover td a")
         address = browser.run("location.pathname")
         has_timeline = address.endswith(".timeline.html") and browser.run("document.querySelector('svg, canvas') !== null")
-        check(has_timeline, "a scenario's link leads to its timeline", address)
+        check(has_timeline, "a drill's link leads to its timeline", address)
 
 
 def on_a_phone(page: Path) -> None:
@@ -87,7 +87,7 @@ def in_jenkins(page: Path) -> None:
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server, Browser() as browser:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         browser.visit(f"http://127.0.0.1:{server.server_port}/{page.name}")
-        layout = browser.run("getComputedStyle(document.querySelector('.cover dl')).display")
+        layout = browser.run("getComputedStyle(document.querySelector('.cover .provenance')).display")
         server.shutdown()
         check(any("inline style" in error for error in browser.errors()), "the policy blocks the styles inside the page")
         check(layout == "grid", "the style sheet beside the page applies", layout)

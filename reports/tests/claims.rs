@@ -13,7 +13,7 @@ use firedrill_reports::summarise::summarise;
 use firedrill_reports::text::Style;
 
 const FAULTS: [(&str, &str); 3] =
-    [("crash", "a killed process"), ("cut", "a network cut"), ("host_crash", "power loss")];
+    [("crash", "a killed process"), ("cut", "a network partition"), ("host_crash", "power loss")];
 
 /// All times are whole seconds, so that rounding cannot hide a difference.
 struct Run {
@@ -147,6 +147,10 @@ fn without_tags(html: &str) -> String {
     words(&texts.collect::<Vec<_>>().join(" ").replace("&nbsp;", " "))
 }
 
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    text.split(start).nth(1).and_then(|rest| rest.split(end).next()).unwrap_or_default()
+}
+
 impl Case {
     /// Each run of the deployment itself, with the name of its drill.
     fn runs(&self) -> impl Iterator<Item = (&str, &Run)> + Clone {
@@ -203,6 +207,37 @@ impl Case {
         assert_eq!(text.contains("RPO was given"), self.rpo.is_none(), "{text}");
     }
 
+    /// A card has the worst value of any run, and is green only if every run has shown that it meets the user's objective.
+    fn check_cards(&self, opening: &str) {
+        let cards = Vec::from_iter(opening.split("<div class=\"key ").skip(1).map(without_tags));
+        let [recovery, loss, split_brain, _] = &cards[..] else { panic!("{cards:?}") };
+        let effective = || self.runs().map(|(_, run)| run).filter(|run| run.has_effect);
+        let has_evidence = self.runs().all(|(_, run)| run.has_effect);
+        let slowest = effective().map(|run| (run.never_recovers, run.outage)).max();
+        let expected = match slowest {
+            Some((true, _)) => "At least".to_owned(),
+            Some((false, seconds)) => format!(" {seconds}.0 s"),
+            None => "Not measured".to_owned(),
+        };
+        assert!(recovery.contains(&expected), "expected `{expected}` in: {recovery}");
+        let is_in_time = self.rto.is_some_and(|rto| slowest <= Some((false, rto)));
+        // A drill with an open outage or an unknown loss can be inconclusive, and then proves neither figure.
+        let is_complete = self.runs().all(|(_, run)| !run.never_recovers && run.lost.is_some());
+        let check_colour = |card: &str, is_met: bool| {
+            let is_green = card.contains('✔');
+            assert!(is_green == (is_met && has_evidence) || !is_green && !is_complete, "{card}");
+        };
+        check_colour(recovery, is_in_time);
+
+        let is_kept = |rpo| self.runs().all(|(_, run)| run.lost.is_some_and(|lost| lost <= rpo));
+        check_colour(loss, self.rpo.is_some_and(is_kept));
+        if has_evidence && let Some(lost @ 1..) = self.runs().filter_map(|(_, run)| run.lost).max() {
+            assert!(loss.contains(&format!(" {lost}.0 s {} writes", 3 * lost)), "{lost}: {loss}");
+        }
+        let has_split = self.runs().any(|(_, run)| run.split > 0);
+        assert_eq!(split_brain.contains("Two primaries"), has_split, "{split_brain}");
+    }
+
     fn check_row(&self, drill: &Drill, row: &str, has_passed: bool) {
         let text = without_tags(row);
         let effective = || drill.runs.iter().filter(|run| run.has_effect);
@@ -240,9 +275,15 @@ fn every_figure_and_claim_of_the_summary_agrees_with_the_runs() {
         let campaign = campaign(&case);
         let page = rendered(&Html, &campaign);
         let page = page.split("<main").nth(1).and_then(|rest| rest.split("</main>").next()).unwrap();
-        let verdict = without_tags(page.split("<h2>").next().unwrap());
-        case.check_findings(&verdict);
-        case.check_findings(rendered(&Markdown, &campaign).split("###").next().unwrap());
+        let opening = page.split("<h2>").next().unwrap();
+        let in_words = between(page, "The worst figures in words", "</details>");
+        let verdict = without_tags(between(opening, "<p class=\"result", "</p>"));
+        let claims = without_tags(&format!("{opening}{in_words}"));
+        case.check_findings(&claims);
+        case.check_cards(opening);
+        let markdown = rendered(&Markdown, &campaign);
+        let in_words = between(&markdown, "a single server would show.", "###");
+        case.check_findings(&format!("{}{in_words}", markdown.split("###").next().unwrap()));
         if case.drills.len() > 4 {
             let screen = rendered(&Screen { style: Style::Plain, width: 100, next: None }, &campaign);
             case.check_findings(&words(screen.split("\nsummary ").nth(1).unwrap()));
@@ -276,7 +317,7 @@ fn every_figure_and_claim_of_the_summary_agrees_with_the_runs() {
             assert_eq!(untested.contains(name), !is_tested, "seed {seed}: {untested}");
         }
         let has_control = case.drills.iter().any(|drill| drill.is_control);
-        assert_eq!(verdict.contains("These figures leave out"), has_control, "{verdict}");
+        assert_eq!(claims.contains("These figures leave out"), has_control, "{claims}");
         assert_eq!(
             verdict.contains("? Yes"),
             campaign.scenarios.iter().all(|it| it.summary.verdict == Verdict::Ok),
@@ -286,7 +327,7 @@ fn every_figure_and_claim_of_the_summary_agrees_with_the_runs() {
         seen.extend(
             ["? Yes", "Inconclusive", "at least", "leave out", "No RPO", "never two"]
                 .into_iter()
-                .filter(|it| verdict.contains(it)),
+                .filter(|it| claims.contains(it)),
         );
     }
     assert_eq!(seen.len(), 6, "the campaigns cover every kind of claim: {seen:?}");

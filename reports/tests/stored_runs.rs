@@ -7,6 +7,7 @@ use firedrill_checkers::meter::MeterOptions;
 use firedrill_checkers::record::{Records, SimTime};
 use firedrill_reports::Report;
 use firedrill_reports::clues::{Knowledge, clues};
+use firedrill_reports::markdown::Markdown;
 use firedrill_reports::result::cause::{Cause, ClueKind, Symptom};
 use firedrill_reports::result::cover::{AdvisedChange, ChangedLine};
 use firedrill_reports::result::{Campaign, RunLine, ScenarioResult, Seed, Verdict};
@@ -200,6 +201,40 @@ fn drills_keep_their_screens() {
     let applications = RESULTS.iter().filter(|it| it.summary.application.is_some());
     let applications = drills(&Vec::from_iter(applications.map(|it| it.summary.name.as_str())));
     assert_snapshot!("drills_of_applications_at_80", screen_of_drills(&applications, Some(80)));
+}
+
+fn markdown(campaign: &Campaign) -> String {
+    let mut out = Vec::new();
+    Markdown.write(campaign, &mut out).unwrap();
+    String::from_utf8(out).unwrap()
+}
+
+#[test]
+fn the_report_begins_with_the_figures_of_the_terminal_and_names_each_problem() {
+    let campaign = two_failures();
+    let report = markdown(&campaign);
+    let screen = screen_of_drills(&campaign, None);
+    let words = |line: &str| {
+        Vec::from_iter(line.replace(['|', '*', '✖', '✔', '•'], "").to_lowercase().split_whitespace())
+            .join(" ")
+    };
+    let figures = screen.lines().skip_while(|line| !line.starts_with("  recovery ")).take(4);
+    assert_eq!(Vec::from_iter(report.lines().skip(6).take(4).map(words)), Vec::from_iter(figures.map(words)));
+    assert_snapshot!("report_of_two_drills", report.split("### Results against").next().unwrap());
+}
+
+#[test]
+fn damage_that_a_scenario_requires_is_as_expected_and_meets_no_objective() {
+    let mut result = drills(&["example-long-cut"]).scenarios.remove(0);
+    let runs = [result.lines[0].measurement.clone()];
+    let expectations = ["rpo.writes_min >= 1", "split_brain.grade == 4", "not linearizable"];
+    let judged =
+        expectations.map(|text| expect::parse(text).unwrap()).map(|it| (it.clone(), it.judge(&runs)));
+    result.summary = summarise(&result.lines);
+    result.summary.take_expectations(&judged);
+    let report = markdown(&Campaign { scenarios: vec![result], ..Campaign::default() });
+    assert!(report.contains("| Recovery | • not judged | no RTO | 6.4 s "), "{report}");
+    assert_eq!(report.matches("| • as expected | damage intended |").count(), 3, "{report}");
 }
 
 #[test]

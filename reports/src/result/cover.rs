@@ -77,7 +77,7 @@ pub struct Cover {
     /// The scenarios in which a failover would go unnoticed, because no process says that it is the primary.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_roles: Vec<String>,
-    /// The scenarios in which a model meets a one-way cut or heavy packet loss. Its connections go on, where Linux stalls them.
+    /// The scenarios in which a model meets a one-way partition or heavy packet loss. Its connections go on, where Linux stalls them.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unlike_linux: Vec<String>,
@@ -137,7 +137,7 @@ pub struct Advice {
     /// The scenarios that were left out, because they are inconclusive on the model.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub inconclusive: Vec<String>,
-    /// The changes that the folders of the servers suggest, and that could not be made. They have no figures.
+    /// The changes that the server profiles suggest, and that could not be made. They have no figures.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested: Vec<AdvisedChange>,
     /// Whether the changes were measured on the real programs, and not on a model.

@@ -1,7 +1,6 @@
 //! Explains why scenarios did not pass, and joins those that have the same cause, the same trouble or the same accepted risk.
 
 use super::Account;
-use crate::analysis::cover::advice::some_scenarios;
 use crate::analysis::cover::listed;
 use crate::result::cause::Clue;
 use crate::result::{Campaign, ScenarioSummary, Verdict};
@@ -164,8 +163,11 @@ impl Explanation<'_> {
     /// Returns the sentences, and names the other scenarios to which they apply.
     pub fn text(&self) -> String {
         const NAMED_MAX: usize = 8;
-        let names =
-            if self.others.len() > NAMED_MAX { some_scenarios(&self.others) } else { listed(&self.others) };
+        let names = if self.others.len() > NAMED_MAX {
+            format!("{} others", self.others.len())
+        } else {
+            listed(&self.others)
+        };
         let others = (!self.others.is_empty()).then(|| format!("The same happened in {names}."));
         self.sentences.iter().cloned().chain(others).collect::<Vec<_>>().join(" ")
     }

@@ -1,7 +1,6 @@
 //! Words what limits the results: missing objectives, missing evidence, and the failures that no run has met.
 
 use super::Account;
-use crate::analysis::cover::advice::some_scenarios;
 use crate::analysis::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK, listed};
 use crate::analysis::verdict::as_expected;
 use crate::result::{ScenarioSummary, Verdict};
@@ -67,7 +66,7 @@ impl Account<'_> {
         }
         let passed = without.iter().filter(|s| s.programs.is_some() && s.verdict == Verdict::Ok);
         let passed = Vec::from_iter(passed.map(|s| &s.name));
-        (!passed.is_empty()).then(|| format!("No failover was needed to pass {}.", some_scenarios(&passed)))
+        (!passed.is_empty()).then(|| format!("No failover was needed to pass {}.", self.some(&passed)))
     }
 
     pub(super) fn controls(&self) -> Option<String> {
@@ -77,7 +76,7 @@ impl Account<'_> {
         if self.counted.len() < all.len() {
             return Some(format!(
                 "These figures leave out {}, in which damage is intended.",
-                some_scenarios(&controls)
+                self.some(&controls)
             ));
         }
         // The verdict of a single scenario says this already.
@@ -113,7 +112,7 @@ impl Account<'_> {
         (!names.is_empty()).then(|| {
             format!(
                 "Confirm {} with --real: under a one-way partition or heavy packet loss, Linux stalls connections, but the model does not.",
-                some_scenarios(names)
+                self.some(names)
             )
         })
     }

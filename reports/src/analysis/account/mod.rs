@@ -52,6 +52,21 @@ impl<'a> Account<'a> {
         self.counted.iter().map(|result| &result.summary)
     }
 
+    /// Returns the word by which the user knows the scenarios.
+    pub fn noun(&self) -> &'static str {
+        self.campaign.noun()
+    }
+
+    /// Names a few scenarios, or counts them.
+    fn some(&self, names: &[impl AsRef<str>]) -> String {
+        super::cover::advice::some(names, self.noun())
+    }
+
+    /// Whether the claims cover this scenario.
+    pub fn counts(&self, scenario: &ScenarioSummary) -> bool {
+        self.counted.len() == self.campaign.scenarios.len() || !scenario.is_control()
+    }
+
     /// Returns a row for each scenario, in the order of the campaign.
     pub fn rows(&self) -> impl Iterator<Item = Row<'a>> {
         (0..self.campaign.scenarios.len()).map(|index| self.row(index))
@@ -87,11 +102,13 @@ impl<'a> Account<'a> {
         claims.into_iter().flatten().collect()
     }
 
-    /// The sentences below the verdict.
-    pub fn findings(&self) -> Vec<String> {
+    /// The sentences that limit the verdict and its figures.
+    pub fn limits(&self) -> Vec<String> {
         let limits = [
             Comparisons::of(self.summaries()).headline(),
             self.without_objectives(),
+            self.passes_beyond_rto(),
+            self.time_left_out(),
             self.without_failover(),
             self.controls(),
             self.stopped_early(),
@@ -100,11 +117,15 @@ impl<'a> Account<'a> {
             self.limits_of_models(),
             self.caveat(),
         ];
-        let results = [self.results_in_words(), self.transactions(), self.growth()].concat();
-        results.into_iter().chain(limits.into_iter().flatten()).collect()
+        self.growth().into_iter().chain(limits.into_iter().flatten()).collect()
     }
 
-    /// The sentences about the transactions. With several groups of scenarios, they would not fit on the first page.
+    /// The sentences that explain the figures of a report.
+    pub fn figures_in_words(&self) -> Vec<String> {
+        [self.results_in_words(), self.transactions()].concat()
+    }
+
+    /// The sentences about the transactions. Several groups of scenarios have only their own sections.
     fn transactions(&self) -> Vec<String> {
         match transactions::of_campaign(self.campaign).as_slice() {
             [sum] => transactions::words::sentences(sum, false),

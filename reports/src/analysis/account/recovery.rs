@@ -2,7 +2,6 @@
 
 use super::Account;
 use crate::analysis::clients::answered_before;
-use crate::analysis::cover::advice::some_scenarios;
 use crate::analysis::cover::objectives::{
     Row, exact_seconds, longest_outage, outage_in_words, outage_of, shown_gap,
 };
@@ -67,7 +66,7 @@ impl<'a> Account<'a> {
         let others = Vec::from_iter(all.iter().map(|(_, other)| *other).filter(|other| other != name));
         let mut text = format!("The outage in {name} lasted {}.", outage::left_out(longest)?);
         if !others.is_empty() {
-            text += &format!(" Time was also left out in {}.", some_scenarios(&others));
+            text += &format!(" Time was also left out in {}.", self.some(&others));
         }
         Some(text)
     }

@@ -3,7 +3,7 @@
 use super::Account;
 use super::confidence::runs_without_success;
 use crate::analysis::consistency::concurrency;
-use crate::analysis::cover::advice::some_scenarios;
+use crate::analysis::cover::advice::some;
 use crate::analysis::cover::objectives::has_only_our_standby;
 use crate::analysis::cover::objectives::loss_in_words;
 use crate::analysis::cover::seconds;
@@ -53,10 +53,8 @@ impl<'a> Account<'a> {
             sentences.push("No lost write was found.".to_owned());
         }
         if !unknown.is_empty() {
-            sentences.push(format!(
-                "Data loss could not be measured in every run of {}.",
-                some_scenarios(&unknown)
-            ));
+            sentences
+                .push(format!("Data loss could not be measured in every run of {}.", self.some(&unknown)));
         }
         Some(sentences.join(" "))
     }
@@ -69,7 +67,7 @@ impl<'a> Account<'a> {
             return None;
         }
         let also = if largest.rpo.runs_with_nothing_left > 0 { " also" } else { "" };
-        Some(format!("All of a primary's data was{also} lost in {}.", some_scenarios(&names)))
+        Some(format!("All of a primary's data was{also} lost in {}.", self.some(&names)))
     }
 
     /// Returns a sentence on the worst split-brain, or says that there was none or that none could be observed. One
@@ -123,7 +121,7 @@ impl<'a> Account<'a> {
         let mut affected = Vec::from_iter(ran().filter(|s| s.is_inconsistent()));
         if affected.is_empty() {
             ran().next()?;
-            return Some(without_anomalies(&Vec::from_iter(ran())));
+            return Some(without_anomalies(&Vec::from_iter(ran()), self.noun()));
         }
         affected.compact_sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
         let noun = self.campaign.noun();
@@ -139,15 +137,14 @@ impl<'a> Account<'a> {
             }
         }
         sentences.extend(
-            (!others.is_empty())
-                .then(|| format!("Such anomalies also occurred in {}.", some_scenarios(&others))),
+            (!others.is_empty()).then(|| format!("Such anomalies also occurred in {}.", self.some(&others))),
         );
         Some(sentences.join(" "))
     }
 }
 
 /// Says in which of these scenarios the absence of anomalies shows that the history was linearizable.
-fn without_anomalies(all: &[&ScenarioSummary]) -> String {
+fn without_anomalies(all: &[&ScenarioSummary], noun: &str) -> String {
     let names = |is_meant: fn(&ScenarioSummary) -> bool| {
         Vec::from_iter(all.iter().filter(|s| is_meant(s)).map(|s| &s.name))
     };
@@ -158,19 +155,15 @@ fn without_anomalies(all: &[&ScenarioSummary]) -> String {
     let mut sentences = Vec::new();
     if !unchecked.is_empty() {
         sentences
-            .push(format!("Linearizability was not checked in every run of {}.", some_scenarios(&unchecked)));
+            .push(format!("Linearizability was not checked in every run of {}.", some(&unchecked, noun)));
     } else if untested.is_empty() {
         sentences.push(format!("Every history was linearizable{concurrency}."));
     } else if !tested.is_empty() {
-        sentences
-            .push(format!("The histories of {} were linearizable{concurrency}.", some_scenarios(&tested)));
+        sentences.push(format!("The histories of {} were linearizable{concurrency}.", some(&tested, noun)));
     }
     if !untested.is_empty() {
-        let place = if untested.len() < all.len() {
-            format!(" in {}", some_scenarios(&untested))
-        } else {
-            String::new()
-        };
+        let place =
+            if untested.len() < all.len() { format!(" in {}", some(&untested, noun)) } else { String::new() };
         sentences
             .push(format!("Consistency was not tested{place}, because too few operations were concurrent."));
     }

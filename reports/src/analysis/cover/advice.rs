@@ -201,13 +201,16 @@ impl Series {
 }
 
 /// A few names, or their number.
-pub(crate) fn some_scenarios(names: &[impl AsRef<str>]) -> String {
-    if names.len() > NAMED_MAX { plural(names.len() as u64, "scenario") } else { listed(names) }
+pub(crate) fn some(names: &[impl AsRef<str>], noun: &str) -> String {
+    if names.len() > NAMED_MAX { plural(names.len() as u64, noun) } else { listed(names) }
 }
 
-/// Works as [`some_scenarios`] for the drills of a deployment.
+pub(crate) fn some_scenarios(names: &[impl AsRef<str>]) -> String {
+    some(names, "scenario")
+}
+
 pub(super) fn some_drills(names: &[impl AsRef<str>]) -> String {
-    if names.len() > NAMED_MAX { plural(names.len() as u64, "drill") } else { listed(names) }
+    some(names, "drill")
 }
 
 impl Advice {
@@ -244,14 +247,14 @@ impl Advice {
             }
             _ => format!(
                 "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on {subject}, together \
-                 with the ones above it, in up to {runs} of each scenario."
+                 with the ones above it, in up to {runs} for each figure."
             ),
         };
         match self.inconclusive.len() {
             0 => method,
             count => format!(
                 "{method} The advice leaves out {}, which {} inconclusive on {subject}.",
-                some_scenarios(&self.inconclusive),
+                some(&self.inconclusive, if self.on_real_programs { "drill" } else { "scenario" }),
                 if count == 1 { "is" } else { "are" }
             ),
         }
@@ -341,10 +344,13 @@ impl Advice {
             all.into_iter().partition(|series| series.worsens);
         let more = gains.split_off(gains.len().min(GAINS_MAX)).len() as u64;
         let missed: Vec<&String> = last.iter().filter(|s| !s.met).map(|s| &s.name).collect();
+        let failing = match missed.len() {
+            count if count > NAMED_MAX => format!("{count} of {}", last.len()),
+            _ => listed(&missed),
+        };
         let note = [
             (more > 0).then(|| format!("The changes also improve {}.", plural(more, "other figure"))),
-            (!missed.is_empty())
-                .then(|| format!("With these changes, {} would still fail.", some_scenarios(&missed))),
+            (!missed.is_empty()).then(|| format!("With these changes, {failing} would still fail.")),
         ];
         let heading = |count: usize| match count {
             0 => "Today".to_owned(),
@@ -353,7 +359,7 @@ impl Advice {
             _ => format!("With 1 to {count}"),
         };
         let passed = states().map(|scenarios| format!("{} of {}", met(scenarios), scenarios.len()));
-        let passed = ["Scenarios that pass".to_owned()].into_iter().chain(passed).collect();
+        let passed = ["Passed".to_owned()].into_iter().chain(passed).collect();
         Some(Effects {
             headings: ["Worst run".to_owned()]
                 .into_iter()
@@ -460,7 +466,7 @@ mod tests {
         assert_eq!(
             rows,
             [
-                ["Scenarios that pass", "0 of 1", "1 of 1", "0 of 1"],
+                ["Passed", "0 of 1", "1 of 1", "0 of 1"],
                 ["Data loss in cut", "all data", "2.0 s", "0 s"],
                 ["Recovery time in cut", "6.0 s", "6.0 s", "12.0 s (worse)"],
             ]

@@ -1,13 +1,15 @@
-//! Builds the summary at the start of the HTML and Markdown reports. It states what was tested, the results
-//! against the objectives, the changes that would help, and the assumptions. It is written for decision
-//! makers and prints on two pages.
+//! Builds the summary at the start of the HTML and Markdown reports. It begins with the four figures and a grid
+//! of the drills. The findings with their fixes follow, and then what was tested and the caveats. It prints on two pages.
 //!
 //! [`crate::result::cover::Cover`] holds the facts that the runs do not record. The submodules turn it and
 //! the results into sentences that both formats share.
 
 pub mod advice;
+pub(crate) mod figures;
 pub(crate) mod findings;
+pub(crate) mod grid;
 pub(crate) mod objectives;
+mod problem;
 pub(crate) mod remedy;
 pub(crate) mod sentences;
 pub(crate) mod subject;

@@ -65,6 +65,11 @@ impl Row<'_> {
         (size(&self.loss).is_some_and(|it| it.0), verdict, size(&self.loss), size(&self.recovery))
     }
 
+    /// Returns the title of a standard drill, and the name of any other scenario.
+    pub fn heading(&self) -> &str {
+        self.title.unwrap_or(&self.summary.name)
+    }
+
     /// The heading under which it stands among the standard drills.
     pub fn group(&self) -> &'static str {
         match self.topic {
@@ -73,7 +78,7 @@ impl Row<'_> {
             Some(Topic::Clocks) => "Clocks",
             Some(Topic::Disks) => "Disks",
             Some(Topic::Operations) => "Operations",
-            _ => "Other scenarios",
+            _ => "Other",
         }
     }
 
@@ -154,7 +159,7 @@ pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) 
     let note = (!others.is_empty()).then(|| {
         format!(
             "The details list {}, of which {passed} passed.",
-            plural(others.len() as u64, "more scenario")
+            plural(others.len() as u64, &format!("more {}", account.noun()))
         )
     });
     let extended = all.iter().any(|row| account.extended_rto_ms(row).is_some()).then(|| EXTENDED.to_owned());
@@ -197,7 +202,7 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
             ("Failed".to_owned(), Mood::Bad)
         }
         (_, Verdict::TargetMissed | Verdict::Safety) => ("Missed".to_owned(), Mood::Bad),
-        _ if s.only_lacks_redundancy() => ("Not whole again".to_owned(), Mood::Bad),
+        _ if s.only_lacks_redundancy() => ("Not fully recovered".to_owned(), Mood::Bad),
         (_, Verdict::Stuck) => ("No recovery".to_owned(), Mood::Bad),
         (_, other) => (capitalised(other.phrase()), mood(other)),
     };
@@ -524,7 +529,7 @@ pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
             Some("sentinels.primaries") => "sentinels follow different primaries",
             Some("failovers") if s.failovers.unwanted == 0 => "too many failovers",
             Some("failovers" | "unwanted_failovers" | "false_failovers") => "unwanted failover",
-            Some("reads.unwritten") => "a value that nobody wrote",
+            Some("reads.unwritten") => "a value that was never written",
             Some("transactions.broken") => "forbidden anomalies",
             Some("linearizable") => "inconsistent reads",
             Some(name) if name.starts_with("split_brain") => match s.split_brain.shared_address {

@@ -1,6 +1,6 @@
 //! Writes the text of the summary, apart from its table. The HTML and Markdown reports only lay it out.
 
-use super::advice::some_scenarios;
+use super::advice::some;
 use super::listed;
 use super::objectives::shortened;
 use crate::analysis::account::confidence::confidence;
@@ -68,8 +68,9 @@ pub(super) fn software(campaign: &Campaign) -> Vec<String> {
 /// What was tested, when and how, as labels with their texts.
 pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
     let cover = &campaign.cover;
+    let noun = campaign.noun();
     let some = |texts: &[String], most: usize| match texts.len() {
-        kinds if kinds > most => format!("Differs between the scenarios ({kinds} variants)"),
+        kinds if kinds > most => format!("Differs between the {noun}s ({kinds} variants)"),
         _ => texts.join(" | "),
     };
     let date =
@@ -162,7 +163,7 @@ pub(crate) fn changed_files(campaign: &Campaign) -> Vec<String> {
 /// The lists of exceptions, which stand directly below the findings.
 pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
     [
-        ("Containers that have changed for good", Comparisons::of(summaries(campaign)).warnings()),
+        ("Containers that have changed permanently", Comparisons::of(summaries(campaign)).warnings()),
         ("Accepted risks", Account::of(campaign).risks()),
         ("Drills that were left out or changed", campaign.cover.waived.clone()),
     ]
@@ -206,9 +207,9 @@ fn assumptions(campaign: &Campaign) -> Vec<String> {
         .collect()
 }
 
-/// Removes the closing bracket that tells an engineer how to change an assumption. The terminal and `cover.json` have it.
+/// Removes the closing bracket that shows an engineer how to change an assumption. The terminal and `cover.json` have it.
 fn without_hint(assumption: &str) -> String {
-    let start = [" (`", " (the hint `"].iter().filter_map(|it| assumption.rfind(it)).max();
+    let start = [" (`", " (the hint `", " (the setting `"].iter().filter_map(|it| assumption.rfind(it)).max();
     match start.filter(|at| assumption.ends_with(").") && assumption[*at..].matches(')').count() == 1) {
         Some(at) => format!("{}.", &assumption[..at]),
         None => assumption.to_owned(),
@@ -217,11 +218,12 @@ fn without_hint(assumption: &str) -> String {
 
 /// Why results are inconclusive, and what the scenarios leave out.
 fn untested(campaign: &Campaign) -> Vec<String> {
+    let noun = campaign.noun();
     let reasons = distinct(summaries(campaign).flat_map(|s| &s.unproven));
     let unproven = reasons.iter().map(|reason| {
         let names: Vec<&String> =
             summaries(campaign).filter(|s| s.unproven.contains(reason)).map(|s| &s.name).collect();
-        format!("Not proven by {}: {}.", some_scenarios(&names), reason.trim_end_matches('.'))
+        format!("Not proven by {}: {}.", some(&names, noun), reason.trim_end_matches('.'))
     });
     let unproven = limited(unproven.collect(), ITEMS_MAX, CAVEAT_LENGTH_MAX);
     let is_new = |part: &&String| !unproven.iter().any(|reason| reason.contains(&format!(" {part}")));
@@ -269,9 +271,9 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
 fn as_many_as_fit(start: &str, scenarios: &[String]) -> String {
     let mut sentence = start.to_owned() + &scenarios[0];
     let mut rest = &scenarios[1..];
-    let end = |rest: &[String]| match rest.len() as u64 {
+    let end = |rest: &[String]| match rest.len() {
         0 => ".".to_owned(),
-        more => format!(", and {}.", plural(more, "more scenario")),
+        more => format!(", and {more} more."),
     };
     while let [next, others @ ..] = rest
         && format!("{sentence}, {next}{}", end(others)).chars().count() <= ITEM_LENGTH_MAX
@@ -336,9 +338,9 @@ mod tests {
     fn no_failover_is_claimed_to_be_missing_where_none_could_be_seen() {
         let mut campaign = campaign(&[(1, 0, Verdict::Ok)]);
         campaign.scenarios[0].summary.failovers.max = Some(0);
-        assert!(Account::of(&campaign).findings().concat().contains("No failover took place"));
+        assert!(Account::of(&campaign).limits().concat().contains("No failover took place"));
         campaign.cover.without_roles.push(String::new());
-        assert!(!Account::of(&campaign).findings().concat().contains("failover"));
+        assert!(!Account::of(&campaign).limits().concat().contains("failover"));
     }
 
     #[test]
@@ -355,7 +357,7 @@ mod tests {
         assert_eq!(said(2), ["Runs that passed before and fail now: drill-1 (1 of 3), drill-2 (1 of 3)."]);
         let many = said(30).concat();
         let named = many.matches("(1 of 3)").count();
-        assert!(named > 10 && many.ends_with(&format!(", and {} more scenarios.", 30 - named)), "{many}");
+        assert!(named > 10 && many.ends_with(&format!(", and {} more.", 30 - named)), "{many}");
     }
 
     #[test]

@@ -53,7 +53,7 @@ pub(crate) fn title(campaign: &Campaign) -> String {
     }
 }
 
-/// The sentences with which a report begins.
+/// The sentences that say what ran, and how.
 pub(crate) fn introduction(campaign: &Campaign) -> String {
     let ran = those_that_ran(campaign).len();
     let checks = &campaign.cover.checks;
@@ -62,7 +62,7 @@ pub(crate) fn introduction(campaign: &Campaign) -> String {
     }
     let first = format!(
         "Firedrill ran {} on {}",
-        plural(ran as u64, "failure scenario"),
+        plural(ran as u64, campaign.noun()),
         tested(campaign).unwrap_or_else(|| "several systems".to_owned())
     );
     let how = methods(campaign).1.join(", and ");
@@ -78,9 +78,10 @@ pub(crate) fn introduction(campaign: &Campaign) -> String {
 /// The version, the command, the seeds and the inputs, as labels with their texts.
 pub(super) fn provenance(campaign: &Campaign) -> Vec<(&'static str, String)> {
     let Some(it) = &campaign.cover.provenance else { return Vec::new() };
+    let noun = campaign.noun();
     let mut seeds = match &it.seeds[..] {
-        [one] => format!("{} (the same in each scenario)", shortened(one, LENGTH_MAX)),
-        several => format!("{}, depending on the scenario", shortened(&several.join(" or "), LENGTH_MAX)),
+        [one] => format!("{} (the same in each {noun})", shortened(one, LENGTH_MAX)),
+        several => format!("{}, depending on the {noun}", shortened(&several.join(" or "), LENGTH_MAX)),
     };
     let runs: u64 = summaries(campaign).map(|s| s.runs).sum();
     if runs != it.planned_runs {

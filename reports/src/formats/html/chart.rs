@@ -53,26 +53,22 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
     ];
     let cells = |row: &Row<'_>| {
         let story = html! { span.story.small.screen[row.title.is_some()] { (with_code(&row.failure)) } };
-        // On paper, the counts have no room, so they stand there only if nothing else shows the damage.
         let [consistency, anomalies] = row.consistency();
-        let is_violated = row.summary.linearizable.violated > 0;
-        // On paper, a reason that the column beside it states would only take a further line.
-        let is_repeated = consistency.starts_with(&row.reasons);
         let verdict = html! {
             span {
                 b { (sign(row.mood)) (PreEscaped("&nbsp;")) (row.verdict) }
-                @if !row.reasons.is_empty() { span.screen[is_repeated] { br; small { (row.reasons) } } }
+                @if !row.reasons.is_empty() { br; small { (row.reasons) } }
             }
         };
         [
             cell(html! {
-                a href=(link(row)) { (row.title.unwrap_or(&row.summary.name)) } " "
+                a href=(link(row)) { (row.heading()) } " "
                 @if row.title.is_some() { small.soft { (row.summary.name) } " " }
                 @if row.failure != row.summary.name { (story) }
             }),
             bar(&row.recovery, &recovery),
             bar(&row.loss, &loss),
-            cell(html! { small { (consistency) span.screen[is_violated] { (anomalies) } } }),
+            cell(html! { small { (consistency) (anomalies) } }),
             styled_cell(class(row.mood), verdict),
         ]
     };

@@ -15,7 +15,7 @@ const STRIPS_MAX: usize = 12;
 /// The section; its sentences name flipped seeds first.
 pub fn compared(comparison: &Comparison) -> Markup {
     let headings = [
-        "scenario",
+        "name",
         "metric",
         "verdict",
         "#pairs",

@@ -1,61 +1,90 @@
 //! Renders the summary as HTML. While the details are collapsed, only the summary is printed. This module also
 //! lists the files of real programs for the details.
 
-use super::findings::{also_seen, findings};
-use super::overview::{class, sign};
-use super::parts::{cell, note, table};
-use super::{Details, chart, deployment, timeline_of};
+use super::findings::{also_seen, findings, slowest};
+use super::links::Links;
+use super::paper::Printed;
+use super::parts::{cell, collapsed, note, table};
+use super::{chart, deployment, opening};
 use crate::analysis::account::Account;
+use crate::analysis::cover::findings::Findings;
+use crate::analysis::cover::grid::Grid;
 use crate::analysis::cover::objectives::{EXPLANATION, rows};
 use crate::analysis::cover::sentences::{caveats, changed_files, changes, exceptions, facts, files};
 use crate::analysis::cover::subject::{introduction, title};
-use crate::analysis::headline::verdict;
-use crate::result::{Campaign, ScenarioSummary};
+use crate::result::Campaign;
 use maud::{Markup, html};
 
-/// The scenarios at the positions in `timelines` have an interactive timeline in the folder of the report.
-pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) -> Markup {
+pub(super) fn cover(campaign: &Campaign, found: &Findings<'_>, links: Links<'_>) -> Markup {
     let account = Account::of(campaign);
-    let verdict = verdict(campaign, &account);
-    let link = |index: usize, s: &ScenarioSummary| {
-        if timelines.contains(&index) { timeline_of(s) } else { details.link(index, s) }
-    };
-    let (rows, others) = rows(&account);
+    let grid = Grid::of(&account);
+    let printed = Printed::of(campaign, &account, &grid, found);
+    let date = &campaign.cover.date;
     html! {
         main.cover {
-            "\n"
-            header { div.product { "Firedrill report" } h1 { (title(campaign)) } } "\n"
-            p { (with_code(&introduction(campaign))) } "\n"
-            (deployment::picture(campaign))
-            div class={ "verdict " (class(verdict.mood)) } {
-                div.result { (sign(verdict.mood)) " " (verdict.question) " " (verdict.short) }
-                p { (account.findings().join(" ")) }
+            "
+    "
+            header.top {
+                h1 { (title(campaign)) } " "
+                div.product { "Firedrill report" @if !date.is_empty() { " · " (date) } }
             }
-            "\n"
+            "
+    "
+            (opening::verdict(campaign, &account))
             @if !campaign.scenarios.is_empty() {
-                (findings(campaign, &link))
+                (opening::figures(campaign, &account, links))
+                (opening::grid(&grid, account.noun(), links))
+                @if found.all.is_empty() { (slowest(campaign, &account, &printed, links)) }
+                (findings(campaign, found, &printed, links))
                 @for (heading, items) in exceptions(campaign) { (list(heading, &items)) }
-                h2 { "Results against the objectives" } "\n"
-                (chart::chart(&rows, |row| link(row.index, row.summary)))
-                (note(html! {
-                    @if let Some(others) = others { (others) " " }
-                    (chart::LEGEND) " " (EXPLANATION)
-                    @if !timelines.is_empty() { span.screen { " A failure's name leads to the timeline of its worst run." } }
-                }))
-                (also_seen(&account, &link))
+                (also_seen(&account, links))
+                (results(&account, links))
             }
-            h2 { "What was tested" } "\n"
-            dl { "\n" @for (label, text) in facts(campaign) { dt { (label) } dd { (text) } "\n" } } "\n"
-            div.reservations {
+            h2 { "What was tested" } "
+    "
+            p { (with_code(&introduction(campaign))) } "
+    "
+            (deployment::picture(campaign))
+            dl.provenance { "
+" @for (label, text) in facts(campaign) { dt { (label) } dd { (text) } "
+" } } "
+"
+            div.caveats {
                 @if let Some(comparison) = &campaign.comparison {
                     (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
                 }
                 @for (heading, items) in caveats(campaign) { (list(heading, &items)) }
             }
             // On paper, the person who accepts the results signs here.
-            div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "\n"
+            div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "
+    "
         }
-        "\n"
+        "
+    "
+    }
+}
+
+/// Renders the figures of each drill. On paper, the cells of the grid have them instead.
+fn results(account: &Account<'_>, links: Links<'_>) -> Markup {
+    let (rows, others) = rows(account);
+    let sentences = account.figures_in_words();
+    html! {
+        div.results {
+            h2 { "Results against the objectives" } "
+    "
+            (chart::chart(&rows, |row| links.timeline(row.index, row.summary).unwrap_or_else(|| links.details(row.index, row.summary))))
+            (note(html! {
+                @if let Some(others) = &others { (others) " " }
+                (chart::LEGEND) " " (EXPLANATION)
+                @if !links.timelines.is_empty() { span.screen { " A title opens its worst run in the viewer." } }
+            }))
+            @if !sentences.is_empty() {
+                (collapsed("The worst figures in words", html! { ul { @for it in &sentences { li { (it) } "
+    " } } }))
+            }
+        }
+        "
+    "
     }
 }
 

@@ -1,7 +1,7 @@
 //! Renders the figures that supplement the headline: the quality of failovers and reads, the errors that
 //! clients got, error budgets, and a list of all metrics.
 
-use super::parts::{Cell, cell, code_cell, collapsed, note, number_cell, styled_cell, table};
+use super::parts::{Cell, cell, code_cell, collapsed, note, number_cell, table};
 use crate::result::{Figure, RtoSummary, ScenarioResult, ScenarioSummary};
 use crate::run::lanes::failure_word;
 use crate::text::{applied_twice, count, ms, number, of_metric, percent};
@@ -148,12 +148,13 @@ pub fn all(result: &ScenarioResult) -> Markup {
     let zero = zero.iter().map(|(metric, _)| metric.name).collect::<Vec<_>>().join(", ");
     let headings = ["metric", "#runs", "#min", "#p50", "#p99", "#max", "meaning"];
     let zero = note(format!("0 in every run that measured it: {zero}."));
-    collapsed("All figures", html! { (table(&headings, rows)) (zero) })
+    collapsed("All figures", html! { div.metrics { (table(&headings, rows)) } (zero) })
 }
 
+/// These rows are a large part of the page, so the style sheet aligns their numbers without a class on each cell.
 fn row(name: &str, meaning: &str, f: &Figure) -> [Cell; 7] {
     let above = if f.censored > 0 { "> " } else { "" };
-    let [min, p50, p99] = [f.min, f.p50, f.p99].map(|value| number_cell(of_metric(name, value)));
-    let max = number_cell(format!("{above}{}", of_metric(name, f.max)));
-    [code_cell(name), number_cell(count(f.samples)), min, p50, p99, max, styled_cell("small", meaning)]
+    let [min, p50, p99] = [f.min, f.p50, f.p99].map(|value| cell(of_metric(name, value)));
+    let max = cell(format!("{above}{}", of_metric(name, f.max)));
+    [code_cell(name), cell(count(f.samples)), min, p50, p99, max, cell(meaning)]
 }

@@ -1,91 +1,163 @@
-//! Renders the findings of the summary, each with its cause and its changes, and the timeline of the worst one.
+//! Renders the findings of the summary, each with its title, its cause and its fixes, and the picture of the worst one.
 
 use super::cover::with_code;
 use super::legend::legend;
+use super::links::{Links, viewer};
+use super::overview::class;
+use super::paper::Printed;
 use super::parts::{cell, figure, note, number_cell, table};
-use crate::analysis::account::{Account, Explanation};
-use crate::analysis::cover::advice::Effects;
-use crate::analysis::cover::findings::{Finding, Findings, Numbered};
+use crate::analysis::account::Account;
+use crate::analysis::cover::advice::{Effects, some};
+use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered};
 use crate::analysis::cover::sentences::{self, no_advice};
 use crate::formats::svg::swimlanes;
-use crate::result::{Campaign, ScenarioSummary};
+use crate::result::Campaign;
+use crate::text::plural;
 use maud::{Markup, html};
 
-/// Returns the address to which the scenario at a position leads.
-type Link<'a> = &'a dyn Fn(usize, &ScenarioSummary) -> String;
+/// Further findings are only counted, because each needs a page of the viewer.
+pub(super) const FINDINGS_MAX: usize = 64;
 
-/// Renders the findings with the most harmful first, and a timeline under the first one. The advised changes that
-/// belong to no finding follow, and then how the advice was tested, or why there is none.
-pub(super) fn findings(campaign: &Campaign, link: Link<'_>) -> Markup {
-    let Findings { all, brief, more, other_changes } = Findings::of(campaign);
-    let advice = campaign.cover.advice.as_ref();
+/// A finding names this many further drills, and counts the others.
+const NAMED_MAX: usize = 12;
+
+/// Renders the findings with the most harmful first. The changes that belong to no finding follow, and then how the
+/// changes were measured, or why none was.
+pub(super) fn findings(
+    campaign: &Campaign,
+    found: &Findings<'_>,
+    printed: &Printed,
+    links: Links<'_>,
+) -> Markup {
+    let Findings { all, rest, other_changes } = found;
+    let noun = campaign.noun();
+    let further = |count: usize| plural(count as u64, "further finding");
+    let unprinted = Vec::from_iter(all[printed.at_all..].iter().map(|it| &it.row.summary.name));
     html! {
         @if !all.is_empty() {
-            h2 { "Findings, the most harmful first" } "\n"
-            ol.findings {
-                @for (at, one) in all.iter().enumerate() {
-                    @let has_example = one.cause.example(campaign).is_some();
-                    li {
-                        (finding(one, link))
-                        @if has_example { p.screen { a href="#transactions" { "See the smallest example." } } }
-                        @else if at == 0 { (timeline(campaign, one)) }
-                    }
-                    "\n"
-                }
-                @for one in &brief { li { (explanation(one, link)) } "\n" }
-            }
-            @if let Some(more) = more { p { (more) } }
+            h2 { (plural((all.len() + rest.len()) as u64, "finding")) @if all.len() > 1 { span.soft { ", the most harmful first" } } } "\n"
         }
-        @if !other_changes.is_empty() { h2 { "Further changes that would help" } "\n" }
-        @for one in &other_changes { (change(one)) }
-        @if let Some(advice) = advice {
+        @for (at, one) in all.iter().enumerate() { (finding(campaign, at, one, printed, links)) }
+        @if !unprinted.is_empty() {
+            p.paper { "report.html has " (further(unprinted.len())) ", in " (some(&unprinted, noun)) "." } "\n"
+        }
+        @if !rest.is_empty() { p { "The details explain " (further(rest.len())) "." } "\n" }
+        @if !other_changes.is_empty() {
+            h2 { "Further changes that would help" } "\n"
+            div.finding.plain { dl { @for one in other_changes { (change(one, false)) } } } "\n"
+        }
+        @if let Some(advice) = &campaign.cover.advice {
             (note(with_code(&advice.method())))
             @if let Some(found) = advice.effects() { (effects(&found)) }
             @for sentence in advice.unplaced_rejections() { (note(with_code(sentence))) }
-        } @else {
+        } @else if !all.is_empty() || !other_changes.is_empty() {
             (note(with_code(no_advice(campaign))))
         }
     }
 }
 
-fn finding(one: &Finding<'_>, link: Link<'_>) -> Markup {
+fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed, links: Links<'_>) -> Markup {
     let row = &one.row;
-    let name = &one.row.summary.name;
+    let is_short = at >= printed.in_full;
+    let has_example = one.cause.example(campaign).is_some();
     html! {
-        p {
-            b { (with_code(row.title.unwrap_or(&row.failure).trim_end_matches('.'))) }
-            " (" a href=(link(row.index, row.summary)) { (name) } "). " span.bad { (one.harm()) }
+        article id={ "finding-" (at + 1) } class={ "finding " (class(row.mood)) @if at >= printed.at_all { " screen" } } {
+            header {
+                h3 { span.number { (at + 1) } " " (with_code(&one.title)) }
+                @if row.summary.is_accepted() { " " span.badge.unsure { "! accepted risk" } }
+                " " (viewer(links.timeline(row.index, row.summary)))
+            }
+            "\n"
+            dl {
+                dt { "Impact" } dd { b.harm { (one.harm()) } " " (drills(campaign, one, links)) } "\n"
+                dt { "Cause" }
+                dd {
+                    (with_code(&one.cause.sentences.join(" ")))
+                    @if has_example { " " a.screen href="#transactions" { "See the smallest example." } }
+                }
+                "\n"
+                @if !one.has_measured_fix() { dt { "Fix" } dd { (NO_FIX) } "\n" }
+                @if is_short && one.has_measured_fix() {
+                    dt.paper { "Fix" } dd.paper { "report.html has a measured change, with its effect and its rollout." } "\n"
+                }
+                @for numbered in &one.changes { (change(numbered, is_short)) }
+                @if let Some(limit) = &one.limit { dt.screen[is_short] { "Limit" } dd.screen[is_short] { (with_code(limit)) } "\n" }
+            }
+            @if at == 0 && !has_example { (picture(campaign, row.index, printed)) }
         }
-        p { b { "Cause: " } (with_code(&one.cause.text())) @if let Some(words) = one.reference() { " " (with_code(&words)) } }
-        @for numbered in &one.changes { (change(numbered)) }
-        @if let Some(limit) = &one.limit { p { (with_code(limit)) } }
+        "\n"
     }
 }
 
-fn explanation(one: &Explanation<'_>, link: Link<'_>) -> Markup {
-    html! { a href=(link(one.index, one.summary)) { (one.summary.name) } ": " (with_code(&one.text())) }
+/// Names the drill that explains a finding, and the others with the same cause.
+fn drills(campaign: &Campaign, one: &Finding<'_>, links: Links<'_>) -> Markup {
+    let others = &one.cause.others;
+    let (named, unnamed) = others.split_at(others.len().min(NAMED_MAX));
+    html! {
+        span.seen {
+            "Seen in " a href=(links.details(one.row.index, one.row.summary)) { (one.row.summary.name) }
+            @if let Some(title) = one.row.title { " (" (title) ")" }
+            @for (at, link) in named.iter().filter_map(|name| links.by_name(campaign, name)).enumerate() {
+                (if at == 0 { ", and also in " } else { ", " }) (link)
+            }
+            @if !unnamed.is_empty() { " and " (unnamed.len()) " more" }
+            "."
+            @if let Some(worst) = one.worst_case() { " " (worst) }
+        }
+    }
 }
 
-fn timeline(campaign: &Campaign, one: &Finding<'_>) -> Markup {
-    let Some(run) = super::worst_run(campaign, one.row.index) else { return Markup::default() };
-    let svg = swimlanes::brief("finding", &one.row.summary.name, &run);
-    html! { div.timeline { (figure("wide", &svg, "")) (legend(&svg)) } }
+fn picture(campaign: &Campaign, index: usize, printed: &Printed) -> Markup {
+    let Some(run) = super::worst_run(campaign, index) else { return Markup::default() };
+    let svg = swimlanes::brief("finding", &campaign.scenarios[index].summary.name, &run);
+    html! { div class={ "timeline" @if !printed.has_picture { " screen" } } { (figure("wide", &svg, "")) (legend(&svg)) } }
 }
 
-/// Renders an advised change with its cost, and with its effect, rollout and diff if it has them.
-fn change(Numbered { number, step, effect, rollout }: &Numbered<'_>) -> Markup {
+/// Draws a run of the drill with the longest recovery, for a report without findings.
+pub(super) fn slowest(
+    campaign: &Campaign,
+    account: &Account<'_>,
+    printed: &Printed,
+    links: Links<'_>,
+) -> Markup {
+    let is_slowest = |it: &_| account.slowest().is_some_and(|(result, _)| std::ptr::eq(result, it));
+    let Some(index) = campaign.scenarios.iter().position(is_slowest) else { return Markup::default() };
+    let picture = picture(campaign, index, printed);
+    let row = account.row(index);
+    html! {
+        @if !picture.0.is_empty() {
+            article.finding.plain.slowest {
+                header {
+                    h3 { @if campaign.scenarios.len() > 1 { "The longest recovery: " } (row.heading()) } " "
+                    (viewer(links.timeline(index, row.summary)))
+                }
+                p { (with_code(&row.summary.story)) }
+                (picture)
+            }
+            "\n"
+        }
+    }
+}
+
+/// Renders a change with its effect, diff, cost and rollout. Paper has it only together with its rollout.
+fn change(one: &Numbered<'_>, is_unprinted: bool) -> Markup {
+    let step = one.step;
     let class = |line: &str| match line.chars().next() {
         Some('-') => "bad",
         Some('+') => "good",
         _ => "soft",
     };
     html! {
-        p {
-            b { "Change " (number) ": " }
-            (with_code(&step.change)) " " @if let Some(effect) = effect { (with_code(effect)) " " } span.soft { (with_code(&step.cost)) }
+        dt.screen[is_unprinted] { (one.label()) }
+        dd.fix.screen[is_unprinted] {
+            p { span.badge.good[one.is_measured].soft[!one.is_measured] { (one.status()) } " " b { (with_code(&step.change)) } }
+            @if let Some(effect) = &one.effect { p.effect { (with_code(effect)) } }
+            @if let Some(reference) = one.reference() { p.aside { (reference) } } @else {
+                @if !step.lines.is_empty() { pre.diff { @for line in step.diff() { span class=(class(&line)) { (line) } "\n" } } }
+                @if !step.cost.is_empty() { p.aside { b { "Cost: " } (with_code(&step.cost)) } }
+                @if let Some(rollout) = &one.rollout { p.aside { (with_code(rollout)) } }
+            }
         }
-        @if let Some(rollout) = rollout { p { (with_code(rollout)) } }
-        @if !step.lines.is_empty() { pre.diff { @for line in step.diff() { span class=(class(&line)) { (line) } "\n" } } }
         "\n"
     }
 }
@@ -101,13 +173,15 @@ fn effects(effects: &Effects) -> Markup {
     }
 }
 
-pub(super) fn also_seen(account: &Account<'_>, link: Link<'_>) -> Markup {
+pub(super) fn also_seen(account: &Account<'_>, links: Links<'_>) -> Markup {
     let (all, more) = sentences::also_seen(account);
     html! {
         @if !all.is_empty() {
             h2 { "Also seen" } "\n"
             ul {
-                @for one in all { li { (explanation(&one, link)) } "\n" }
+                @for one in all {
+                    li { a href=(links.details(one.index, one.summary)) { (one.summary.name) } ": " (with_code(&one.text())) } "\n"
+                }
                 @if let Some(more) = more { li { (more) } "\n" }
             }
         }

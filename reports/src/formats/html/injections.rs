@@ -54,12 +54,12 @@ pub fn faults_by_stage<'a>(scenarios: impl Iterator<Item = &'a ScenarioResult>) 
         std::iter::once(cell(kind)).chain(cells).collect::<Vec<_>>()
     });
     let legend = html! {
-        "Columns: what the system was doing when the fault struck; " em { "calm" } " is before anything else, "
-        em { "after" } " is behind a settled failover. Cells: runs, their longest recovery, failed runs; the darker, "
-        "the larger their share. A run stands in every cell that it met."
+        "Columns: what the system was doing when the fault was injected; " em { "calm" } " is before anything else, "
+        em { "after" } " follows a settled failover. Cells: runs, their longest recovery, failed runs; the darker, "
+        "the larger their share. A run counts in every cell that applies to it."
     };
     html! {
-        h3 { "Which fault struck when" } "\n"
+        h3 { "When each fault was injected" } "\n"
         (table(&headings, rows))
         (note(legend))
     }

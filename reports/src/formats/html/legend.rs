@@ -18,7 +18,7 @@ const SIGNS: [(&str, &str); 15] = [
     ("writable", "accepts writes"),
     ("hatch-down", "down"),
     ("hatch-paused", "paused"),
-    ("hatch-cut", "cut off"),
+    ("hatch-cut", "partitioned"),
     ("hatch-conflict", "two primaries accept writes"),
     ("tick-ok", "request succeeded"),
     ("tick-unknown", "no answer"),

@@ -1,7 +1,7 @@
 //! Renders the HTML report for managers and engineers. It is a single file that needs no scripts or network,
 //! and equal campaigns give identical bytes.
 //!
-//! The report begins with a summary for decision makers. The details are collapsed below it. For each
+//! The report begins with the verdict, the four figures, a grid of the drills and the findings. The details are collapsed below. For each
 //! scenario they show the expectations, the distribution, the phases, data loss, split-brain and failures,
 //! and the worst run as swimlanes and as a timeline.
 //!
@@ -20,7 +20,10 @@ pub mod frame;
 mod incident;
 mod injections;
 mod legend;
+mod links;
+mod opening;
 mod overview;
+mod paper;
 mod parts;
 mod pod_steps;
 mod properties;
@@ -35,22 +38,34 @@ pub use legend::run_picture;
 
 use crate::Report;
 use crate::analysis::account::Account;
+use crate::analysis::cover::findings::Findings;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
-use crate::text::{anchor, file_stem};
+use crate::text::file_stem;
 use firedrill_checkers::page::Document;
+use links::Links;
 use maud::{Markup, PreEscaped, html};
+use scenario::Heading;
+use std::collections::BTreeSet;
 use std::io;
 
 /// The look of the page, light, dark and printed.
 pub(crate) const STYLE: &str = include_str!("style.css");
 
 /// What the summary adds to it.
-const COVER_STYLE: &str = include_str!("cover.css");
+const COVER_STYLE: &str =
+    concat!(include_str!("cover.css"), include_str!("opening.css"), include_str!("paper.css"));
 
 /// The name and the text of a style sheet that belongs beside the [`pages`]. They hold the same rules, but Jenkins forbids styles
 /// inside a page.
-pub const STYLE_SHEET: (&str, &str) =
-    ("report.css", concat!(include_str!("style.css"), include_str!("cover.css")));
+pub const STYLE_SHEET: (&str, &str) = (
+    "report.css",
+    concat!(
+        include_str!("style.css"),
+        include_str!("cover.css"),
+        include_str!("opening.css"),
+        include_str!("paper.css")
+    ),
+);
 
 /// The hatchings that drawings of the page refer to by name.
 const PATTERNS: &str = concat!(
@@ -81,7 +96,8 @@ impl Report for Html {
     /// One file with the details of each scenario. With more than [`SECTIONS_MAX`] only runs of those that failed, and the
     /// longest recoveries, are drawn.
     fn write(&self, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
-        out.write_all(page(campaign, Details::Here, None).as_bytes())
+        let found = Findings::of(campaign, findings::FINDINGS_MAX);
+        out.write_all(page(campaign, &found, Details::Here, None).as_bytes())
     }
 }
 
@@ -101,7 +117,7 @@ impl Details {
     /// The address of a scenario's details.
     fn link(self, index: usize, scenario: &ScenarioSummary) -> String {
         match self {
-            Details::Here => format!("#{}", anchor(index, &scenario.name)),
+            Details::Here => format!("#{}", scenario::target(index, scenario)),
             Details::Beside => beside(scenario),
         }
     }
@@ -113,7 +129,7 @@ fn beside(scenario: &ScenarioSummary) -> String {
 }
 
 /// Where the interactive timeline of a scenario's worst run stands.
-fn timeline_of(scenario: &ScenarioSummary) -> String {
+pub(crate) fn timeline_of(scenario: &ScenarioSummary) -> String {
     format!("timelines/{}.timeline.html", stem(scenario))
 }
 
@@ -122,17 +138,21 @@ fn stem(scenario: &ScenarioSummary) -> String {
     file_stem(scenario.name.chars().map(plain).collect())
 }
 
-/// The pages of a campaign's folder, as names and contents: `report.html`, a timeline for each row of its picture whose run was
-/// recorded, and for a campaign too large for one page a page for each scenario.
+/// The pages of a campaign's folder, as names and contents: `report.html`, a timeline for each finding and each row of its results
+/// whose run was recorded, and for a campaign too large for one page a page for each scenario.
 pub fn pages(campaign: &Campaign) -> Vec<(String, String)> {
     let is_large = campaign.scenarios.len() > SECTIONS_MAX;
-    let (positions, timelines): (Vec<usize>, Vec<(String, String)>) = timelines(campaign).unzip();
-    let report = page(campaign, if is_large { Details::Beside } else { Details::Here }, Some(&positions));
+    let found = Findings::of(campaign, findings::FINDINGS_MAX);
+    let (positions, timelines): (Vec<usize>, Vec<(String, String)>) =
+        timelines(campaign, &found).into_iter().unzip();
+    let report =
+        page(campaign, &found, if is_large { Details::Beside } else { Details::Here }, Some(&positions));
     let drawn_max = scenario::drawn_per_scenario(1);
     let mut pages = vec![("report.html".to_owned(), report)];
     if is_large {
-        for result in &campaign.scenarios {
-            let page = page_of(&campaign.with_records(result, drawn_max), drawn_max);
+        for (index, result) in campaign.scenarios.iter().enumerate() {
+            let timeline = positions.contains(&index).then(|| format!("../{}", timeline_of(&result.summary)));
+            let page = page_of(campaign, &campaign.with_records(result, drawn_max), timeline, drawn_max);
             pages.push((beside(&result.summary), page));
         }
     }
@@ -141,7 +161,10 @@ pub fn pages(campaign: &Campaign) -> Vec<(String, String)> {
 }
 
 /// Returns the run that stands for a scenario, if any was recorded.
-fn worst_run(campaign: &Campaign, index: usize) -> Option<std::borrow::Cow<'_, crate::result::StoredRun>> {
+pub(crate) fn worst_run(
+    campaign: &Campaign,
+    index: usize,
+) -> Option<std::borrow::Cow<'_, crate::result::StoredRun>> {
     let ScenarioResult { summary: s, stored, .. } = &campaign.scenarios[index];
     let seeds = [
         s.cause.as_ref().map(|cause| cause.seed),
@@ -153,25 +176,36 @@ fn worst_run(campaign: &Campaign, index: usize) -> Option<std::borrow::Cow<'_, c
 }
 
 /// Returns each timeline's name and content, after the position of its scenario.
-fn timelines(campaign: &Campaign) -> impl Iterator<Item = (usize, (String, String))> {
+fn timelines(campaign: &Campaign, found: &Findings<'_>) -> Vec<(usize, (String, String))> {
     let (rows, _) = crate::analysis::cover::objectives::rows(&Account::of(campaign));
-    rows.into_iter().filter_map(|row| {
-        let s = row.summary;
-        let run = worst_run(campaign, row.index)?;
-        Some((row.index, (timeline_of(s), crate::watch::page_in_report(s, &run))))
-    })
+    let positions =
+        BTreeSet::from_iter(rows.iter().chain(found.all.iter().map(|it| &it.row)).map(|row| row.index));
+    let timeline = |index: usize| {
+        let s = &campaign.scenarios[index].summary;
+        let run = worst_run(campaign, index)?;
+        Some((index, (timeline_of(s), crate::watch::page_in_report(s, &run))))
+    };
+    positions.into_iter().filter_map(timeline).collect()
 }
 
 /// Renders the main page. In a campaign's folder, `timelines` has the positions of the scenarios with a timeline.
-fn page(campaign: &Campaign, details: Details, timelines: Option<&[usize]>) -> String {
+fn page(campaign: &Campaign, found: &Findings<'_>, details: Details, timelines: Option<&[usize]>) -> String {
+    let links = Links { details, timelines: timelines.unwrap_or_default() };
     let scenarios = campaign.scenarios.len();
     let section = |index: usize, result: &ScenarioResult| {
         let is_drawn = scenarios <= SECTIONS_MAX || result.summary.verdict != Verdict::Ok;
         let drawn_max = if is_drawn { scenario::drawn_per_scenario(scenarios) } else { 0 };
-        scenario::scenario(index, &campaign.with_records(result, drawn_max), drawn_max, scenarios == 1)
+        let heading = Heading::of(campaign, &result.summary, links.timeline(index, &result.summary));
+        scenario::scenario(
+            index,
+            &campaign.with_records(result, drawn_max),
+            heading,
+            drawn_max,
+            scenarios == 1,
+        )
     };
     let content = html! {
-        (cover::cover(campaign, details, timelines.unwrap_or_default()))
+        (cover::cover(campaign, found, links))
         (transactions::section(campaign))
         (properties::properties(campaign))
         details.engineers {
@@ -191,10 +225,15 @@ fn page(campaign: &Campaign, details: Details, timelines: Option<&[usize]>) -> S
 }
 
 /// Renders the page with the details of one scenario.
-fn page_of(result: &ScenarioResult, drawn_max: usize) -> String {
+fn page_of(
+    campaign: &Campaign,
+    result: &ScenarioResult,
+    timeline: Option<String>,
+    drawn_max: usize,
+) -> String {
     let content = html! {
-        p { a href="../report.html" { "All scenarios" } } "\n"
-        (scenario::scenario(0, result, drawn_max, false))
+        p { a href="../report.html" { "← Back to the report" } } "\n"
+        (scenario::scenario(0, result, Heading::of(campaign, &result.summary, timeline), drawn_max, false))
         (definitions())
     };
     report_page(&format!("Firedrill: {}", result.summary.name), Some("../"), content)
@@ -245,7 +284,7 @@ fn unlinked(drawing: &str) -> String {
 fn definitions() -> Markup {
     html! {
         footer { p {
-            "Recovery time runs from the fault to the first acknowledged write of a client that is not cut off, if that "
+            "Recovery time runs from the fault to the first acknowledged write of a client that is not partitioned, if that "
             "write is still there at the end. Loss is counted in acknowledged writes that are missing at the end; writes "
             "of unknown outcome never count. Runs whose fault had no effect are counted, but left out of percentiles. "
             "With fewer samples than a percentile needs (p90: 29, p95: 59, p99: 299), the maximum stands in its place. "
@@ -341,7 +380,7 @@ mod tests {
             assert_eq!(page.matches(line.as_str()).count(), 1, "{line}");
         }
         assert!(page.contains("27.304s: and another promise."), "in the caption of its picture");
-        assert!(page.contains("VIOLATION  and another promise"), "in the story of its run");
+        assert!(page.contains("VIOLATION  and another promise"), "in the timeline of its run");
     }
 
     #[test]
@@ -369,6 +408,44 @@ mod tests {
         let page = page(&campaign);
         assert!(!page.contains("<script") && !page.contains('\u{1}'));
         assert!(page.contains("&lt;script&gt;alert(&#39;x&#39;)"));
+    }
+
+    #[test]
+    fn the_page_begins_with_the_verdict_the_four_figures_and_a_cell_for_each_scenario() {
+        let page = page(&sample::campaign(sample::Size::Small));
+        let (opening, _) = page.split_once("<article").expect("a finding follows");
+        let parts = [
+            "Did it pass?",
+            ">Recovery<",
+            ">Lost writes<",
+            ">Split-brain<",
+            ">Consistency<",
+            "class=\"drills",
+        ];
+        let places = parts.map(|part| opening.find(part).expect(part));
+        assert!(places.is_sorted(), "{places:?}");
+        assert_eq!(opening[places[5]..].matches("<li>").count(), 3);
+    }
+
+    #[test]
+    fn every_link_has_its_target_and_only_a_folder_has_links_into_the_viewer() {
+        let campaign = sample::campaign(sample::Size::Small);
+        let alone = vec![("report.html".to_owned(), page(&campaign))];
+        for (pages, has_viewer) in [(alone, false), (pages(&campaign), true)] {
+            let report = &pages[0].1;
+            for link in
+                report.split("<a ").skip(1).filter_map(|it| it.split("href=\"").nth(1)?.split('"').next())
+            {
+                let exists = match link.strip_prefix('#') {
+                    Some(id) => report.contains(&format!(" id=\"{id}\"")),
+                    None => pages.iter().any(|(name, _)| name == link),
+                };
+                assert!(exists, "{link}");
+            }
+            let finding =
+                report.split("<article").nth(1).and_then(|it| it.split("</article>").next()).unwrap();
+            assert_eq!(finding.contains(".timeline.html\">Open in the viewer"), has_viewer);
+        }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use crate::analysis::damage;
 use crate::analysis::headline::{Answer, Mood, answers, longest_phase, mood};
 use crate::formats::svg::ranges::{axis_end, range};
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
-use crate::text::{count, ms, percent, percentile, plural};
+use crate::text::{capitalised, count, ms, percent, percentile, plural};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
 use maud::{Markup, PreEscaped, html};
@@ -27,7 +27,7 @@ pub fn overview(campaign: &Campaign, details: Details) -> Markup {
         @for line in &campaign.heading { (note(line)) }
         (super::targets::targets(&crate::analysis::targets::rows(campaign)))
         @if !campaign.scenarios.is_empty() {
-            h2 { "Scenarios" } "\n"
+            h2 { (capitalised(campaign.noun())) "s" } "\n"
             (scenarios(campaign, details))
         }
         @if alike { (super::injections::faults_by_stage(campaign.scenarios.iter())) }
@@ -111,7 +111,7 @@ pub fn badge(s: &ScenarioSummary) -> Markup {
 fn scenarios(campaign: &Campaign, details: Details) -> Markup {
     let end = axis_end(campaign.scenarios.iter().map(|s| s.summary.recovery()));
     let headings = [
-        "scenario",
+        campaign.noun(),
         "verdict",
         "runs (without effect)",
         "#p50",

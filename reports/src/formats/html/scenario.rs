@@ -10,7 +10,7 @@ use crate::analysis::headline::{Mood, longest_phase};
 use crate::formats::svg::series::Series;
 use crate::formats::svg::{causes, distribution, phases, swimlanes};
 use crate::result::{
-    ExpectationResult, RunLine, ScenarioResult, ScenarioSummary, StoredRun, Verdict, judgement_word,
+    Campaign, ExpectationResult, RunLine, ScenarioResult, ScenarioSummary, StoredRun, Verdict, judgement_word,
 };
 use crate::run::timeline::timeline;
 use crate::text::{
@@ -36,14 +36,44 @@ pub fn drawn_per_scenario(scenarios: usize) -> usize {
     (DRAWN_MAX / scenarios.max(1)).clamp(1, DRAWN_PER_SCENARIO_MAX)
 }
 
-/// The section of one scenario: open where it does not hold, one click away where it does. What the overview says of a
+/// The facts in the heading of a section that its result does not have.
+pub struct Heading<'a> {
+    title: Option<&'a str>,
+    /// The address of its page in the viewer.
+    timeline: Option<String>,
+}
+
+impl<'a> Heading<'a> {
+    pub fn of(campaign: &'a Campaign, s: &ScenarioSummary, timeline: Option<String>) -> Heading<'a> {
+        Heading { title: campaign.cover.titles.get(&s.name).map(|(title, _)| title.as_str()), timeline }
+    }
+}
+
+/// Returns the id to which links lead. It is inside the collapsed part of the section, so that a browser expands that.
+pub fn target(index: usize, s: &ScenarioSummary) -> String {
+    anchor(index, &s.name) + "-details"
+}
+
+/// The section of one scenario: open if it has not passed, and one click away if it has. What the overview says of a
 /// scenario that is `alone` is not said again.
-pub fn scenario(index: usize, result: &ScenarioResult, drawn_max: usize, alone: bool) -> Markup {
+pub fn scenario(
+    index: usize,
+    result: &ScenarioResult,
+    heading: Heading<'_>,
+    drawn_max: usize,
+    alone: bool,
+) -> Markup {
     let s = &result.summary;
     html! {
         section id=(anchor(index, &s.name)) {
             details.scenario open[s.verdict != Verdict::Ok || index == 0] {
-                summary { h2 { (s.name) } " " (badge(s)) } "\n"
+                summary {
+                    h2 { (heading.title.unwrap_or(&s.name)) } " "
+                    @if heading.title.is_some() { code { (s.name) } " " }
+                    (badge(s))
+                }
+                "\n"
+                div.target id=(target(index, s)) { (super::links::viewer(heading.timeline)) } "\n"
                 (about(s))
                 (expectations(s))
                 (recovery(index, result))
@@ -81,7 +111,7 @@ fn about(s: &ScenarioSummary) -> Markup {
 /// plain instead of good.
 fn expectations(s: &ScenarioSummary) -> Markup {
     if s.expectations.is_empty() {
-        return html! { p.soft { "The scenario states no expectation." } "\n" };
+        return html! { p.soft { "No expectation is stated." } "\n" };
     }
     let rows = s.expectations.iter().map(|e| {
         let mood = match e.verdict {
@@ -192,7 +222,7 @@ fn noticed(s: &ScenarioSummary) -> Markup {
             "a single call of the workload, until it succeeded or failed",
         ),
         (&clients.longest_wait_ms, "longest wait", "of one client of the workload for an answer"),
-        (&whole, "whole again", "from a fault until the deployment had its redundancy back"),
+        (&whole, "full recovery", "from a fault until the deployment had its redundancy back"),
     ];
     let others = named.into_iter().filter_map(|(figure, name, meaning)| {
         let figure = figure.as_ref()?;
@@ -359,7 +389,7 @@ fn consistency(result: &ScenarioResult) -> Markup {
         p {
             span class=(class(mood)) { (sign(mood)) }
             @if result.summary.lacks_concurrency() { " not tested" } @else {
-                " holds in " (plural(l.holds, "run")) ", violated in " (count(l.violated))
+                " passed in " (plural(l.holds, "run")) ", violated in " (count(l.violated))
                 ", unknown (budget spent) in " (count(l.unknown))
             }
             (concurrency) "."

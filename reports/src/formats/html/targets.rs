@@ -12,9 +12,9 @@ pub fn targets(rows: &[Row]) -> Markup {
         return Markup::default();
     }
     let line = |row: &Row| [cell(&row.scenario), judged(&row.recovery), judged(&row.loss), cell(&row.why)];
-    let headings = ["scenario", "recovery", "largest loss", "why"];
+    let headings = ["name", "recovery", "largest loss", "why"];
     html! {
-        h2 { "What was asked for" } "\n"
+        h2 { "Objectives" } "\n"
         p { b { (verdict(rows)) } } "\n"
         (table(&headings, rows.iter().map(line)))
     }

@@ -2,15 +2,24 @@
 
 use super::text;
 use crate::analysis::account::Account;
-use crate::analysis::cover::advice::Effects;
-use crate::analysis::cover::findings::{Finding, Findings, Numbered};
+use crate::analysis::cover::advice::{Effects, some};
+use crate::analysis::cover::figures::{KeyFigure, key_figures};
+use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered};
+use crate::analysis::cover::grid::{Cell, Grid};
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
 use crate::analysis::cover::sentences::{
     also_seen, caveats, changed_files, changes, exceptions, facts, files, no_advice,
 };
 use crate::analysis::cover::subject::{introduction, title};
 use crate::analysis::headline::{Mood, verdict};
+use crate::formats::html::{timeline_of, worst_run};
 use crate::result::Campaign;
+use crate::text::{capitalised, count, plural};
+
+/// More findings might not fit into a comment.
+const FINDINGS_MAX: usize = 10;
+
+const GRID_COLUMNS: usize = 3;
 
 pub(super) fn cover(campaign: &Campaign) -> String {
     let facts: String =
@@ -18,27 +27,76 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     let account = Account::of(campaign);
     let verdict = verdict(campaign, &account);
     let mut out = format!(
-        "## Firedrill: {}\n\n**{} {}.** {}\n\n{}\n\n",
+        "## Firedrill: {}\n\n**{} {}.**\n\n",
         text(&title(campaign)),
         verdict.question,
-        text(&verdict.short),
-        text(&account.findings().join(" ")),
-        with_code(&introduction(campaign)),
+        text(&verdict.short)
     );
     if !campaign.scenarios.is_empty() {
-        out += &findings(campaign);
+        out += &figures(&key_figures(campaign, &account));
+        out += &bullets(&account.limits());
+        out += &grid(&account);
+        out += &findings(campaign, account.noun());
         out.extend(exceptions(campaign).map(|(heading, items)| list(heading, &items)));
-        out += &results(&account);
         let (all, more) = also_seen(&account);
         let items = all.iter().map(|one| format!("{}: {}", one.summary.name, one.text())).chain(more);
         out += &list("Also seen", &items.collect::<Vec<_>>());
+        out += &results(&account);
     }
-    out += &format!("### What was tested\n\n{facts}\n");
+    out += &format!("### What was tested\n\n{}{facts}\n", paragraph(&introduction(campaign)));
     if let Some(comparison) = &campaign.comparison {
         out += &list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison));
     }
     out.extend(caveats(campaign).map(|(heading, items)| list(heading, &items)));
     out
+}
+
+fn bold_if(is_bold: bool, markdown: String) -> String {
+    if is_bold { format!("**{markdown}**") } else { markdown }
+}
+
+/// Code can hold a vertical bar, which would end the cell.
+fn in_cell(sentence: &str) -> String {
+    with_code(&sentence.replace('|', "/"))
+}
+
+fn figures(all: &[KeyFigure]) -> String {
+    let line = |KeyFigure { label, state, objective, worst }: &KeyFigure| {
+        let result = bold_if(state.mood() == Mood::Bad, format!("{} {}", state.symbol(), state.word()));
+        format!("| {} | {result} | {} | {} |\n", capitalised(label), text(objective), in_cell(&worst.text()))
+    };
+    let lines = String::from_iter(all.iter().map(line));
+    if all.is_empty() {
+        lines
+    } else {
+        format!("| Figure | Result | Objective | Worst case |\n|---|---|---|---|\n{lines}\n")
+    }
+}
+
+/// Renders the counts of the results, and a cell for each drill unless they are too many for a comment.
+fn grid(account: &Account<'_>) -> String {
+    let grid = Grid::of(account);
+    let counts = Vec::from_iter(grid.tally().into_iter().map(|(outcome, drills)| {
+        let [symbol, words] = outcome.in_words();
+        format!("{symbol} {} {words}", count(drills))
+    }));
+    let mut out =
+        format!("### {}: {}\n\n", plural(grid.cells().count() as u64, account.noun()), counts.join(", "));
+    if !account.lists_each() {
+        return out;
+    }
+    let cell = |it: &Cell<'_>| {
+        bold_if(it.outcome.mood() == Mood::Bad, format!("{} {}", it.outcome.in_words()[0], text(&it.title)))
+    };
+    out += &format!("|{}\n|{}\n", " |".repeat(GRID_COLUMNS + 1), "---|".repeat(GRID_COLUMNS + 1));
+    for (heading, cells) in &grid.groups {
+        for (at, line) in cells.chunks(GRID_COLUMNS).enumerate() {
+            let mut cells = Vec::from_iter(line.iter().map(cell));
+            cells.resize(GRID_COLUMNS, String::new());
+            out += &format!("| {} | {} |\n", text(if at == 0 { heading } else { "" }), cells.join(" | "));
+        }
+    }
+    out + "\n"
 }
 
 /// Every change to the configuration of real programs, and every file that they loaded, for the details.
@@ -60,23 +118,26 @@ fn results(account: &Account<'_>) -> String {
         String::from_iter(heading.into_iter().chain(own.iter().map(row)))
     };
     format!(
-        "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|---|\n{}\n{}{EXPLANATION}\n\n",
+        "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|---|\n{}\n{}{EXPLANATION}\n\n{}",
         HEADINGS.join(" | "),
         rows.chunk_by(|a, b| a.topic == b.topic).map(group).collect::<String>(),
         others.map_or(String::new(), |others| others + " "),
+        bullets(&account.figures_in_words()),
     )
 }
 
 fn row(row: &Row<'_>) -> String {
-    let bold = |words: &str, is_bad: bool| if is_bad { format!("**{}**", text(words)) } else { text(words) };
+    let bold = |words: &str, is_bad: bool| bold_if(is_bad, text(words));
     let measured = |figure: &Measured| {
         format!("{} | {}", bold(&figure.value, figure.is_missed), text(&figure.objective))
     };
     let reasons = if row.reasons.is_empty() { String::new() } else { format!(": {}", text(&row.reasons)) };
+    let failure = row.title.unwrap_or(&row.failure);
+    let name =
+        if failure == row.summary.name { String::new() } else { format!(" ({})", text(&row.summary.name)) };
     format!(
-        "| {} ({}) | {} | {} | {}{reasons} | {} |\n",
-        with_code(&row.title.unwrap_or(&row.failure).replace('|', "/")),
-        text(&row.summary.name),
+        "| {}{name} | {} | {} | {}{reasons} | {} |\n",
+        in_cell(failure),
         measured(&row.recovery),
         measured(&row.loss),
         bold(&row.verdict, row.mood == Mood::Bad),
@@ -84,17 +145,19 @@ fn row(row: &Row<'_>) -> String {
     )
 }
 
-fn findings(campaign: &Campaign) -> String {
-    let Findings { all, brief, more, other_changes } = Findings::of(campaign);
-    let mut out = String::from_iter(all.first().map(|_| "### Findings, the most harmful first\n\n"));
-    out.extend(all.iter().zip(1..).map(finding));
-    for (one, number) in brief.iter().zip(all.len() + 1..) {
-        out += &format!("**{number}. {}**: {}", text(&one.summary.name), paragraph(&one.text()));
+fn findings(campaign: &Campaign, noun: &str) -> String {
+    let Findings { all, rest, other_changes } = Findings::of(campaign, FINDINGS_MAX);
+    let mut out = String::from_iter(all.iter().zip(1..).map(|(one, number)| finding(campaign, one, number)));
+    if !rest.is_empty() {
+        let names = Vec::from_iter(rest.iter().map(|it| &it.summary.name));
+        let further = plural(rest.len() as u64, "further finding");
+        out += &paragraph(&format!("report.html has {further}, in {}.", some(&names, noun)));
     }
-    out.extend(more.as_deref().map(paragraph));
     out.extend(other_changes.first().map(|_| "### Further changes that would help\n\n"));
     out.extend(other_changes.iter().map(change));
-    let Some(advice) = &campaign.cover.advice else { return out + no_advice(campaign) + "\n\n" };
+    let Some(advice) = &campaign.cover.advice else {
+        return if out.is_empty() { out } else { out + no_advice(campaign) + "\n\n" };
+    };
     out += &paragraph(&advice.method());
     out.extend(advice.effects().as_ref().map(effects));
     out.extend(advice.unplaced_rejections().iter().map(String::as_str).map(paragraph));
@@ -105,29 +168,48 @@ fn paragraph(sentences: &str) -> String {
     with_code(sentences) + "\n\n"
 }
 
-fn finding((one, number): (&Finding<'_>, usize)) -> String {
-    let title = with_code(one.row.title.unwrap_or(&one.row.failure).trim_end_matches('.'));
-    let mut out =
-        format!("**{number}. {title}** ({}). {}", text(&one.row.summary.name), paragraph(&one.harm()));
-    out += &paragraph(&format!("Cause: {}", one.cause.text()));
-    out.extend(one.reference().as_deref().map(paragraph));
+fn labelled(label: &str, sentences: &str) -> String {
+    format!("**{label}:** {}", paragraph(sentences))
+}
+
+fn finding(campaign: &Campaign, one: &Finding<'_>, number: usize) -> String {
+    let s = one.row.summary;
+    let accepted = if s.is_accepted() { " (accepted risk)" } else { "" };
+    let title = one.row.title.map(|title| format!(" ({title})")).unwrap_or_default();
+    let worst = one.worst_case().map(|worst| format!(" {worst}")).unwrap_or_default();
+    let mut out = format!("### Finding {number}: {}{accepted}\n\n", with_code(&one.title));
+    out += &labelled("Impact", &format!("{} Seen in {}{title}.{worst}", one.harm(), s.name));
+    out += &labelled("Cause", &one.cause.text());
+    if !one.has_measured_fix() {
+        out += &labelled("Fix", NO_FIX);
+    }
     out.extend(one.changes.iter().map(change));
-    out.extend(one.limit.as_deref().map(paragraph));
+    out.extend(one.limit.as_ref().map(|limit| labelled("Limit", limit)));
+    // This text is pasted into comments and job summaries, where a relative link would lead nowhere.
+    if worst_run(campaign, one.row.index).is_some() {
+        out += &labelled("Viewer", &format!("`{}`, in the folder of the results", timeline_of(s)));
+    }
     out
 }
 
 /// No line of a diff begins with a backtick, so none can end its block.
-fn change(Numbered { number, step, effect, rollout }: &Numbered<'_>) -> String {
-    let diff =
-        String::from_iter(step.diff().iter().map(|line| format!("{}\n", crate::text::printable(line))));
-    format!(
-        "Change {number}: **{}** {}{}{}{}",
-        with_code(&step.change),
-        effect.as_ref().map(|it| with_code(it) + " ").unwrap_or_default(),
-        paragraph(&step.cost),
-        rollout.as_deref().map(paragraph).unwrap_or_default(),
-        if diff.is_empty() { diff } else { format!("```diff\n{diff}```\n\n") }
-    )
+fn change(one: &Numbered<'_>) -> String {
+    let step = one.step;
+    let label = format!("{} ({})", one.label(), one.status().to_lowercase());
+    let sentences = [Some(step.change.clone()), one.effect.clone(), one.reference()];
+    let mut out = labelled(&label, &Vec::from_iter(sentences.into_iter().flatten()).join(" "));
+    if one.stands_in.is_some() {
+        return out;
+    }
+    if !step.lines.is_empty() {
+        let lines = step.diff().into_iter().map(|line| crate::text::printable(&line) + "\n");
+        out += &format!("```diff\n{}```\n\n", String::from_iter(lines));
+    }
+    if !step.cost.is_empty() {
+        out += &paragraph(&format!("Cost: {}", step.cost));
+    }
+    out.extend(one.rollout.as_deref().map(paragraph));
+    out
 }
 
 fn effects(Effects { headings, rows, note }: &Effects) -> String {
@@ -141,8 +223,12 @@ fn effects(Effects { headings, rows, note }: &Effects) -> String {
 
 /// A list under its heading, or nothing if it is empty.
 fn list(heading: &str, items: &[String]) -> String {
+    if items.is_empty() { String::new() } else { format!("### {heading}\n\n{}", bullets(items)) }
+}
+
+fn bullets(items: &[String]) -> String {
     let items: String = items.iter().map(|item| format!("- {}\n", with_code(item))).collect();
-    if items.is_empty() { items } else { format!("### {heading}\n\n{items}\n") }
+    if items.is_empty() { items } else { items + "\n" }
 }
 
 /// Escapes a sentence, but keeps what stands between backticks as code.

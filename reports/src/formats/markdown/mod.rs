@@ -34,11 +34,12 @@ impl Report for Markdown {
 }
 
 fn render(campaign: &Campaign) -> String {
+    let noun = campaign.noun();
     let mut page = cover::cover(campaign);
     page.push_str("<details><summary>Details for engineers</summary>\n\n");
     page.push_str(&head(campaign));
     let rows = campaign.scenarios.iter().map(|s| row(&s.summary));
-    add_all(&mut page, table_head(), rows, "scenarios are not in this table");
+    add_all(&mut page, &table_head(noun), rows, &format!("{noun}s are not in this table"));
     page.push('\n');
     let asked = crate::analysis::targets::markdown(&crate::analysis::targets::rows(campaign));
     add_all(&mut page, "", std::iter::once(asked), "table of targets left out");
@@ -50,9 +51,9 @@ fn render(campaign: &Campaign) -> String {
     let allowed = campaign.scenarios.iter().map(|s| &s.summary).filter(|s| s.verdict == Verdict::Ok);
     let shortened = allowed.filter(|s| !s.shortened.is_empty());
     let shortened = shortened.map(|s| format!("{}: {}\n\n", text(&s.name), text(&s.shortened)));
-    add_all(&mut page, "", shortened, "scenarios with a fault that was cut short are not shown here");
+    add_all(&mut page, "", shortened, &format!("{noun}s with a fault that was cut short are not shown here"));
     let bad = campaign.scenarios.iter().filter(|s| s.summary.verdict != Verdict::Ok);
-    add_all(&mut page, "", bad.map(|s| card(&s.summary)), "failing scenarios are not shown here");
+    add_all(&mut page, "", bad.map(|s| card(&s.summary)), &format!("failing {noun}s are not shown here"));
     let parts = transactions::parts(campaign).into_iter();
     add_all(&mut page, "", parts, "parts about the transactions are not shown here");
     add_all(
@@ -95,9 +96,11 @@ fn head(campaign: &Campaign) -> String {
     out
 }
 
-fn table_head() -> &'static str {
-    "| scenario | verdict | runs (without effect) | p50 | p99 | target | no answer | longest phase | writes lost | split-brain |\n\
+fn table_head(noun: &str) -> String {
+    format!(
+        "| {noun} | verdict | runs (without effect) | p50 | p99 | target | no answer | longest phase | writes lost | split-brain |\n\
      |---|---|--:|--:|--:|--:|--:|---|--:|---|\n"
+    )
 }
 
 fn row(s: &ScenarioSummary) -> String {
@@ -220,11 +223,13 @@ mod tests {
     use crate::sample;
 
     #[test]
-    fn it_begins_with_the_verdict() {
+    fn it_begins_with_the_verdict_and_the_four_figures() {
         let page = render(&sample::campaign(sample::Size::Small));
         assert!(page.starts_with("## Firedrill: Failover test"), "{page}");
         let verdict = page.lines().nth(2).expect("it follows the title");
         assert!(verdict.starts_with("**Did it pass? No: only 1 of 3 scenarios passed.**"), "{page}");
+        let labels = page.lines().skip(6).take(4).filter_map(|line| line.split(" | ").next());
+        assert_eq!(Vec::from_iter(labels), ["| Recovery", "| Lost writes", "| Split-brain", "| Consistency"]);
         assert!(page.contains("firedrill replay sentinel/primary-cut-off --seed"));
     }
 

@@ -91,7 +91,7 @@ impl Series {
             "axis mid",
             (LEFT + WIDTH - RIGHT) / 2.0,
             HEIGHT - 6.0,
-            "time of the run; dashed: a fault strikes",
+            "time of the run; dashed: a fault is injected",
         );
         drawing.finish()
     }
@@ -137,7 +137,7 @@ mod tests {
     fn an_exposure_is_drawn_with_its_largest_value_in_words() {
         let records = records(&[0.0, 100.0, 20_480.0, 0.0]);
         let series = Series::of(&records);
-        assert_eq!(series.len(), 1, "what nobody announced is not drawn");
+        assert_eq!(series.len(), 1, "a gauge that no node reported is not drawn");
         assert_eq!(series[0].extremes().0, 20_480.0);
         assert!(series[0].words().contains("at most 20.5 kB"), "{}", series[0].words());
         let svg = series[0].draw("e", "a <b>", &records);

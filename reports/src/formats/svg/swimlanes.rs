@@ -113,7 +113,7 @@ fn picture(id: &str, scenario: &str, run: &StoredRun, drawn: &Lanes, window: Win
         drawing: Drawing::new(
             id,
             &title,
-            "One lane per node; the story below tells the same in words.",
+            "One lane per node; the timeline has the same events in words.",
             WIDTH,
             0.0,
         ),
