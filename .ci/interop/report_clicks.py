@@ -98,7 +98,7 @@ def findings_lead_to_the_viewer(browser: Browser, page: Path, count_min: int) ->
     check(len(set(titles)) == len(titles) >= count_min, f"at least {count_min} findings have different titles", titles)
     labels = each(browser, "article", "[...it.querySelectorAll('dt')].map(label => label.textContent.split(' ')[0])")
     check(all(own[:3] == ["Impact", "Cause", "Fix"] for own in labels), "each finding has its impact, its cause and its fix", labels)
-    for number in (1, len(titles)):
+    for number in sorted({1, len(titles)}):
         browser.open(str(page))
         drill = each(browser, f"#finding-{number} .seen a", "it.innerText")[0]
         browser.click(f"#finding-{number} .viewer")

@@ -15,7 +15,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from browser import Browser, is_installed
-from watch_page import check
+from report_clicks import check
 
 # The default of Jenkins for archived files.
 JENKINS_POLICY = "sandbox; default-src 'none'; img-src 'self'; style-src 'self';"

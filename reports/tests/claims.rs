@@ -219,7 +219,12 @@ impl Case {
             Some((false, seconds)) => format!(" {seconds}.0 s"),
             None => "Not measured".to_owned(),
         };
-        assert!(recovery.contains(&expected), "expected `{expected}` in: {recovery}");
+        // A drill that ends without a recovery comes first, even if its fault had no effect and so gave no time.
+        if self.runs().any(|(_, run)| run.never_recovers && !run.has_effect) {
+            assert!(recovery.contains('✖') && !recovery.contains("Not measured"), "{recovery}");
+        } else {
+            assert!(recovery.contains(&expected), "expected `{expected}` in: {recovery}");
+        }
         let is_in_time = self.rto.is_some_and(|rto| slowest <= Some((false, rto)));
         // A drill with an open outage or an unknown loss can be inconclusive, and then proves neither figure.
         let is_complete = self.runs().all(|(_, run)| !run.never_recovers && run.lost.is_some());

@@ -115,7 +115,7 @@ impl<'a> Conclusion<'a> {
     }
 
     fn total(&self) -> String {
-        plural(self.scenarios.len() as u64, "scenario")
+        plural(self.scenarios.len() as u64, self.noun())
     }
 
     fn passed(&self) -> u64 {

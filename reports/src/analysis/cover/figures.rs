@@ -21,6 +21,8 @@ pub(crate) struct KeyFigure {
     pub label: &'static str,
     pub state: State,
     pub objective: String,
+    /// Whether `objective` is a limit that Firedrill has chosen, because the user gave none.
+    pub is_default: bool,
     pub worst: Worst,
 }
 
@@ -224,6 +226,7 @@ impl<'a> Drills<'a> {
         KeyFigure {
             label,
             state,
+            is_default: figure.timed(row).is_some_and(|it| it.broken_default.is_some()),
             objective: if is_intended { "damage intended".to_owned() } else { objective },
             worst,
         }
@@ -260,9 +263,14 @@ impl<'a> Drills<'a> {
             (None, Some(given)) => format!("{objective} {}", given.objective),
             (None, None) => format!("no {objective}"),
         };
-        let has_harm = worst.has_harm && worst.value != NOT_MEASURED;
-        let worst =
-            if has_harm { self.in_drill(&worst.value, row.summary) } else { Worst::anywhere(&worst.value) };
+        let worst = match worst.value.as_str() {
+            // A run whose fault had no effect has no recovery time, but it can still end without a recovery.
+            NOT_MEASURED if figure == Figure::Recovery && row.summary.stuck > 0 => {
+                self.in_drill("no recovery", row.summary)
+            }
+            value if worst.has_harm && value != NOT_MEASURED => self.in_drill(value, row.summary),
+            value => Worst::anywhere(value),
+        };
         Some(self.judged(label, figure, row, objective, worst))
     }
 
@@ -366,7 +374,7 @@ impl<'a> Drills<'a> {
                 State::Met
             };
             let objective = model.map_or("no promise", short_name).to_owned();
-            KeyFigure { label, state, objective, worst: Worst::anywhere(&words) }
+            KeyFigure { label, state, objective, is_default: false, worst: Worst::anywhere(&words) }
         };
         let promised = sum.promise.as_ref().map(|it| it.model);
         let mut all = vec![figure("transactions", false, promised, sum.held, words::result(sum))];

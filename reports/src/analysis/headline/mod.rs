@@ -81,7 +81,7 @@ fn certainty(campaign: &Campaign) -> Answer {
     if few > 0 {
         lines.push(format!(
             "{} with fewer than {needed} samples: their p99 is the maximum.",
-            plural(few, "scenario")
+            plural(few, campaign.noun())
         ));
     }
     let unknown = sum(|s| s.linearizable.unknown);

@@ -53,7 +53,7 @@ fn state(figure: &KeyFigure) -> Markup {
 }
 
 fn objective(figure: &KeyFigure) -> Markup {
-    html! { "Objective: " b { (figure.objective) } }
+    html! { (if figure.is_default { "No objective; " } else { "Objective: " }) b { (figure.objective) } }
 }
 
 fn card(campaign: &Campaign, figure: &KeyFigure, links: Links<'_>) -> Markup {

@@ -61,7 +61,7 @@ fn in_cell(sentence: &str) -> String {
 }
 
 fn figures(all: &[KeyFigure]) -> String {
-    let line = |KeyFigure { label, state, objective, worst }: &KeyFigure| {
+    let line = |KeyFigure { label, state, objective, worst, .. }: &KeyFigure| {
         let result = bold_if(state.mood() == Mood::Bad, format!("{} {}", state.symbol(), state.word()));
         format!("| {} | {result} | {} | {} |\n", capitalised(label), text(objective), in_cell(&worst.text()))
     };

@@ -71,6 +71,11 @@ pub(crate) fn brief(id: &str, scenario: &str, run: &StoredRun) -> String {
     picture(id, scenario, run, &drawn, whole).svg
 }
 
+/// Returns the word that the legend has for an absence.
+fn word_of(absence: Absence) -> &'static str {
+    if absence == Absence::Cut { "partitioned" } else { absence.word() }
+}
+
 type Window = (SimTime, SimTime);
 
 /// From a little before the first fault until a little after the last thing of interest.
@@ -370,7 +375,7 @@ impl Painter<'_> {
         }
         for absence in &lane.absences {
             let Some((x, width)) = self.part(absence) else { continue };
-            let word = absence.what.word();
+            let word = word_of(absence.what);
             let title =
                 format!("{} {word} from {} to {}", lane.name, clock(absence.from), clock(absence.until));
             self.drawing.rect_titled(hatch(absence.what), (x, y), (width, LANE), &title);
@@ -484,7 +489,7 @@ impl Painter<'_> {
         self.drawing.rect("lane", LEFT, y, WIDTH - RIGHT - LEFT, LANE);
         for absence in &lane.absences {
             if let Some((x, width)) = self.part(absence) {
-                let title = format!("{} {}", lane.name, absence.what.word());
+                let title = format!("{} {}", lane.name, word_of(absence.what));
                 self.drawing.rect_titled(hatch(absence.what), (x, y), (width, LANE), &title);
             }
         }
