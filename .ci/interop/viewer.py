@@ -72,7 +72,8 @@ class Viewer(Browser):
         return bool(self.run(f"""(() => {{
             const wanted = document.querySelector({json.dumps(selector)});
             const box = wanted?.getBoundingClientRect();
-            return box && wanted.contains(document.elementFromPoint(box.left + box.width / 2, box.top + box.height / 2));
+            const middle = box && document.elementFromPoint(box.left + box.width / 2, box.top + box.height / 2);
+            return box && wanted.contains(middle);
         }})()"""))
 
     def check_console(self) -> None:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the size of the trace viewer of a run with over 100,000 operations, and the time that Chromium takes to open it.
+"""Measures the size of the trace viewer of a run with over 100,000 operations, and how long it takes to open.
 
 usage: watch_speed.py PATH-OF-firedrill SCENARIO
 """
@@ -15,7 +15,10 @@ from viewer import Viewer, check
 ON_FIRST_PAINT = """addEventListener("load", () => requestAnimationFrame(() => requestAnimationFrame(() => {
     window.paintedAt = performance.now();
 })));"""
-PAINTED_AT = "new Promise(done => { const ask = () => window.paintedAt ? done(paintedAt) : setTimeout(ask, 20); ask(); })"
+PAINTED_AT = """new Promise(done => {
+    const ask = () => window.paintedAt ? done(paintedAt) : setTimeout(ask, 20);
+    ask();
+})"""
 
 
 def main() -> None:

@@ -54,8 +54,11 @@ pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Lane> {
     let is_member = |node: &&lanes::Lane| matches!(node.class, NodeClass::Data | NodeClass::Arbiter);
     all.extend(nodes.lanes.iter().filter(is_member).map(|node| of_node(Group::Members, node)));
     if !nodes.conflicts.is_empty() {
-        let label = "two primaries accept writes";
-        let bands = nodes.conflicts.iter().map(|it| (it.from, it.until, "problem", label.to_owned()));
+        let (look, label) = match run.measurement.split_brain.is_harmless() {
+            true => ("degraded", "two primaries, of which one is unused"),
+            false => ("problem", "two primaries accept writes"),
+        };
+        let bands = nodes.conflicts.iter().map(|it| (it.from, it.until, look, label.to_owned()));
         all.push(lane(Group::Members, "split-brain", None, bands.collect()));
     }
     all.extend(

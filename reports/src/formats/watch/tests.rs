@@ -4,7 +4,9 @@ use super::table::{Focus, Row, Table};
 use super::*;
 use crate::sample;
 use firedrill_checkers::measure::{Application, Span};
-use firedrill_checkers::record::{Action, Fact, NodeIndex, Operation, Outcome, Purpose, Returned, SimTime};
+use firedrill_checkers::record::{
+    Action, Fact, MessageRecord, NodeIndex, Operation, Outcome, Purpose, Returned, SimTime,
+};
 use serde_json::Value;
 
 fn run() -> StoredRun {
@@ -89,6 +91,21 @@ fn the_events_do_not_repeat_the_logs() {
     let data = data_of(&page("title", "about", &run, &[]));
     assert!(data["logs"].to_string().contains("a line of the log"));
     assert!(!data["events"].to_string().contains("a line of the log"));
+}
+
+#[test]
+fn the_bytes_that_real_programs_send_are_not_shown() {
+    let mut run = run();
+    run.records.programs = Some(Default::default());
+    run.records.journal.messages = vec![MessageRecord {
+        sent: Default::default(),
+        delivered: None,
+        from: NodeIndex(0),
+        to: NodeIndex(1),
+        label: "29 bytes: Authorization: Basic YTpzZWNyZXQ=".to_owned(),
+    }];
+    let data = data_of(&page("title", "about", &run, &[]));
+    assert_eq!(data["messages"]["what"]["templates"], serde_json::json!(["0 bytes"]));
 }
 
 #[test]

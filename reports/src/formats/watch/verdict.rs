@@ -129,6 +129,10 @@ fn symptoms(measured: &Measurement, broken: &[String]) -> Vec<Symptom> {
         Symptom::Inconsistency => 6,
         _ => 5,
     });
+    // A loss that no expectation limits may still be the reason for an inconsistency.
+    if all == [Symptom::Inconsistency] && !has_anomaly && measured.rpo.lost_any() {
+        all.push(Symptom::Loss);
+    }
     all
 }
 
@@ -205,8 +209,10 @@ fn application(measured: &Measurement) -> Option<String> {
 
 fn outage(measured: &Measurement) -> Option<String> {
     match measured.rto.judged().filter(|span| span.ms > 0.0) {
-        Some(span) if span.censored => Some(format!("Writes did not recover within {}.", ms(span.ms))),
-        Some(span) => Some(format!("Writes recovered after {}.", ms(span.ms))),
+        Some(span) if span.censored => {
+            Some(format!("Writes did not recover: their outage lasted at least {}.", ms(span.ms)))
+        }
+        Some(span) => Some(format!("The outage of writes lasted {}.", ms(span.ms))),
         None if measured.clients.no_answer?.ms > 0.0 => cost::outage(measured),
         None => None,
     }

@@ -20,9 +20,14 @@ pub(super) fn of(run: &StoredRun, verdict: &Verdict, names: &mut Names) -> Vec<F
     if all.is_empty() && verdict.symptoms.contains(&Symptom::Inconsistency) {
         all.extend(contradiction(run));
     }
+    let has_proof = !all.is_empty();
     all.extend(changed_services(run, names));
     // The findings above say more than the clues of these kinds.
-    let is_new = |it: &&Clue| !it.clue_kind().is_anomaly() && it.clue_kind() != ClueKind::ChangedContainer;
+    let is_new = |it: &&Clue| match it.clue_kind() {
+        ClueKind::ChangedContainer => false,
+        ClueKind::NotLinearizable => !has_proof,
+        kind => !kind.is_anomaly(),
+    };
     all.extend(verdict.clues.iter().filter(is_new).map(|it| clue(run, it, names)));
     all
 }

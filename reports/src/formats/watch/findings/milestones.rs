@@ -23,6 +23,9 @@ pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Finding> {
 }
 
 pub(super) fn split_brain(run: &StoredRun) -> Option<Finding> {
+    if run.measurement.split_brain.is_harmless() {
+        return None;
+    }
     run.measurement.split_brain.intervals.first().map(|it| Finding {
         at: time(it.from_ms),
         title: "Split-brain begins".to_owned(),

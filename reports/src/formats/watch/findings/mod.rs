@@ -38,6 +38,7 @@ pub(super) fn of(
     let beside = [Symptom::SideService, Symptom::Loss];
     let decisive = verdict.symptoms.iter().chain(&beside).find_map(is_for);
     let decisive = decisive.or_else(|| all.iter().position(|it| it.look == finding::Look::Fault));
+    let decisive = decisive.or((!all.is_empty()).then_some(0));
     let mut numbered = Vec::from_iter(all.into_iter().enumerate());
     numbered.compact_sort_by_key(|(_, it)| (it.at, it.look));
     let decisive = numbered.iter().position(|(number, _)| Some(*number) == decisive);

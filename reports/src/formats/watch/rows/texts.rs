@@ -69,7 +69,11 @@ pub fn messages(records: &Records) -> Vec<Row> {
         from: Some(of_node(it.from)),
         to: Some(of_node(it.to)),
         tone: if it.delivered.is_some() { Tone::Plain } else { Tone::Unsure },
-        what: it.label.clone(),
+        what: match records.programs {
+            // The bytes of real programs can hold a password in an encoding that no masking knows, so only their number is shown.
+            Some(_) => it.label.split(": ").next().unwrap_or_default().to_owned(),
+            None => it.label.clone(),
+        },
         result: if it.delivered.is_some() { "delivered" } else { "not delivered" }.to_owned(),
     };
     records.journal.messages.iter().map(row).collect()

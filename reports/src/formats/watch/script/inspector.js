@@ -51,7 +51,8 @@ function openConnections(name) {
   const peers = new Map();
   for (let row = rowsUpTo(table, state.time) - 1; row >= 0; row--) {
     if (table.from[row] !== name || table.tone[row] !== OK || !holds({ from: 0, until: endOf(table, row) }, state.time)) continue;
-    const peer = table.to[row] === NO_NAME ? table.result(row) : [nameOf(table.to[row]), ...conditionOf(table.to[row], state.time)].join(", ");
+    const condition = conditionOf(table.to[row], state.time).join(", ");
+    const peer = (nameOf(table.to[row]) || table.result(row)) + (condition && ` (${condition})`);
     peers.set(peer, (peers.get(peer) ?? 0) + 1);
   }
   return [...peers].slice(0, OPEN_CONNECTIONS_MAX).map(([peer, count]) => `${count} to ${peer}`);

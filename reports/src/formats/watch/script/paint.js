@@ -145,7 +145,8 @@ function paintLabels({ pen, colour, box }, placed, top, height, isCrowded) {
     const gap = gaps.find(([, width]) => width >= pen.measureText(full).width + 8) ?? gaps.sort((a, b) => b[1] - a[1])[0];
     const text = gap ? fitted(pen, full, Math.min(roomMax, gap[1] - 8)) : "";
     const width = pen.measureText(text).width + 7;
-    if (text && (isCrowded || isHatched)) box(look.fill ?? "ground", gap[0] + 1, top + 1, width, height - 2);
+    const inset = look.outline ? 1 : 0;
+    if (text && (isCrowded || isHatched)) box(look.fill ?? "ground", gap[0] + 1, top + inset, width, height - 2 * inset);
     pen.fillStyle = colour(look.ink ?? "text");
     if (text) pen.fillText(text, gap[0] + 4, top + height / 2 + 0.5);
     if (look.fill) taken.push([it.left, it.right]);

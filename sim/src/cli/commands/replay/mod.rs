@@ -384,7 +384,12 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let scenario = &job.loaded.scenario;
         let name = &scenario.name;
         let story = &scenario.story;
-        let page = firedrill_reports::watch::page_expecting(name, story, &stored, &broken, &scenario.expect);
+        let cause = line.failures.first().map(|first| {
+            crate::campaign::cause_of(scenario, stored.seed.0, &stored.records, &stored.measurement, first)
+        });
+        let expectations = (&broken[..], &scenario.expect[..]);
+        let page =
+            firedrill_reports::watch::page_explained(name, story, &stored, expectations, cause.as_ref());
         write(path, page.as_bytes())?;
         println!("page to watch: {}", path.display());
     }
