@@ -25,10 +25,11 @@ def cpu_seconds(pid):
     """Returns the time of a process and of all its descendants, including those that have exited."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+        tasks = list(Path(f"/proc/{pid}/task").iterdir())
     except OSError:
         return 0
     children = []
-    for task in Path(f"/proc/{pid}/task").glob("*"):
+    for task in tasks:
         try:
             children += (task / "children").read_text().split()
         except OSError:
