@@ -162,7 +162,7 @@ impl<'a> Comparisons<'a> {
         if !idle.is_empty() {
             limits.push(format!(
                 "Nothing recurred in {} before the fault, so a lasting failure there would not show. \
-                 `firedrill manual steady-state` explains a longer watch.",
+                 `firedrill manual recovery` explains a longer watch.",
                 listed(&idle)
             ));
         }

@@ -107,7 +107,7 @@ impl Objectives {
         if deployment.model.is_none() && deployment.profile.whole_within.is_none() {
             let within = time(deployment.fit(self).healthy_within());
             deployment.assumed.push(format!(
-                "the deployment must fully recover within {within} after a fault has ended (`firedrill manual whole` has the settings)"
+                "the deployment must fully recover within {within} after a fault has ended (`firedrill manual recovery` has the settings)"
             ));
         }
         if deployment.profile.rejoin.is_some() {

@@ -44,7 +44,7 @@ impl Promises {
         vec![limit, Expect::NoDivergence]
     }
 
-    /// A promise of fencing that outlasts the cut could never be broken, so it counts as none.
+    /// A promise of fencing that outlasts the partition could never be broken, so it counts as none.
     fn testable_fencing(self, recovery: u64) -> Option<u64> {
         self.fencing.filter(|fencing| *fencing < recovery + BEYOND_RECOVERY_MS)
     }

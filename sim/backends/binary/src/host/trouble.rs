@@ -194,7 +194,7 @@ impl Trouble {
     }
 
     pub fn other_platform() -> Trouble {
-        let cure = format!("use Firedrill's container image (`firedrill manual container`): {IN_CONTAINER}");
+        let cure = format!("use Firedrill's container image (`firedrill manual install`): {IN_CONTAINER}");
         Trouble::new("real programs need Linux on x86-64 or 64-bit Arm", cure)
     }
 

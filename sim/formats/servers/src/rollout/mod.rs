@@ -17,7 +17,7 @@ use regex_lite::Regex;
 use std::path::Path;
 
 const FILE: &str = "rollout.yaml";
-const HELP: &str = "`firedrill manual rollout` lists the fields";
+const HELP: &str = "`firedrill manual advice` lists the fields";
 const LANGUAGES: [(&str, Language); 3] =
     [("redis", Language::Redis), ("sql", Language::Sql), ("command", Language::Shell)];
 

@@ -334,7 +334,7 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
     title: "A certificate expires",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "The first [certificate](tls.md) expires, and an operator renews it 30 s later.",
+    about: "The first [certificate](compose.md#tls) expires, and an operator renews it 30 s later.",
     needs: &[Need::Renewal],
     on_models: OnModels::Never,
     evidence: &[],

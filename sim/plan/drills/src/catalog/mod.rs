@@ -74,7 +74,7 @@ struct Drill {
     /// The failure in a few plain words.
     title: &'static str,
     topic: Topic,
-    /// Its place among the drills that deployments and applications have failed most often, from 0. A campaign runs those first.
+    /// Its place among the drills that deployments and applications have failed most often, from 0. A test run begins with those.
     /// The order is a judgement, and changes no result.
     failure_rank: Option<usize>,
     /// The description of the failure. The manual has those of real programs.

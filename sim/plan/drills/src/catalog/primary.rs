@@ -66,7 +66,7 @@ const MACHINE_LOST: Drill = Drill {
     title: "The primary's machine fails",
     topic: Topic::Crashes,
     failure_rank: Some(2),
-    about: "The machine loses power for a long time. Pods get their [worst placement](placement.md#the-worst-placement), which may add \
+    about: "The machine loses power for a long time. Pods get their [worst placement](kubernetes.md#the-worst-placement), which may add \
             the variants `-packed` and `-fullest`.",
     needs: &[],
     on_models: OnModels::All,
@@ -165,7 +165,7 @@ const SHORT_CUT: Drill = Drill {
         let Victim { target, words } = fit.primary();
         let longest = if fit.model.is_some() { 2 * SHORT_MS } else { SHORT_MS };
         let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, longest);
-        // A model has no profile with a pause. TCP doubles its timeouts, so it may send again only as long after the cut as that lasted.
+        // A model has no profile with a pause. TCP doubles its timeouts, so it may send again only as long after the partition as that lasted.
         let outage = if fit.model.is_some() { 2 * lasts + 1_500 } else { fit.pause() };
         let description = format!(
             "The network around {words} and one client fails for {}. No failover should follow.",

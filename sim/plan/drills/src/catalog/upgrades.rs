@@ -89,7 +89,7 @@ const UPGRADE: Drill = Drill {
     topic: Topic::Operations,
     failure_rank: None,
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
-            one. A StatefulSet chooses its own order. A [failover](whole.md#the-final-failover) follows.",
+            one. A StatefulSet chooses its own order. A [failover](recovery.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],
@@ -121,7 +121,7 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     topic: Topic::Operations,
     failure_rank: None,
     about: "All members are upgraded, and then return to the old release in the same order. \
-            A [failover](whole.md#the-final-failover) follows.",
+            A [failover](recovery.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],

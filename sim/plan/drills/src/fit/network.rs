@@ -1,4 +1,4 @@
-//! Chooses the two sides of a cut.
+//! Chooses the two sides of a partition.
 
 use super::Fit;
 use crate::fault::{self, Target};
@@ -32,7 +32,7 @@ impl<'a> Fit<'a> {
         self.separate_arbiters().pop()
     }
 
-    /// Returns a cut between two groups. In Kubernetes it separates their pods, and spares the other pods of those nodes.
+    /// Returns a partition between two groups. In Kubernetes it separates their pods, and spares the other pods of those nodes.
     pub fn link(&self, target: Target, from: Target, lasts: u64) -> Cut {
         Cut { from: Some(self.alone(from).to_string()), ..fault::cut(&self.alone(target), lasts) }
     }
@@ -45,7 +45,7 @@ impl<'a> Fit<'a> {
         }
     }
 
-    /// Whether the clients write through other members, from which the cut of a whole machine would separate its node too.
+    /// Whether the clients write through other members, from which isolating a whole machine would separate its node too.
     pub fn has_intermediary(&self) -> bool {
         self.topology.route != Route::Direct && self.topology.replicas() > 0
     }

@@ -148,7 +148,7 @@ impl Sites {
         }
     }
 
-    /// Returns the target of a fault that strikes a whole site.
+    /// Returns the target of a fault that affects a whole site.
     pub(crate) fn target(&self, site: &str) -> Target {
         if self.are_zones {
             Target::ZoneOf(Target::named(site).into())

@@ -73,10 +73,10 @@ pub struct Profile {
     pub renew: Option<String>,
     /// The time of that drill by which a certificate has expired. The first start of the containers sets it.
     pub(crate) expires_within: Option<Span>,
-    /// The time that a managed database needs to fail over, and the time for which it or the name server is away.
+    /// The time that a managed database needs to fail over, and the time for which it or DNS is away.
     pub failover_takes: Span,
     pub away_for: Span,
-    /// The time for which a name server keeps an old answer.
+    /// The time for which a DNS server keeps an old answer.
     pub old_answer_for: Span,
     /// The time after which a gateway drops an idle connection.
     pub idle_timeout: Span,

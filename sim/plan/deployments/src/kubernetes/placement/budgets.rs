@@ -101,7 +101,7 @@ fn allows_too_much(pods: &[Pod], group: &Group, budgets: &[Budget]) -> Option<St
     let names = if unprotected == group.pods { "them".to_owned() } else { names_of(pods, &group.pods) };
     (count > group.tolerates).then(|| {
         format!(
-            "drains may evict {} at once{}: {}. Let one budget with `maxUnavailable: 1` select {names} (`firedrill manual placement`)",
+            "drains may evict {} at once{}: {}. Let one budget with `maxUnavailable: 1` select {names} (`firedrill manual helm`)",
             group.loss_in_words(count),
             group.consequence(),
             listed(&causes)

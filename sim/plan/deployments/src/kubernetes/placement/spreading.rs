@@ -22,7 +22,7 @@ fn warning(forecast: &Forecast, group: &Group, domain: Domain) -> Option<String>
     (count > group.tolerates).then(|| {
         format!(
             "one {} may hold {}{}: {}. Require an anti-affinity for {}, or spread just these pods with `maxSkew: 1` and \
-             `DoNotSchedule` (`firedrill manual placement`)",
+             `DoNotSchedule` (`firedrill manual helm`)",
             domain.noun(),
             group.loss_in_words(count),
             group.consequence(),
