@@ -51,9 +51,22 @@ pub(crate) fn page_in_report(s: &ScenarioSummary, run: &StoredRun) -> String {
         let of_all = s.expectations.iter().filter(|it| it.verdict == Judgement::Broken);
         broken.extend(of_all.map(|it| format!("{NOT_MET}{}; that is over all runs", it.expect)));
     }
-    // The reasons for an inconclusive scenario keep the page from calling its run a success.
-    broken.extend(s.unproven.iter().map(|why| format!("{INCONCLUSIVE}{why}")));
+    broken.extend(objections(s, run));
     page_explained(&s.name, &s.story, run, (&broken, &expect), cause)
+}
+
+/// Returns the reasons, apart from broken expectations, for which a page must not say that a run of this scenario has passed.
+#[doc(hidden)]
+pub fn objections(summary: &ScenarioSummary, run: &StoredRun) -> Vec<String> {
+    let mut all = Vec::new();
+    let is_judged = summary.expectations.iter().any(|it| it.verdict == Judgement::Broken);
+    if summary.verdict == crate::result::Verdict::Stuck && run.measurement.stuck && !is_judged {
+        all.push("writes were still not served when the run ended".to_owned());
+    }
+    all.extend(summary.unproven.iter().map(|why| format!("{INCONCLUSIVE}{why}")));
+    let open = summary.expectations.iter().filter(|it| it.verdict == Judgement::Inconclusive);
+    all.extend(open.map(|it| format!("{INCONCLUSIVE}{} could not be judged", it.expect)));
+    all
 }
 
 /// Renders the page with the sentences that explain the run's failure.

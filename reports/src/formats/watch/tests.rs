@@ -2,6 +2,7 @@
 
 use super::table::{Focus, Row, Table};
 use super::*;
+use crate::result::ExpectationResult;
 use crate::sample;
 use firedrill_checkers::measure::{Application, Span};
 use firedrill_checkers::record::{
@@ -65,6 +66,30 @@ fn the_headline_leads_with_an_application_that_did_not_recover() {
     let page = page("title", "about", &run, &broken);
     let headline = between(&page, "class=\"verdict bad\">", "</p>");
     assert!(headline.starts_with("The application web did not recover"), "{headline}");
+}
+
+#[test]
+fn a_run_has_not_passed_if_an_expectation_could_not_be_judged() {
+    let mut summary = ScenarioSummary::default();
+    assert_eq!(objections(&summary, &run()), [""; 0]);
+    let expect = "rpo.writes_max == 0".to_owned();
+    summary.expectations.push(ExpectationResult {
+        expect,
+        verdict: Judgement::Inconclusive,
+        ..Default::default()
+    });
+    let page = page_in_report(&summary, &run());
+    assert!(
+        page.contains("rpo.writes_max == 0 could not be judged") && !page.contains("met all expectations")
+    );
+}
+
+#[test]
+fn a_run_that_never_recovers_has_failed_without_an_expectation() {
+    let mut run = run();
+    run.measurement.stuck = true;
+    let summary = ScenarioSummary { verdict: crate::result::Verdict::Stuck, ..Default::default() };
+    assert!(page_in_report(&summary, &run).contains("class=\"verdict bad\""));
 }
 
 #[test]

@@ -380,7 +380,9 @@ fn spans(records: &Records) -> Vec<Span> {
 fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> Result<(), Failure> {
     if let Some(path) = &args.page {
         let broken = line.expectations.iter().filter(|one| one.verdict == Judgement::Broken);
-        let broken: Vec<String> = broken.map(|one| unmet(&one.expect, &stored.measurement)).collect();
+        let mut broken: Vec<String> = broken.map(|one| unmet(&one.expect, &stored.measurement)).collect();
+        let summary = crate::campaign::judge(job, vec![line.clone()]).summary;
+        broken.extend(firedrill_reports::watch::objections(&summary, &stored));
         let scenario = &job.loaded.scenario;
         let name = &scenario.name;
         let story = &scenario.story;
