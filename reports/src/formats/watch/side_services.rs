@@ -76,16 +76,19 @@ pub(super) fn old_primary(run: &StoredRun, container: &str, since: SimTime) -> O
     let fault = records.journal.faults.first()?.began.at;
     let nodes = lanes(records).lanes;
     let data_node = |node| nodes.iter().find(|lane| Some(lane.node) == node && lane.class == NodeClass::Data);
-    let mut own = records.programs.as_ref()?.connections.as_ref()?.all.iter().filter(|it| {
+    // A full record may lack a later connection to the new primary.
+    let connections = records.programs.as_ref()?.connections.as_ref().filter(|it| it.left_out == 0)?;
+    let own = Vec::from_iter(connections.all.iter().filter(|it| {
         let is_open = it.opened.is_some() && it.client_end.is_none_or(|(at, _)| at >= since);
         is_open && data_node(it.server).is_some() && node_name(records, it.client) == container
-    });
-    let first = own.next()?;
+    }));
+    let first = own.first()?;
     let server = data_node(first.server)?;
     let has_led =
         server.roles.iter().any(|it| it.what == Role::Primary && (it.from..=it.until).contains(&fault));
     let demoted = server.roles.last().filter(|it| it.what == Role::Replica)?.from;
-    (has_led && own.all(|it| it.server == first.server)).then(|| OldPrimary {
+    let has_stayed = own.iter().any(|it| it.client_end.is_none_or(|(at, _)| at > demoted));
+    (has_led && has_stayed && own.iter().all(|it| it.server == first.server)).then(|| OldPrimary {
         sentence: format!(
             "{container} still connects only to {}, which was the primary before the fault and has been a replica since {:.1} s.",
             server.name,

@@ -84,6 +84,8 @@ fn ends(records: &Records, it: &Connection) -> Vec<Row> {
         Some((until, _)) => {
             format!("{address}; {second} kept its end open until {:.3} s", until.as_ms() / 1e3)
         }
+        // The server's side was already gone when the recording began.
+        None if it.began.is_none() && it.server.is_none() => address.to_string(),
         None => format!("{address}; {second} never closed its end"),
     };
     let mut rows = vec![Row { result, ..end(at, how, first) }];

@@ -55,7 +55,8 @@ function openConnections(name) {
     const peer = (nameOf(table.to[row]) || table.result(row)) + (condition && ` (${condition})`);
     peers.set(peer, (peers.get(peer) ?? 0) + 1);
   }
-  return [...peers].slice(0, OPEN_CONNECTIONS_MAX).map(([peer, count]) => `${count} to ${peer}`);
+  const bound = table.leftOut || run.connections_note ? "at least " : "";
+  return [...peers].slice(0, OPEN_CONNECTIONS_MAX).map(([peer, count]) => `${bound}${count} to ${peer}`);
 }
 
 function lastLines(name) {
