@@ -44,11 +44,13 @@ pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Lane> {
     let records = &run.records;
     let nodes = lanes::lanes(records);
     let mut all = faults(records);
-    for position in 0..checks(records).len() {
+    for (position, check) in checks(records).iter().enumerate() {
         let name = names.of_check(records, position);
-        all.push(lane(Group::Checks, &names.all[name], Some(name), Vec::new()));
+        let slow = check.attempts.iter().filter(|it| it.is_late && it.error.is_none());
+        let waits = slow.map(|it| (it.began, it.ended, "degraded", "waits for an answer".to_owned()));
+        all.push(lane(Group::Checks, &names.all[name], Some(name), waits.collect()));
     }
-    all.extend(recovery_check(records));
+    all.extend(recovery_check(run));
     let of_node =
         |group, node: &lanes::Lane| lane(group, &node.name, Some(of_node(node.node)), bands(run, node));
     let is_member = |node: &&lanes::Lane| matches!(node.class, NodeClass::Data | NodeClass::Arbiter);
@@ -87,7 +89,8 @@ fn faults(records: &Records) -> Vec<Lane> {
     all
 }
 
-fn recovery_check(records: &Records) -> Option<Lane> {
+fn recovery_check(run: &StoredRun) -> Option<Lane> {
+    let records = &run.records;
     let mut bands = vec![(SimTime(0), records.end, "healthy", "members are healthy".to_owned())];
     let checks = records.roll_calls.as_ref()?;
     if let Some(problem) = checks.at_start.first() {
@@ -100,6 +103,12 @@ fn recovery_check(records: &Records) -> Option<Lane> {
             }
             _ => (*from, until.unwrap_or(records.end), "degraded", "not fully recovered".to_owned()),
         });
+    }
+    // Only the end shows that the final reads differ, or that a member has died after the last recovery.
+    let recovered = checks.spells.last().map_or(Some(SimTime(0)), |(_, until)| *until);
+    let problem = run.measurement.whole.as_ref().and_then(|it| it.flaws.first());
+    if let Some((from, problem)) = recovered.zip(problem) {
+        bands.push((from, records.end, "problem", format!("found at the end: {}", problem.what)));
     }
     Some(lane(Group::Checks, "recovery check", None, bands))
 }

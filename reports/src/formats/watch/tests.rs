@@ -110,6 +110,21 @@ fn the_page_opens_at_the_first_lost_write_or_else_at_the_fault() {
 }
 
 #[test]
+fn the_lane_of_the_recovery_check_shows_a_problem_that_only_the_end_reveals() {
+    let mut run = run();
+    run.records.roll_calls = Some(Default::default());
+    let last_look = |run: &StoredRun| {
+        let data = data_of(&page("title", "about", run, &[]));
+        let lanes = data["lanes"].as_array().unwrap();
+        let lane = lanes.iter().find(|it| it["label"] == "recovery check").unwrap();
+        lane["bands"].as_array().unwrap().last().unwrap()[2].clone()
+    };
+    assert_eq!(last_look(&run), "healthy");
+    run.measurement.whole.get_or_insert_default().flaws.push(Default::default());
+    assert_eq!(last_look(&run), "problem");
+}
+
+#[test]
 fn the_events_do_not_repeat_the_logs() {
     let mut run = run();
     note(&mut run, 30_000_000, "a line of the log".to_owned());

@@ -16,7 +16,7 @@ pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Finding> {
     let records = &run.records;
     let mut all = faults(records);
     all.extend(new_primaries(records));
-    all.extend(failed_check(records, names));
+    all.extend(failed_check(records, names).or_else(|| slowest_check(records, names)));
     all.extend(outage(run));
     all.extend(crash(records, names));
     all
@@ -98,6 +98,22 @@ fn failed_check(records: &Records, names: &mut Names) -> Option<Finding> {
     })
 }
 
+fn slowest_check(records: &Records, names: &mut Names) -> Option<Finding> {
+    let attempts =
+        checks(records).iter().enumerate().flat_map(|(at, it)| it.attempts.iter().map(move |own| (at, own)));
+    let late = attempts.filter(|(_, it)| it.is_late);
+    let (position, slowest) = late.max_by_key(|(_, it)| it.ended.0.saturating_sub(it.began.0))?;
+    Some(Finding {
+        at: slowest.began,
+        node: Some(names.of_check(records, position)),
+        title: format!("The check of {} waits for an answer", checks(records)[position].service),
+        text: format!("This attempt succeeded after {}.", ms(slowest.ended.as_ms() - slowest.began.as_ms())),
+        row: Some((Tab::Operations, slowest.began)),
+        explains: vec![Symptom::Application],
+        ..Finding::default()
+    })
+}
+
 fn outage(run: &StoredRun) -> Option<Finding> {
     let length = outage_length(&run.measurement).filter(|span| span.ms > 0.0)?;
     let from = outage_fault(&run.records, Some(&run.measurement))?;
@@ -123,8 +139,8 @@ fn crash(records: &Records, names: &mut Names) -> Option<Finding> {
     Some(Finding {
         at: crash.at,
         node: Some(names.add(&crash.node)),
-        title: format!("{} exits with {}", crash.node, crash.how),
-        text: "This is the first process that exited by itself.".to_owned(),
+        title: format!("{} exits with {}", crash.node, crash.how.trim_start_matches("exit ")),
+        text: "This is the first process that exited without being killed.".to_owned(),
         blocks: vec![Block { heading: "Its last lines".to_owned(), lines, ..Block::default() }],
         explains: vec![Symptom::Redundancy],
         ..Finding::default()

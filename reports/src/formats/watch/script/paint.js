@@ -98,7 +98,8 @@ function paintOperations({ width, box, x }, rows, top, height) {
   const table = tables.operations;
   const changes = TONES.map(() => new Int32Array(width + 3));
   for (const row of rows) {
-    const left = Math.floor(x(table.at[row]));
+    // A success is green only when it arrives, because the client had no service while it waited.
+    const left = Math.floor(x(table.tone[row] === OK ? endOf(table, row) : table.at[row]));
     const right = Math.max(left + 2, Math.round(x(endOf(table, row))));
     if (right <= 0 || left >= width) continue;
     changes[table.tone[row]][Math.max(0, left)]++;
