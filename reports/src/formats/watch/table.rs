@@ -81,15 +81,18 @@ impl Table {
             }
             stride = (stride * bytes).div_ceil(bytes_max);
             let mut seen = BTreeMap::new();
-            let mut rare_left = RARE / stride;
+            // Problems have their own share, so that many unique lines of a log cannot use it up.
+            let mut rare_left = [RARE / stride; 2];
             let mut pinned = focus.pinned.clone();
             let mut is_kept = |position: usize| {
                 let alike: &mut usize = seen.entry(kinds[position]).or_default();
                 *alike += 1;
-                let is_rare = *alike <= ALIKE && rare_left > 0;
-                rare_left -= usize::from(is_rare);
-                // Counting within a kind keeps the sample from following the rhythm of the clients.
-                let is_sampled = alike.is_multiple_of(stride);
+                let rare_left = &mut rare_left[usize::from(rows[position].tone >= Tone::Failed)];
+                let is_rare = *alike <= ALIKE && *rare_left > 0;
+                *rare_left -= usize::from(is_rare);
+                // Counting within a kind keeps the sample from following the rhythm of the clients. Unique rows have no such count.
+                let count = if *alike <= ALIKE { position + 1 } else { *alike };
+                let is_sampled = count.is_multiple_of(stride);
                 pinned.remove(&rows[position].at)
                     || is_rare
                     || is_sampled

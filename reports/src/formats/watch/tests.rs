@@ -1,6 +1,6 @@
 //! Tests the page as text. The system test `interop/browser` operates it.
 
-use super::table::{Focus, Row, Table};
+use super::table::{Focus, Row, Table, Tone};
 use super::*;
 use crate::result::ExpectationResult;
 use crate::sample;
@@ -185,4 +185,20 @@ fn a_table_that_is_too_large_keeps_its_rare_and_its_pinned_rows() {
     assert!(json.len() <= 100_000 && json.contains("a rare line"));
     assert_eq!(count(&json, "count") + count(&json, "left_out"), 80_000);
     assert!(count(&packed(&[SimTime(50_000), SimTime(50_001)]), "count") > count(&json, "count"));
+}
+
+#[test]
+fn a_table_of_unique_rows_keeps_late_rows_and_late_problems() {
+    let row = |at: u64| {
+        let word = String::from_iter(at.to_string().bytes().map(|digit| char::from(digit + 49)));
+        let (tone, what) = match at {
+            29_001 => (Tone::Failed, "a fatal line".to_owned()),
+            25_000.. => (Tone::Plain, format!("late request {word}")),
+            _ => (Tone::Plain, format!("early request {word}")),
+        };
+        Row { at: SimTime(at), tone, what, ..Row::default() }
+    };
+    let focus = Focus { decisive: SimTime(0), pinned: Default::default() };
+    let json = packing::embedded(&Table::of((0..30_000).map(row).collect(), &focus, 100_000));
+    assert!(json.len() <= 100_000 && json.contains("late request") && json.contains("a fatal line"));
 }
