@@ -102,13 +102,13 @@ def findings_lead_to_the_viewer(browser: Browser, page: Path, count_min: int) ->
         browser.open(str(page))
         drill = each(browser, f"#finding-{number} .seen a", "it.innerText")[0]
         browser.click(f"#finding-{number} .viewer")
-        address, title = browser.run("[location.href, document.title]")
+        address, title = browser.run("[location.pathname, document.title]")
         check(address.endswith(f"/timelines/{drill}.timeline.html") and drill in title, f"finding {number} opens {drill} in the viewer", address)
 
 
 def no_link_is_dead(browser: Browser, page: Path) -> None:
     browser.open(str(page))
-    links = each(browser, "a[href]", "[it.href, it.hash === '' || document.getElementById(it.hash.slice(1)) !== null]")
+    links = each(browser, "a[href]", "[it.href, it.hash === '' || it.hash.startsWith('#t=') || document.getElementById(it.hash.slice(1)) !== null]")
     dead = [link for link, has_target in links if not has_target or not Path(unquote(urlparse(link).path)).is_file()]
     check(links and not dead, f"all {len(links)} links have their targets", dead)
 

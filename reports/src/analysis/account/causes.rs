@@ -2,7 +2,7 @@
 
 use super::Account;
 use crate::analysis::cover::listed;
-use crate::result::cause::Clue;
+use crate::result::cause::{Clue, NamedCause};
 use crate::result::{Campaign, ScenarioSummary, Verdict};
 use crate::text::capitalised;
 
@@ -13,6 +13,32 @@ pub(crate) struct Explanation<'a> {
     pub summary: &'a ScenarioSummary,
     pub others: Vec<&'a str>,
     pub sentences: Vec<String>,
+    pub place: Place,
+}
+
+/// Where the evidence of a cause is, seen from the run that the scenario's page in the viewer shows.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Place {
+    /// The page opens there by itself.
+    Decisive,
+    Moment {
+        ms: f64,
+    },
+    OtherRun,
+}
+
+/// One cause of one scenario.
+struct Explained {
+    sentences: Vec<String>,
+    /// It is equal for equal causes.
+    identity: Option<String>,
+    place: Place,
+}
+
+impl Explained {
+    fn unnamed(sentences: Vec<String>) -> Explained {
+        Explained { sentences, identity: None, place: Place::Decisive }
+    }
 }
 
 impl ScenarioSummary {
@@ -37,16 +63,23 @@ impl ScenarioSummary {
         self.programs.as_ref().map(|it| &it.software).or(of_model)
     }
 
-    /// Returns the sentences and the identity of each of its causes. A scenario that still fails leaves out those that are accepted.
-    fn explained_causes(&self, campaign: &Campaign) -> Vec<(Vec<String>, Option<String>)> {
+    /// Returns each of its causes. A scenario that still fails leaves out those that are accepted.
+    fn explained_causes(&self, campaign: &Campaign) -> Vec<Explained> {
         if let Some((cause, software)) = self.cause.as_ref().zip(self.software(campaign)) {
             let all = cause.all_named();
             let has_open_cause = !self.is_accepted() && all.iter().any(|it| !it.is_accepted);
             let shown = all.iter().filter(|it| !(has_open_cause && it.is_accepted));
             if !all.is_empty() {
-                return shown
-                    .map(|it| (cause.sentences_about(it, &all), Some(format!("{software} {}", it.name))))
-                    .collect();
+                let explained = |it: &NamedCause| Explained {
+                    sentences: cause.sentences_about(it, &all),
+                    identity: Some(format!("{software} {}", it.name)),
+                    place: match &it.clue {
+                        Some(_) if all.len() > 1 && it.seed != cause.seed => Place::OtherRun,
+                        Some(clue) if all.len() > 1 => Place::Moment { ms: clue.at_ms },
+                        _ => Place::Decisive,
+                    },
+                };
+                return shown.map(explained).collect();
             }
         }
         let mut sentences = self.why();
@@ -54,7 +87,7 @@ impl ScenarioSummary {
             sentences
                 .push(format!("Firedrill has not found why the verdict is “{}”.", self.verdict.phrase()));
         }
-        vec![(sentences, None)]
+        vec![Explained::unnamed(sentences)]
     }
 
     /// Returns the trouble that its causes do not state already, in this run or in another.
@@ -94,11 +127,12 @@ impl<'a> Account<'a> {
             // The simplest failure explains a cause best: a partition, and not a partition while clocks drift.
             let faults = self.campaign.cover.faults.as_ref().and_then(|it| it.get(&s.name)).map(Vec::len);
             let simplicity = (s.is_accepted(), causes.len(), faults);
-            for (sentences, identity) in causes {
+            for cause in causes {
+                let identity = cause.identity.clone();
                 let first = identities.iter().position(|other| identity.is_some() && *other == identity);
                 let rank = (first.unwrap_or(identities.len()), simplicity);
-                identities.push(identity.clone());
-                cases.push((rank, (index, s, sentences, identity)));
+                identities.push(identity);
+                cases.push((rank, (index, s, cause)));
             }
         }
         cases.sort_by_key(|(rank, _)| *rank);
@@ -109,7 +143,7 @@ impl<'a> Account<'a> {
     pub fn trouble(&self) -> Vec<Explanation<'a>> {
         let own = self.indexed().filter(|(_, s)| !s.is_control());
         grouped(own.flat_map(|(index, s)| {
-            s.further_trouble().map(move |clue| (index, s, vec![clue.sentence()], None))
+            s.further_trouble().map(move |clue| (index, s, Explained::unnamed(vec![clue.sentence()])))
         }))
     }
 
@@ -120,11 +154,10 @@ impl<'a> Account<'a> {
 
 /// Joins the explanations with one identity. Those without any are joined if they differ only in their numbers, which are times and the
 /// numbers of members.
-fn grouped<'a>(
-    all: impl Iterator<Item = (usize, &'a ScenarioSummary, Vec<String>, Option<String>)>,
-) -> Vec<Explanation<'a>> {
+fn grouped<'a>(all: impl Iterator<Item = (usize, &'a ScenarioSummary, Explained)>) -> Vec<Explanation<'a>> {
     let mut groups: Vec<(String, Explanation)> = Vec::new();
-    for (index, summary, sentences, identity) in all.filter(|(_, _, sentences, _)| !sentences.is_empty()) {
+    for (index, summary, cause) in all.filter(|(.., cause)| !cause.sentences.is_empty()) {
+        let Explained { sentences, identity, place } = cause;
         let identity =
             identity.unwrap_or_else(|| sentences.concat().replace(|c: char| c.is_ascii_digit(), ""));
         match groups.iter_mut().find(|(other, _)| *other == identity) {
@@ -139,6 +172,7 @@ fn grouped<'a>(
                     summary,
                     others: Vec::new(),
                     sentences: without_repeated_endings(sentences),
+                    place,
                 },
             )),
         }

@@ -8,7 +8,7 @@ mod growth;
 mod recovery;
 mod safety;
 
-pub(crate) use causes::Explanation;
+pub(crate) use causes::{Explanation, Place};
 
 use super::cover::objectives::{Row, row};
 use super::{damage, transactions};

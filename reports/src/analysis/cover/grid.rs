@@ -49,7 +49,7 @@ impl Outcome {
             Outcome::NotRun => ["–", "not run"],
             Outcome::AsExpected => ["•", "as expected"],
             Outcome::OnlyMeasured => ["=", "only measured"],
-            Outcome::Unjudged => ["○", "passed without an objective"],
+            Outcome::Unjudged => ["○", "passed, but lacks an objective"],
             Outcome::Passed => ["✔", "passed"],
         }
     }

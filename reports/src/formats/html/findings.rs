@@ -6,7 +6,7 @@ use super::links::{Links, viewer};
 use super::overview::class;
 use super::paper::Printed;
 use super::parts::{cell, figure, note, number_cell, table};
-use crate::analysis::account::Account;
+use crate::analysis::account::{Account, Place};
 use crate::analysis::cover::advice::{Effects, some};
 use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered};
 use crate::analysis::cover::sentences::{self, no_advice};
@@ -65,7 +65,7 @@ fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed,
             header {
                 h3 { span.number { (at + 1) } " " (with_code(&one.title)) }
                 @if row.summary.is_accepted() { " " span.badge.unsure { "! accepted risk" } }
-                " " (viewer(links.timeline(row.index, row.summary)))
+                " " (viewer(address_in_viewer(one, links)))
             }
             "\n"
             dl {
@@ -86,6 +86,16 @@ fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed,
             @if at == 0 && !has_example { (picture(campaign, row.index, printed)) }
         }
         "\n"
+    }
+}
+
+/// A drill has one page in the viewer, so a cause that only another seed shows gets no link.
+fn address_in_viewer(one: &Finding<'_>, links: Links<'_>) -> Option<String> {
+    let page = links.timeline(one.row.index, one.row.summary)?;
+    match one.cause.place {
+        Place::Decisive => Some(page),
+        Place::Moment { ms } => Some(format!("{page}#t={ms:.3}")),
+        Place::OtherRun => None,
     }
 }
 
