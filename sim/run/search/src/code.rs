@@ -43,7 +43,8 @@ impl CodeCoverage {
     /// Lists the name of each module, and the numbers of its reached edges and of all its edges.
     fn counts(&self) -> impl Iterator<Item = (&str, u64, u64)> {
         self.modules.iter().flat_map(|(name, sizes)| {
-            sizes.iter().map(|(edges, reached)| (name.as_str(), reached.len() as u64, *edges))
+            // The library accepts one number more than there are edges, because instrumentors count from 0 or from 1.
+            sizes.iter().map(|(edges, reached)| (name.as_str(), (reached.len() as u64).min(*edges), *edges))
         })
     }
 
