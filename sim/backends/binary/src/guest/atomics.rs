@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -49,19 +50,19 @@ pub fn atomic_instructions(path: &Path, is_of_host: bool) -> io::Result<Arc<[Ato
 
 fn search_file(path: &Path) -> io::Result<Vec<Atomic>> {
     let file = File::open(path)?;
-    let bytes = std::fs::read(path)?;
-    let size = bytes.len() as u64;
+    let size = file.metadata()?.len();
     let mut atomics = Vec::new();
     for range in sections_of_code(&file).unwrap_or_else(|| segments_of_code(path)) {
-        let code = bytes.get(range.start as usize..range.end.min(size) as usize).unwrap_or_default();
-        for found in atomics_in(code) {
+        let mut code = vec![0; range.end.min(size).saturating_sub(range.start) as usize];
+        file.read_exact_at(&mut code, range.start)?;
+        for found in atomics_in(&code) {
             let length = found.len().min(KEPT_BYTES);
             let mut start = [0; KEPT_BYTES];
             start[..length].copy_from_slice(&code[found.start..][..length]);
             atomics.push(Atomic { offset: range.start + found.start as u64, start, length: length as u8 });
         }
     }
-    if let Some(function) = offsets_of_function(&bytes, WITHOUT_LOCKS) {
+    if let Some(function) = offsets_of_function(&file, WITHOUT_LOCKS) {
         atomics.retain(|it| !function.contains(&it.offset));
     }
     Ok(atomics)
@@ -82,10 +83,10 @@ mod tests {
     fn the_c_library_has_sites_in_its_locks_and_none_in_pthread_detach() {
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
         let path = Path::new(maps.split_whitespace().find(|it| it.ends_with("/libc.so.6")).unwrap());
-        let bytes = std::fs::read(path).unwrap();
+        let file = File::open(path).unwrap();
         let sites = atomic_instructions(path, false).unwrap();
         let has_sites = |name: &str| {
-            let function = offsets_of_function(&bytes, name).unwrap();
+            let function = offsets_of_function(&file, name).unwrap();
             sites.iter().any(|it| function.contains(&it.offset))
         };
         assert!(has_sites("pthread_mutex_lock"));

@@ -3,6 +3,9 @@
 use object::LittleEndian as Le;
 use object::elf::{FileHeader64, SHT_DYNSYM, SHT_SYMTAB, STT_FUNC};
 use object::read::elf::{FileHeader, ProgramHeader, Sym};
+use object::read::{ReadCache, ReadCacheOps};
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::path::Path;
 
@@ -32,7 +35,9 @@ pub fn function_in(bytes: &[u8], offset: u64) -> Option<String> {
 }
 
 /// The offsets of a function in a file, unless the file lacks that function or was stripped of its name.
-pub fn offsets_of_function(bytes: &[u8], name: &str) -> Option<Range<u64>> {
+pub fn offsets_of_function(file: &File, name: &str) -> Option<Range<u64>> {
+    // Debug information can be gigabytes, so only the tables are read.
+    let bytes = &ReadCache::new(Reader(file));
     let header = FileHeader64::<Le>::parse(bytes).ok()?;
     let sections = header.sections(Le, bytes).ok()?;
     let (address, size) = [SHT_DYNSYM, SHT_SYMTAB].into_iter().find_map(|kind| {
@@ -49,6 +54,27 @@ pub fn offsets_of_function(bytes: &[u8], name: &str) -> Option<Range<u64>> {
         segment.p_offset(Le).checked_add(inside)
     })?;
     Some(start..start.saturating_add(size))
+}
+
+/// Lets `object` read a file, which it cannot do by itself without its feature `std`.
+struct Reader<'a>(&'a File);
+
+impl ReadCacheOps for Reader<'_> {
+    fn len(&mut self) -> Result<u64, ()> {
+        self.0.metadata().map(|it| it.len()).map_err(drop)
+    }
+
+    fn seek(&mut self, position: u64) -> Result<u64, ()> {
+        Seek::seek(&mut self.0, SeekFrom::Start(position)).map_err(drop)
+    }
+
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, ()> {
+        Read::read(&mut self.0, buffer).map_err(drop)
+    }
+
+    fn read_exact(&mut self, buffer: &mut [u8]) -> Result<(), ()> {
+        Read::read_exact(&mut self.0, buffer).map_err(drop)
+    }
 }
 
 /// The names that lead to a function of C++ or Rust, without its arguments. Templates are not understood.
