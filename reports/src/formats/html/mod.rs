@@ -128,7 +128,7 @@ fn beside(scenario: &ScenarioSummary) -> String {
     format!("scenarios/{}.html", stem(scenario))
 }
 
-/// Where the interactive timeline of a scenario's worst run stands.
+/// Returns the path of the trace viewer of a scenario's worst run.
 pub(crate) fn timeline_of(scenario: &ScenarioSummary) -> String {
     format!("timelines/{}.timeline.html", stem(scenario))
 }

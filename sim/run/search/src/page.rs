@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 const TIMELINE_MAX: usize = 30;
 const LOG_MAX: usize = 400;
 
-/// Returns the page, and the interactive timeline to which it links by the name `timeline`.
+/// Returns the page, and the trace viewer to which it links by the name `timeline`.
 pub(crate) fn of(
     finding: &Finding,
     scenario: &Scenario,
@@ -88,7 +88,7 @@ fn crash(crash_site: &CrashSite) -> Markup {
 }
 
 fn link(timeline: &str) -> Markup {
-    html! { p { a href=(timeline) { "Open the interactive timeline, with the servers' logs" } } }
+    html! { p { a href=(timeline) { "Open the trace viewer, with the servers' logs" } } }
 }
 
 /// Corrects the link on a page whose timeline has got another number.

@@ -471,9 +471,9 @@ impl Container {
         let words =
             match (self.last, [&self.startup, &self.readiness].into_iter().find(|probe| !probe.passes())) {
                 (Some(end), _) if end.is_oom_killed => {
-                    format!("has ended with exit code {} ({OOM_KILLED})", end.code)
+                    format!("has exited with code {} ({OOM_KILLED})", end.code)
                 }
-                (Some(end), _) => format!("has ended with exit code {}", end.code),
+                (Some(end), _) => format!("has exited with code {}", end.code),
                 _ if !self.is_running() => "has not started".to_owned(),
                 (None, Some(probe)) => probe.complaint(),
                 (None, None) => "has not finished its work".to_owned(),

@@ -59,7 +59,7 @@ pub(crate) struct Args {
     /// Write a timeline for Perfetto (Chrome trace JSON).
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
-    /// Write a page on which the run can be watched: play, step, drag; it works offline.
+    /// Write the trace viewer of the run, as one HTML file that opens offline.
     #[arg(long, value_name = "FILE")]
     page: Option<PathBuf>,
     /// Write a picture of the run as SVG, with a lane for each node.
@@ -393,7 +393,7 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let page =
             firedrill_reports::watch::page_explained(name, story, &stored, expectations, cause.as_ref());
         write(path, page.as_bytes())?;
-        println!("page to watch: {}", path.display());
+        println!("trace viewer: {}", path.display());
     }
     if let Some(path) = &args.picture {
         write(path, firedrill_reports::html::run_picture(&job.loaded.scenario.name, &stored).as_bytes())?;
