@@ -2,6 +2,7 @@
 """Runs the commands of a page that need real programs.
 
 follow_page.py PROGRAM tutorial       runs the tutorial, and compares the output with the page apart from its numbers
+follow_page.py PROGRAM readme         does the same for the first example of the README
 follow_page.py PROGRAM PAGE OPTIONS   runs the README's command beside its first link to that page, with these further options
 """
 
@@ -25,8 +26,11 @@ def without_numbers(text: str) -> str:
     return re.sub(r"\d[\d.]*", "0", " ".join(text.split()))
 
 
-def tutorial() -> None:
-    blocks = re.findall(r"```console\n(.*?)```", (ROOT / "docs/manual/tutorial.md").read_text(), re.DOTALL)
+def blocks_of(page: str) -> list[str]:
+    return re.findall(r"```console\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)
+
+
+def follow(blocks: list[str]) -> None:
     for step in re.split(r"^\$ ", "".join(blocks), flags=re.MULTILINE)[1:]:
         command, _, shown = step.partition("\n")
         if command.startswith("cat "):
@@ -48,6 +52,8 @@ def readme(page: str, options: str) -> None:
 
 if __name__ == "__main__":
     if sys.argv[2] == "tutorial":
-        tutorial()
+        follow(blocks_of("docs/manual/tutorial.md"))
+    elif sys.argv[2] == "readme":
+        follow(blocks_of("README.md")[:1])
     else:
         readme(sys.argv[2], sys.argv[3])

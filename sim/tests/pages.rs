@@ -132,10 +132,11 @@ fn renewed(page: &str, is_manual: bool, folder: &Path) -> String {
     fresh
 }
 
-/// A new folder with the files that the page about the models shows.
+/// A new folder with the files that the page about the models shows, and with the checkout's `examples`.
 fn folder_with_examples(name: &str) -> PathBuf {
     let folder = crate::campaigns::fresh(name);
     std::fs::create_dir_all(&folder).expect("there is room");
+    std::os::unix::fs::symlink(root().join("examples"), folder.join("examples")).expect("the folder is ours");
     let page = std::fs::read_to_string(root().join("docs/manual/models.md")).expect("it is committed");
     for (command, shown) in blocks(&page).into_iter().flat_map(commands) {
         if let Some(file) = command.strip_prefix("cat ") {
@@ -183,7 +184,7 @@ fn the_pages_show_what_the_program_prints() {
 }
 
 #[test]
-fn the_picture_of_the_readme_is_the_one_that_the_program_draws() {
+fn the_picture_of_a_run_is_the_one_that_the_program_draws() {
     let folder = folder_with_examples("picture");
     printed("firedrill replay sentinel/primary-cut-off-with-a-client --seed 1 --picture run.svg", &folder);
     let fresh = std::fs::read_to_string(folder.join("run.svg")).expect("it was written");
