@@ -148,7 +148,7 @@ fn table(scenarios: &[Entry], width: usize) -> String {
         out.push('\n');
     }
     out + &format!(
-        "{}; `firedrill list NAME` shows the full description\n",
+        "{}; `firedrill list NAME` describes one in full\n",
         plural(scenarios.len() as u64, "scenario")
     )
 }
