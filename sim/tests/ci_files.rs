@@ -136,7 +136,9 @@ fn printed_commands_can_be_pasted_whatever_the_path_is() {
     let replayed = shell(&page, &folder, &[]);
     assert_eq!(replayed.status.code(), Some(3), "{}", String::from_utf8_lossy(&replayed.stderr));
     let page = std::fs::read_to_string(folder.join("run.html")).expect("it is written");
-    assert_eq!(replays(&page), [expected]);
+    // The data of the script have the command too, with the escapes of JSON.
+    let (markup, _) = page.split_once("<script").expect("the page has a script");
+    assert_eq!(replays(markup), [expected]);
 }
 
 #[test]

@@ -368,8 +368,8 @@ fn the_first_page_has_the_method_plain_titles_a_diff_both_pictures_and_the_prove
     let page = summary_with("min-replicas-to-write 0\n");
     for words in [
         "(model)</h1>",
-        "<b>The primary is cut off</b>",
-        ">Network</td>",
+        "<span>The primary is partitioned ",
+        "<h3>Network</h3>",
         "- min-replicas-to-write 0",
         "+ min-replicas-to-write 1",
         "data-1, primary",
