@@ -82,12 +82,14 @@ impl Table {
             stride = (stride * bytes).div_ceil(bytes_max);
             let mut seen = BTreeMap::new();
             // Problems have their own share, so that many unique lines of a log cannot use it up.
-            let mut rare_left = [RARE / stride; 2];
+            let mut problems_left = RARE / stride;
+            let mut others_left = RARE / stride;
             let mut pinned = focus.pinned.clone();
             let mut is_kept = |position: usize| {
                 let alike: &mut usize = seen.entry(kinds[position]).or_default();
                 *alike += 1;
-                let rare_left = &mut rare_left[usize::from(rows[position].tone >= Tone::Failed)];
+                let is_problem = rows[position].tone >= Tone::Failed;
+                let rare_left = if is_problem { &mut problems_left } else { &mut others_left };
                 let is_rare = *alike <= ALIKE && *rare_left > 0;
                 *rare_left -= usize::from(is_rare);
                 // Counting within a kind keeps the sample from following the rhythm of the clients. Unique rows have no such count.
