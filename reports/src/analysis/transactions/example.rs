@@ -25,7 +25,7 @@ pub(crate) fn name(at: usize) -> String {
     format!("T{}", at + 1)
 }
 
-/// Returns the client, the server and the time of a transaction.
+/// Returns the session, the server and the time of a transaction. A client has several sessions, whose numbers are not its own.
 pub(crate) fn circumstances(it: &Participant) -> String {
     let server = it.server.as_ref().map(|server| format!(" at {server}")).unwrap_or_default();
     let seconds = |ms: f64| format!("{:.4} s", ms / 1e3);
@@ -33,7 +33,7 @@ pub(crate) fn circumstances(it: &Participant) -> String {
         Some(end) => format!("{} to {}", seconds(it.invoked_ms), seconds(end)),
         None => format!("from {}", seconds(it.invoked_ms)),
     };
-    format!("client {}{server}, {time}", it.process)
+    format!("session {}{server}, {time}", it.process)
 }
 
 pub(crate) fn statement(it: &Statement) -> String {

@@ -41,7 +41,7 @@ pub(super) fn outage(m: &Measurement) -> Option<String> {
     match (longest.ms, longest.censored) {
         (length, true) => Some(format!("Clients could not write for at least {}.", ms(length))),
         (length, false) if did_not_last && length < WORTH_SAYING_MS => None,
-        (0.0, false) => Some("Clients could write all the time.".to_owned()),
+        (0.0, false) => Some("The database accepted writes all the time.".to_owned()),
         (length, false) => Some(format!("Clients could not write for {}.", ms(length))),
     }
 }
@@ -66,7 +66,7 @@ mod tests {
         let expected = "Clients could not write for 6.81 s. Writes acknowledged during 42.8 s were lost (1,957 writes). \
                         Two primaries accepted writes for 37.5 s.";
         assert_eq!(sentences(&bad).join(" "), expected);
-        let good = "Clients could write all the time. No acknowledged write was lost.";
+        let good = "The database accepted writes all the time. No acknowledged write was lost.";
         assert_eq!(sentences(&run(0.0, 0.0, 0)).join(" "), good);
     }
 

@@ -95,6 +95,7 @@ fn inspector(about: &str, run: &StoredRun) -> Markup {
             section #about {
                 h2 { "About this run" }
                 p { (with_code(about)) }
+                @if let Some(programs) = &run.measurement.programs { p { b { "Software: " } (programs.software) } }
                 p { b { "The database\u{2019}s clients: " } (cost::sentences(&run.measurement).join(" ")) }
                 @for problem in run.measurement.problems() { pre { (problem) } }
                 p { "Replay: " code { (run.replay) } }

@@ -155,9 +155,12 @@ pub(super) fn first_lost_write(run: &StoredRun, lost: &[&Operation]) -> Option<F
     let mut text =
         format!("{server} acknowledged this write of {}, but the final state lacks it.", name(first.client));
     if lost.len() > 1 {
-        let others = plural(lost.len() as u64 - 1, "further write");
+        // The headline counts only the writes of the clients.
+        let of_probes = lost.iter().filter(|it| it.purpose == Purpose::Probe).count() as u64;
         text += &format!(
-            " It also lacks {others} of the clients and the probes, up to {:.3} s.",
+            " In all, it lacks {} of the clients and {} of the probes, up to {:.3} s.",
+            plural(lost.len() as u64 - of_probes, "write"),
+            plural(of_probes, "write"),
             last.at.as_ms() / 1e3
         );
     }

@@ -24,7 +24,9 @@ function openAddress() {
   else setView(0, END);
   if (Number.isFinite(time)) {
     const [tab, row] = (fields.get("row") ?? "").split("-");
-    const moment = Number(fields.get("moment")) - 1;
+    // A report links to a cause by its time alone.
+    const atTime = findings.findLastIndex((finding) => Math.abs(finding.at - time) < 0.002);
+    const moment = fields.has("tab") || fields.has("moment") ? Number(fields.get("moment")) - 1 : atTime;
     setFilters({
       tab: TABS.includes(fields.get("tab")) ? fields.get("tab") : "events",
       query: fields.get("search") ?? "",
