@@ -213,7 +213,7 @@ mod tests {
         assert!(text.contains(r#"{"sentinel":{"replicas":1,"sentinels":5}}"#), "{text}");
         write("base.json", r#"{"from": "deployment.json"}"#);
         assert!(
-            load(&folder.path().join("a.json")).expect_err("it is a circle").to_string().contains("circle")
+            load(&folder.path().join("a.json")).expect_err("it is a cycle").to_string().contains("cycle")
         );
     }
 
