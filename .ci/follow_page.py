@@ -2,6 +2,7 @@
 """Runs the commands of a page that need real programs.
 
 follow_page.py PROGRAM tutorial       runs the tutorial, and compares the output with the page apart from its numbers
+follow_page.py PROGRAM find-a-bug     does the same for the guide to a bug
 follow_page.py PROGRAM readme         does the same for the first example of the README
 follow_page.py PROGRAM PAGE OPTIONS   runs the README's command beside its first link to that page, with these further options
 """
@@ -51,8 +52,8 @@ def readme(page: str, options: str) -> None:
 
 
 if __name__ == "__main__":
-    if sys.argv[2] == "tutorial":
-        follow(blocks_of("docs/manual/tutorial.md"))
+    if sys.argv[2] in ("tutorial", "find-a-bug"):
+        follow(blocks_of(f"docs/manual/{sys.argv[2]}.md"))
     elif sys.argv[2] == "readme":
         follow(blocks_of("README.md")[:1])
     else:
