@@ -399,7 +399,7 @@ fn copy(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
     Ok(())
 }
 
-/// Shortens two long versions of a line to the words around their difference.
+/// Shortens two long versions of a line to the words around their difference. An ellipsis marks each omission.
 fn excerpts(lines: [String; 2]) -> [String; 2] {
     if lines.iter().all(|line| line.chars().count() <= SHOWN_MAX) || lines.iter().any(String::is_empty) {
         return lines;
@@ -411,7 +411,10 @@ fn excerpts(lines: [String; 2]) -> [String; 2] {
         before[start..].iter().rev().zip(after[start..].iter().rev()).take_while(|(a, b)| a == b).count();
     // Words that are only inserted need their successors, or the old text might be empty and look like a new line.
     let end = if start + end == before.len() { end.saturating_sub(2) } else { end };
-    [before, after].map(|words| words[start.saturating_sub(2)..words.len() - end].join(" "))
+    let first = start.saturating_sub(2);
+    let head = if first > 0 { "… " } else { "" };
+    let tail = if end > 0 { " …" } else { "" };
+    [before, after].map(|words| format!("{head}{}{tail}", words[first..words.len() - end].join(" ")))
 }
 
 #[cfg(test)]
@@ -436,7 +439,7 @@ mod tests {
         let old = format!("--save 60{}", " --other 1".repeat(10));
         assert_eq!(
             super::excerpts([old.clone(), format!("--new 1 {old}")]),
-            ["--save 60", "--new 1 --save 60"]
+            ["--save 60 …", "--new 1 --save 60 …"]
         );
     }
 }
