@@ -180,7 +180,7 @@ advice:
     helps: [Can't recover from AOF write error, "disk-full: AOF"]
     edits: [{option: appendfsync, to: everysec, keeps: ["no"], except: sentinel}]
   - change: Make the application send `WAIT 1 100` after each write, and treat a reply of 0 as an error.
-    cost: Each write then waits for a replica.
+    cost: Each write then waits for a replica, and fails while no replica is reachable.
     rollout:
       steps: Only the application changes. A write for which `WAIT` returns 0 is not undone, so repeat it only if that is harmless.
       source: Redis's documentation of `WAIT`

@@ -92,10 +92,19 @@ fn fixes_of<'a>(advice: &'a Advice, gain: &Gain) -> Vec<Fix<'a>> {
         if !step.harms.is_empty() {
             sentences.push(format!("But it makes {} fail or get worse.", some_drills(&step.harms)));
         }
+        sentences.extend(unchecked_drills(step));
         sentences.extend(step.declaration_in_words());
         Some(Fix { step, effect: sentences.join(" ") })
     };
     gain.steps.iter().filter_map(fix).collect()
+}
+
+/// Says that a change in the application has not run in all drills. The note on the patch says so for the other changes.
+fn unchecked_drills(step: &AdvisedChange) -> Option<String> {
+    let all = step.scenarios.len();
+    let run = step.scenarios.iter().filter(|it| !it.not_run).count();
+    (step.declaration.is_some() && run > 0 && run < all)
+        .then(|| format!("It was measured in only {run} of {all} drills, and may harm others."))
 }
 
 /// Returns a sentence that begins in lower case. It has the figures that missed their limits, or else all that have fallen.
@@ -251,14 +260,15 @@ fn reachable(failed: &[Figures], has_patch: bool) -> String {
     objectives.extend(rto.map(|time| format!("an RTO of {time}")));
     objectives.extend(rpo.map(|time| format!("an RPO of {time}")));
 
-    let state = if has_patch { "With the changes of your files" } else { "As it is" };
+    let state = if has_patch { "With the changes of your files" } else { "Without a change" };
     let drills = some_drills(&Vec::from_iter(failed.iter().map(|it| &it.name)));
     let rest = beyond.join("; ");
     match (objectives.is_empty(), beyond.is_empty()) {
         (false, true) => format!("{state}, {drills} can meet {}.", listed(&objectives)),
-        (false, false) => {
-            format!("{state}, {drills} can meet {}, but would still fail ({rest}).", listed(&objectives))
-        }
+        (false, false) => format!(
+            "{state}, relaxing the objectives to {} is not enough for {drills}, because another failure remains ({rest}).",
+            listed(&objectives)
+        ),
         (true, false) => format!("{state}, {drills} would fail with any objective ({rest})."),
         (true, true) => format!("{state}, {drills} would still fail."),
     }
@@ -348,12 +358,23 @@ mod tests {
     }
 
     #[test]
+    fn a_change_in_the_application_says_that_some_drills_were_not_checked() {
+        let scenarios = vec![losing(0.0), Figures { not_run: true, ..Figures::default() }];
+        let mut step = AdvisedChange { scenarios, ..AdvisedChange::default() };
+        assert_eq!(unchecked_drills(&step), None);
+        step.declaration = Some("client: {wait_replicas: 1}".to_owned());
+        assert!(unchecked_drills(&step).unwrap().contains("only 1 of 2 drills"));
+        step.scenarios.pop();
+        assert_eq!(unchecked_drills(&step), None);
+    }
+
+    #[test]
     fn no_objective_is_offered_for_a_total_loss_or_an_outage_without_an_end() {
         let outage = Some(Span { ms: 9e4, censored: true });
         let failed = Figures { lost_everything: true, misses_rto: true, outage, ..losing(3.0) };
         assert_eq!(
             reachable(&[failed], false),
-            "As it is, long-cut would fail with any objective (no recovery; all data lost)."
+            "Without a change, long-cut would fail with any objective (no recovery; all data lost)."
         );
     }
 }

@@ -185,7 +185,7 @@ pub(super) fn result(change: usize, plan: &Plan, run: &Run, control: Option<&Mea
         steps.add_replacement(run);
     }
     if verdict == Verdict::Passed && effect.values.is_empty() && effect.unchecked.is_empty() {
-        effect.unchecked.push("no server was asked whether the change has its effect".to_owned());
+        effect.unchecked.push("Firedrill did not verify that the change was active".to_owned());
     }
     let mut result = Rehearsal::impossible(&reason);
     result.verdict = verdict;
