@@ -139,7 +139,8 @@ fn the_remaining_cause_gets_one_entry_that_holds_for_other_seeds_and_in_the_stor
     let folder = with_two_losses("remaining");
     folder.write("firedrill.yaml", "# Ours.\nrto: 30s\n");
     let said = folder.says("run one.json two.json --accept-remaining RISK-7 --out out", 0, &["2 accepted"]);
-    assert!(said.contains("firedrill.yaml: added `not-replicated` for one and two"), "{said}");
+    assert!(said.contains("firedrill.yaml: added `not-replicated` ("), "{said}");
+    assert!(said.contains("in any drill); the cause occurred in one and two"), "{said}");
     let written = folder.read("firedrill.yaml");
     assert!(written.starts_with("# Ours.\nrto: 30s\naccept:\n  not-replicated:\n"), "{written}");
     assert_eq!(written.matches("cause:").count(), 1, "{written}");

@@ -72,7 +72,7 @@ fn advice_for(Failure { cause, reason }: &Failure, port: u16, subject: &Subject)
             files = wording.choose("the project's files", "files")
         ),
         _ if refuses_other_hosts(reason, &subject.catalog) => format!(
-            "accepts no client from another container: {}. Allow them in its settings, or create a user for them with the setting `set_up`, as in {set_up}",
+            "accepts no client from another container: {}. Firedrill's clients connect from other containers. Allow that in the server's settings, or create a user for these clients with the setting `set_up`, as in {set_up}",
             reason.split(". ").next().unwrap_or_default(),
             set_up = wording.set_up_hint()
         ),

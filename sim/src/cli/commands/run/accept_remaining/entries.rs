@@ -126,6 +126,9 @@ impl Entry {
         });
         let mut terms = accept::terms(risk);
         terms.extend(unbounded.map(|kind| format!("any {}", kind.noun())));
+        if risk.drills.is_empty() {
+            terms.push("in any drill".to_owned());
+        }
         let (verb, remark) = match &self.earlier {
             None => ("added", ""),
             Some(earlier) if earlier == risk => ("kept", ""),
@@ -134,9 +137,12 @@ impl Entry {
             }
             Some(_) => ("widened", "; it keeps its reason"),
         };
-        let needed_by =
-            if risk.drills == self.drills { String::new() } else { format!(" for {}", listed(&self.drills)) };
-        format!("{FILE_NAME}: {verb} `{}`{needed_by} ({}){remark}", self.key, terms.join(", "))
+        let seen = if risk.drills == self.drills {
+            String::new()
+        } else {
+            format!("; the cause occurred in {}", listed(&self.drills))
+        };
+        format!("{FILE_NAME}: {verb} `{}` ({}){remark}{seen}", self.key, terms.join(", "))
     }
 }
 
