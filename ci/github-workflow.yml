@@ -14,6 +14,7 @@ jobs:
       - uses: OWNER/firedrill@main
         with:
           # The objectives and the accepted risks stand in firedrill.yaml.
+          # The action runs `firedrill test --pull --known drill-failures`, and adds the baseline of the main branch.
           command: test
           arguments: --pull
           # A change runs fixed seeds, so that only the change can fail it. New seeds run at night.
