@@ -29,7 +29,7 @@ pub(super) const OF_ANY_DATABASE: Group = Group {
 
 pub(super) const OF_MANAGED_DATABASE: Group = Group {
     title: "A managed database",
-    about: "The single database of an application stands for one that a cloud provider runs.",
+    about: "If an application has a single database, Firedrill treats it as a cloud provider's managed service, and tests the application.",
     needs: &[Need::Application],
     drills: &[
         CONNECTIONS_RESET,

@@ -13,6 +13,9 @@ real programs. `new` and `run` name each drill that your deployment does not get
 `omitted`. In the column *Needs*, a name such as `switchover` is a [field](profiles.md#the-fields) of a server profile, or of the
 [setting `drills`](configuration.md#settings).
 
+In a drill's name, `cut` means a network partition. An *arbiter* or *coordinator* decides on failovers and stores none of your data.
+Examples are a Redis sentinel and Patroni's etcd.
+
 Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
 [healthy](recovery.md) before the first fault, and must fully recover after the last. A *long* fault lasts at least 10 s more than the
 recovery target, so a system cannot pass by waiting for the fault to end. Before the first fault, the load runs for longer than the RPO, up

@@ -18,7 +18,7 @@ use firedrill_scenario::faults::{Command, Reset};
 
 pub(super) const GROUP: Group = Group {
     title: "The other members",
-    about: "One member stands for all members of its role that have the same command, variables, files and neighbours.",
+    about: "If several members have the same role, command, variables, files and neighbours, only one of them is tested.",
     needs: &[Need::OwnDatabase],
     drills: &[
         REPLICA_LOST,

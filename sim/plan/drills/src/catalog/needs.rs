@@ -59,17 +59,17 @@ impl Need {
     /// Returns `None` for the needs that the manual's column of platforms shows.
     pub fn in_words(self) -> Option<&'static str> {
         Some(match self {
-            Need::OwnDatabase => "a database that does not stand for a managed one",
+            Need::OwnDatabase => "a database that you run yourself (not a cloud provider)",
             Need::Failover => "a primary and a replica",
             Need::Peer => "a second data node",
             Need::UnattendedRejoin => "data nodes that rejoin by themselves or with `rejoin`",
             Need::Manager => "`manager`",
             Need::Operator => "an operator",
-            Need::Syncs => "`slow-disk`",
+            Need::Syncs => "the drill `slow-disk`",
             Need::Arbiter => "an arbiter",
             Need::Coordinator => "an arbiter, or `coordinator`",
             Need::Proxy => "a proxy",
-            Need::Dependency => "such a container",
+            Need::Dependency => "a container on that path",
             Need::Switchover => "Sentinel, Patroni, a known operator or `switchover`",
             Need::GrowingFiles => "`fills_disk`",
             Need::LongOutage => "`long_outage`",
@@ -78,7 +78,7 @@ impl Need {
             Need::Kubernetes | Need::NoKubernetes | Need::NoContainers | Need::DockerNames => return None,
             Need::Application => "`--check` or `--test`",
             Need::ManagedDatabase => "a single database",
-            Need::Standby => "the standby",
+            Need::Standby => "a standby of the managed database",
             Need::Restore => "`restore`",
             Need::BackupJob => "a job that makes the backups",
             Need::Archive => "`archive`",
@@ -128,9 +128,11 @@ impl Need {
         let topology = fit.topology;
         let profile = fit.profile;
         match self {
-            Need::OwnDatabase => require(topology.managed.is_none(), "the database stands for a managed one"),
+            Need::OwnDatabase => {
+                require(topology.managed.is_none(), "the database is treated as a managed service")
+            }
             Need::Failover => {
-                require(topology.managed.is_none(), "the database stands for a managed one")?;
+                require(topology.managed.is_none(), "the database is treated as a managed service")?;
                 require(fit.names(NodeRole::Data).len() > 1, "there is only one data node")?;
                 require(topology.has_primary, "nothing shows which data node is the primary")?;
                 require(!profile.without.contains_key("machine-lost"), "`machine-lost` is left out")
@@ -262,7 +264,7 @@ impl Fit<'_> {
         self.topology
             .managed
             .as_ref()
-            .ok_or("only a single database in a Compose file stands for a managed one")
+            .ok_or("only a single database in a Compose file is treated as a managed service")
     }
 
     /// Returns the primary of a managed database, and its standby.
