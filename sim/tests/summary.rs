@@ -44,7 +44,7 @@ fn the_terminal_explains_a_cause_by_its_simplest_drill_and_the_report_gives_titl
     );
     let drills = "clock-drift,long-cut,short-stall,rolling-upgrade,short-cut";
     let command = format!("run sentinel.conf --rpo 0s --drill {drills} --seeds 1 --out out");
-    folder.says(&command, 1, &["finding long-cut (safety broken)", "The same happened in clock-drift"]);
+    folder.says(&command, 1, &["finding long-cut (safety broken)", "The same cause also failed clock-drift"]);
     let page = folder.read("out/report.html");
     assert!(page.contains("The servers are upgraded") && !page.contains("Other scenarios"));
 }

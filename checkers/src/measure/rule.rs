@@ -56,11 +56,11 @@ pub enum LeftOut {
 }
 
 impl LeftOut {
-    /// Returns a clause that can follow "while".
+    /// Returns a clause that can follow "the time in which".
     pub fn in_words(self) -> &'static str {
         match self {
             LeftOut::NoMajority => "several failures left no majority",
-            LeftOut::NoCurrentCopy => "several failures left no current copy",
+            LeftOut::NoCurrentCopy => "several failures left no node with the latest data",
             LeftOut::OnlyDatabase => "the drill withheld the only database",
             LeftOut::Dns => "the drill withheld DNS",
             LeftOut::Requests => "the drill sent no requests",

@@ -8,10 +8,14 @@ use firedrill_checkers::measure::{Outage, Span};
 /// and its last attempt may run into a timeout.
 const LATER_MS: f64 = 3_000.0;
 
-/// Returns words such as `40.3 s in all; not counted while several failures left no majority`, if any time was left out.
+/// Returns words such as `40.3 s in all, but Firedrill does not count the time in which several failures left no majority`,
+/// if any time was left out.
 pub(crate) fn left_out(outage: &Outage) -> Option<String> {
     let reason = outage.left_out?.in_words();
-    Some(format!("{} in all, but no time counts while {reason}", outage_in_words(outage.elapsed)))
+    Some(format!(
+        "{} in all, but Firedrill does not count the time in which {reason}",
+        outage_in_words(outage.elapsed)
+    ))
 }
 
 impl ScenarioSummary {

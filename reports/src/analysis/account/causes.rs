@@ -14,6 +14,8 @@ pub(crate) struct Explanation<'a> {
     pub others: Vec<&'a str>,
     pub sentences: Vec<String>,
     pub place: Place,
+    /// Whether it is the cause of a failure, and not trouble that fails nothing.
+    is_cause: bool,
 }
 
 /// Where the evidence of a cause is, seen from the run that the scenario's page in the viewer shows.
@@ -136,15 +138,16 @@ impl<'a> Account<'a> {
             }
         }
         cases.sort_by_key(|(rank, _)| *rank);
-        grouped(cases.into_iter().map(|(_, case)| case))
+        grouped(cases.into_iter().map(|(_, case)| case), true)
     }
 
     /// Returns the trouble that no cause states, also that of the scenarios which passed.
     pub fn trouble(&self) -> Vec<Explanation<'a>> {
         let own = self.indexed().filter(|(_, s)| !s.is_control());
-        grouped(own.flat_map(|(index, s)| {
+        let all = own.flat_map(|(index, s)| {
             s.further_trouble().map(move |clue| (index, s, Explained::unnamed(vec![clue.sentence()])))
-        }))
+        });
+        grouped(all, false)
     }
 
     fn indexed(&self) -> impl Iterator<Item = (usize, &'a ScenarioSummary)> {
@@ -154,7 +157,10 @@ impl<'a> Account<'a> {
 
 /// Joins the explanations with one identity. Those without any are joined if they differ only in their numbers, which are times and the
 /// numbers of members.
-fn grouped<'a>(all: impl Iterator<Item = (usize, &'a ScenarioSummary, Explained)>) -> Vec<Explanation<'a>> {
+fn grouped<'a>(
+    all: impl Iterator<Item = (usize, &'a ScenarioSummary, Explained)>,
+    is_cause: bool,
+) -> Vec<Explanation<'a>> {
     let mut groups: Vec<(String, Explanation)> = Vec::new();
     for (index, summary, cause) in all.filter(|(.., cause)| !cause.sentences.is_empty()) {
         let Explained { sentences, identity, place } = cause;
@@ -173,6 +179,7 @@ fn grouped<'a>(all: impl Iterator<Item = (usize, &'a ScenarioSummary, Explained)
                     others: Vec::new(),
                     sentences: without_repeated_endings(sentences),
                     place,
+                    is_cause,
                 },
             )),
         }
@@ -202,7 +209,9 @@ impl Explanation<'_> {
         } else {
             listed(&self.others)
         };
-        let others = (!self.others.is_empty()).then(|| format!("The same happened in {names}."));
+        // The other scenarios share the cause, but their harm can differ.
+        let start = if self.is_cause { "The same cause occurred" } else { "The same happened" };
+        let others = (!self.others.is_empty()).then(|| format!("{start} in {names}."));
         self.sentences.iter().cloned().chain(others).collect::<Vec<_>>().join(" ")
     }
 }
@@ -240,7 +249,7 @@ mod tests {
         campaign.cover.are_drills = true;
         assert_eq!(
             Vec::from_iter(Account::of(&campaign).causes().iter().map(Explanation::text)),
-            ["not-replicated in b. The same happened in c and a.", "torn-file in a."]
+            ["not-replicated in b. The same cause occurred in c and a.", "torn-file in a."]
         );
     }
 }

@@ -292,13 +292,24 @@ impl<'a> Drills<'a> {
         let worst = if s.lost_to_alternating_primaries().is_some() {
             self.in_drill(&format!("two primaries{}", s.lost_to_split_brain()), s)
         } else if damage::is_unused(split) {
-            self.in_drill(&format!("an unused second primary for {}", super::seconds(split.ms_max)), s)
+            self.in_drill(
+                &format!("a second primary for {}, which took no writes", super::seconds(split.ms_max)),
+                s,
+            )
         } else if damage::runs_with_two_primaries(split) > 0 {
             let lost = match split.lost_writes_max {
                 0 => String::new(),
-                lost => format!(", losing {} (with probes)", plural(lost, "write")),
+                lost => format!(", losing {} (with Firedrill's probe writes)", plural(lost, "write")),
             };
-            self.in_drill(&format!("two primaries {}{lost}", two_primaries(s)), s)
+            let value = match self.summaries().filter(|it| has_used_two_primaries(it)).count() as u64 {
+                drills @ 2.. => format!(
+                    "two primaries in {}; the worst: {}{lost}",
+                    plural(drills, self.noun),
+                    super::seconds(split.ms_max)
+                ),
+                _ => format!("two primaries {}{lost}", two_primaries(s)),
+            };
+            self.in_drill(&value, s)
         } else if let Some(shared) = damage::longest_shared_address(s) {
             self.in_drill(&shared, s)
         } else if self.summaries().all(|s| is_managed(s) || self.cover.without_roles.contains(&s.name)) {
@@ -353,7 +364,7 @@ impl<'a> Drills<'a> {
         } else {
             "no false value"
         };
-        let objective = self.objective(Figure::Consistency, s, promise, "no promise");
+        let objective = self.objective(Figure::Consistency, s, promise, "not guaranteed");
         Some(self.judged("consistency", Figure::Consistency, row, objective, worst))
     }
 
@@ -373,7 +384,7 @@ impl<'a> Drills<'a> {
             } else {
                 State::Met
             };
-            let objective = model.map_or("no promise", short_name).to_owned();
+            let objective = model.map_or("not guaranteed", short_name).to_owned();
             KeyFigure { label, state, objective, is_default: false, worst: Worst::anywhere(&words) }
         };
         let promised = sum.promise.as_ref().map(|it| it.model);
@@ -396,6 +407,12 @@ impl<'a> Drills<'a> {
             figure.expectations(worst).filter(is_limit).min_by_key(|it| it.verdict != Judgement::Broken);
         own.map_or(otherwise, |it| &it.expect).to_owned()
     }
+}
+
+/// A second primary that took no writes does not count.
+fn has_used_two_primaries(s: &ScenarioSummary) -> bool {
+    s.lost_to_alternating_primaries().is_some()
+        || damage::runs_with_two_primaries(&s.split_brain) > 0 && !damage::is_unused(&s.split_brain)
 }
 
 /// A drill can fail by another cause although its anomalies are accepted.

@@ -226,7 +226,10 @@ pub fn loss_age(rpo: &RpoSummary) -> String {
 
 pub(crate) fn two_primaries(s: &ScenarioSummary) -> String {
     if let Some(lost) = s.lost_to_alternating_primaries() {
-        return format!("both acknowledged writes, and {} of those were lost (with probes)", count(lost));
+        return format!(
+            "both acknowledged writes, and {} of those were lost (with Firedrill's probe writes)",
+            count(lost)
+        );
     }
     match damage::runs_with_two_primaries(&s.split_brain) {
         0 => "never".to_owned(),

@@ -50,6 +50,10 @@ pub(crate) fn result(sum: &TransactionSummary) -> String {
         (Some(model), _) if sum.settings.get("isolation").is_some_and(|level| level == model.name()) => {
             held(model) + ", which is the isolation level"
         }
+        // Fenced locks are the default of Firedrill's clients. The report lists them with the settings.
+        (Some(model), _) if sum.settings.iter().all(|(name, value)| name == "locks" && value == "fenced") => {
+            held(model)
+        }
         (Some(model), _) => held(model) + &with_main_settings(sum),
         (None, Some(why)) => format!("not tested: {}", why.trim_end_matches('.')),
         (None, None) => "not tested".to_owned(),
@@ -61,12 +65,12 @@ pub(crate) fn result(sum: &TransactionSummary) -> String {
     let label = if sum.promise.is_some() { "allowed" } else { "seen" };
     let parts = [
         Some(if sum.lost > 0 && sum.held.is_some() {
-            format!("without the lost commits, {verdict}")
+            format!("for the surviving commits, {verdict}")
         } else {
             verdict
         }),
         forbidden.map(|all| format!("forbidden: {all}")),
-        anomalies(sum, is_lost),
+        anomalies(sum, is_lost).map(|all| format!("{all}, judged as lost writes")),
         allowed.map(|all| format!("{label}: {all}")),
     ];
     Vec::from_iter(parts.into_iter().flatten()).join("; ")

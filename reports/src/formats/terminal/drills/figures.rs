@@ -1,14 +1,17 @@
 //! Lays out the four figures of the verdict rule, each beside its objective.
 
 use super::super::Terminal;
-use super::Layout;
+use super::{Density, Layout};
 use crate::analysis::cover::figures::{State, key_figures};
 use crate::table::{Cell, Table};
 
-/// Returns the four lines, and those of the transactions.
+/// Returns the four lines, and those of the transactions. A packed text has no room for their headings.
 pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
-    let mut table = Table::new(&["", "", "", ""]);
-    for figure in key_figures(terminal.campaign, &terminal.account) {
+    let figures = key_figures(terminal.campaign, &terminal.account);
+    let has_room = !figures.is_empty() && layout.density != Density::Packed;
+    let headings = if has_room { ["", "result", "objective", "worst case"] } else { [""; 4] };
+    let mut table = Table::new(&headings);
+    for figure in figures {
         let worst = figure.worst.text();
         table.row([figure.label.into(), cell(figure.state), figure.objective.into(), worst.into()]);
     }

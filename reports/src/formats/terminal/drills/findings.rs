@@ -126,7 +126,8 @@ impl<'a> Findings<'a> {
             let more = names.split_off(NAMED_MAX - 1).len();
             names.push(format!("{more} more drills"));
         }
-        (!names.is_empty()).then(|| format!(" The same happened in {}.", listed(&names)))
+        let verb = if finding.summary.verdict == Verdict::Inconclusive { "affected" } else { "failed" };
+        (!names.is_empty()).then(|| format!(" The same cause also {verb} {}.", listed(&names)))
     }
 }
 
@@ -134,7 +135,7 @@ impl<'a> Findings<'a> {
 fn harm(expectation: &ExpectationResult, s: &ScenarioSummary, layout: Layout) -> Option<String> {
     let ExpectationResult { expect, text, verdict, .. } = expectation;
     if let Some(words) = expectation.in_words() {
-        return Some(if layout.is_log { format!("{words} (broken: {expect})") } else { words });
+        return Some(if layout.is_log { format!("{words} (not met: `{expect}`)") } else { words });
     }
     // A figure that stayed open is worth naming only if nothing else explains the verdict.
     let is_only_reason = s.verdict == Verdict::Inconclusive && s.unproven.is_empty();
