@@ -95,7 +95,7 @@ fn check_options(args: &Args, sections: &[Section]) -> Result<(), Failure> {
     {
         "--against needs the section `programs`, `drills` or `defects`"
     } else if args.bugs != Default::default() && lacks(&[Section::Bugs]) {
-        "--servers, --bug, --budget, --search-seed and --strategy need the section `bugs`"
+        "--servers, --bug, --budget, --shrink-budget, --search-seed and --strategy need the section `bugs`"
     } else if args.defects != Default::default() && lacks(&[Section::Defects]) {
         "--defects, --defect, --batch and --keep need the section `defects`"
     } else {

@@ -28,6 +28,9 @@ pub struct BugOptions {
     /// `bugs`: the CPU time for each search. Default: 1m, or 10m with --servers.
     #[arg(long, value_name = "TIME")]
     budget: Option<Span>,
+    /// `bugs`: the CPU time for shrinking each suspected bug. One that needs more is not counted. Default: no limit.
+    #[arg(long, value_name = "TIME")]
+    shrink_budget: Option<Span>,
     /// `bugs`: the seeds of the searches. Default: 1,2,3, or 1 with --servers.
     #[arg(long, value_name = "N", value_delimiter = ',')]
     search_seed: Vec<u64>,
@@ -46,6 +49,7 @@ const STRATEGIES: [(&str, Strategy); 4] = [
 /// The conditions of one part of the benchmark.
 struct Terms {
     budget: Duration,
+    shrink_budget: Option<Duration>,
     seeds: Vec<u64>,
     /// Any change to a system changes its runs, so a finding must also be absent from this many other seeds of the fixed one.
     other_seeds: u64,
@@ -78,10 +82,11 @@ fn chosen_cases(options: &BugOptions) -> Result<Vec<Case>, Error> {
 /// Runs of real programs are slow, so they get more time and fewer seeds than the models do.
 fn terms_of(options: &BugOptions) -> Terms {
     let minute = Duration::from_secs(60);
+    let shrink_budget = options.shrink_budget.map(|Span(budget)| budget);
     let mut terms = if options.servers.is_some() {
-        Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 }
+        Terms { budget: 10 * minute, shrink_budget, seeds: vec![1], other_seeds: 2, target_percent: 45.0 }
     } else {
-        Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 }
+        Terms { budget: minute, shrink_budget, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 }
     };
     if let Some(Span(budget)) = options.budget {
         terms.budget = budget;
@@ -127,13 +132,22 @@ pub(super) fn measure(
     Ok(())
 }
 
-/// Whether the finding is the bug of this case. If it has the bug's rule, it may be shrunk.
-fn shows(
+/// Whether a suspected bug is the bug of a case.
+#[derive(Clone, Copy, PartialEq)]
+enum Identity {
+    ThisBug,
+    Another,
+    /// Only the shrunk schedule can tell, and the time for shrinking ran out.
+    Undecided,
+}
+
+/// Compares the finding with the bug of this case. If it has the bug's rule, it may be shrunk.
+fn identify(
     bench: &Bench<'_>,
     case: &Case,
     (affected, finding): (&Subject, &mut Finding),
     (has_line, terms): (bool, &Terms),
-) -> Result<bool, Error> {
+) -> Result<Identity, Error> {
     let has = |finding: &Finding, text: &Regex| finding.details().iter().any(|line| text.is_match(line));
     let fits = |finding: &Finding| {
         case.needs.iter().all(|text| has(finding, text))
@@ -141,7 +155,7 @@ fn shows(
     };
     let has_rule = case.rules.is_empty() || case.rules.iter().any(|rule| finding.title().starts_with(rule));
     if !has_rule || !has_line && finding.is_of_sweep() {
-        return Ok(false);
+        return Ok(Identity::Another);
     }
     let fixed = case.has_fix.then(|| case.fixed_subject(bench.gallery)).transpose()?;
     let is_fixed = |finding: &Finding| {
@@ -152,13 +166,19 @@ fn shows(
     // The history of a trial has passed without its crash, so that is not there by chance.
     let is_clear = case.needs.is_none() && case.excludes.is_none() || finding.is_of_sweep() && fits(finding);
     if has_line && is_clear && is_fixed(finding) {
-        return Ok(true);
+        return Ok(Identity::ThisBug);
     }
     // A fault schedule can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
     // and their search goes on with the shrunk finding, which hides other runs than the whole schedule does.
-    let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &|_| false)) else { return Ok(false) };
+    let began = ProcessTime::now();
+    let is_over = |lab: &Lab<'_>| {
+        terms.shrink_budget.is_some_and(|limit| began.elapsed() + lab.programs_cpu() >= limit)
+    };
+    let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &is_over)) else {
+        return Ok(if has_line { Identity::Undecided } else { Identity::Another });
+    };
     *finding = shrunk;
-    Ok(has_line && fits(finding) && is_fixed(finding))
+    Ok(if has_line && fits(finding) && is_fixed(finding) { Identity::ThisBug } else { Identity::Another })
 }
 
 /// Searches until a finding is absent from the fixed system. The time includes neither that check nor any shrinking.
@@ -191,14 +211,15 @@ fn finds(
             break;
         }
         let Some(new) = search.findings.get_mut(known) else { continue };
-        let is_this_bug = shows(bench, case, (&affected, new), (has_line, terms))?;
-        if is_this_bug {
-            found = Some(new.title());
-        }
-        if !is_this_bug {
-            lines.push(format!("not this bug: {}", new.title()));
-        } else if case.is_real() {
-            lines.push("shown by:".to_owned());
+        match identify(bench, case, (&affected, new), (has_line, terms))? {
+            Identity::ThisBug => {
+                found = Some(new.title());
+                if case.is_real() {
+                    lines.push("shown by:".to_owned());
+                }
+            }
+            Identity::Another => lines.push(format!("not this bug: {}", new.title())),
+            Identity::Undecided => lines.push(format!("not shrunk in time, so not counted: {}", new.title())),
         }
         if case.is_real() {
             lines.extend(new.details().iter().map(|line| format!("  {line}")));
