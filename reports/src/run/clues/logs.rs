@@ -286,10 +286,15 @@ impl<'a> Log<'a> {
         groups.into_values().min_by_key(rank).map(describe).into_iter().collect()
     }
 
-    /// The last error of a member since this time, unless it only says that a peer was away.
+    /// The last error of a member since this time, unless it only says that a peer was away. If other errors come directly before it,
+    /// the first of them is returned, because a program logs the reason before the steps that it made fail.
     pub fn last_error(&self, node: NodeIndex, since: SimTime) -> Option<Line<'a>> {
         let own = self.after_fault().filter(|line| line.node == node && line.at >= since);
-        own.rev().find(|line| !has_any(line.text, &OF_THE_NETWORK) && self.is_new_error(line.text)).copied()
+        let counts = |line: &Line| !has_any(line.text, &OF_THE_NETWORK) && self.is_new_error(line.text);
+        let mut earlier = own.rev();
+        let last = earlier.find(|line| counts(line))?;
+        let chain = earlier.take_while(|line| counts(line) && line.at.0 + SECOND > last.at.0);
+        Some(*chain.last().unwrap_or(last))
     }
 
     /// The error that an application has logged most often in this period. The last line of a dump names its exception.

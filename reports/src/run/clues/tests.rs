@@ -221,6 +221,17 @@ fn an_error_is_trouble_only_if_it_began_with_the_fault_and_outlasts_it() {
 }
 
 #[test]
+fn the_first_error_of_the_last_chain_is_quoted() {
+    let run = Run::new(&[0], 12)
+        .unhealthy("db-1")
+        .logs([70], 0, "cannot open an earlier file")
+        .logs([80], 0, "cannot read this format")
+        .logs([80], 0, "failed to load the copy");
+    let cause = run.cause(Symptom::Redundancy);
+    assert!(cause.ends_with("At 80.0 s, it logged: “cannot read this format”."), "{cause}");
+}
+
+#[test]
 fn a_sign_explains_the_end_only_on_an_unhealthy_member_or_if_it_lasts() {
     let cause = |node, seconds: std::ops::Range<u64>| {
         let mut run = Run::new(&[0], 12).unhealthy("db-1").logs(seconds, node, "said NOAUTH");
