@@ -19,8 +19,37 @@ pub(super) struct Progress {
     began: Option<Duration>,
     /// The number of the commands of `set_up` that have succeeded.
     commands: usize,
+    /// The first failure of the next command. An attempt that has done half of its work often makes the later ones fail differently.
+    first_failure: Option<Failure>,
     /// For each node, the commands and lines that it has shown, and the time of its last activity.
     activity: BTreeMap<usize, (BTreeSet<String>, Duration)>,
+}
+
+/// How an attempt at a command of `set_up` has failed.
+#[derive(Clone)]
+enum Failure {
+    /// This is the last line of its output.
+    Exits(String),
+    Hangs,
+}
+
+impl Failure {
+    /// Describes this failure, and the command's first one if that differs in more than its numbers.
+    fn describe(&self, first: &Failure) -> String {
+        let words = |line: &str| line.replace(|letter: char| letter.is_ascii_digit(), "");
+        let latest = match self {
+            Failure::Exits(line) => format!("fails with `{line}`"),
+            Failure::Hangs => "does not end".to_owned(),
+        };
+        match (first, self) {
+            (Failure::Hangs, Failure::Hangs) => latest,
+            (Failure::Exits(old), Failure::Exits(new)) if words(old) == words(new) => latest,
+            (Failure::Hangs, _) => {
+                format!("{latest}. Its first attempt had not ended after {} s", COMMAND_WITHIN.as_secs())
+            }
+            (Failure::Exits(line), _) => format!("{latest}. Its first attempt failed with `{line}`"),
+        }
+    }
 }
 
 /// Returns the time that a command line of `sleep` waits.
@@ -53,19 +82,21 @@ impl Watch<'_> {
             let failure =
                 match self.world.run(node, self.subject.instances[node].command(words), COMMAND_WITHIN) {
                     Some((true, _)) => None,
-                    Some((false, output)) => Some(format!(
-                        "fails with `{}`",
-                        mask(output.trim().lines().last().unwrap_or_default())
-                    )),
-                    None => Some("does not end".to_owned()),
+                    Some((false, output)) => {
+                        Some(Failure::Exits(mask(output.trim().lines().last().unwrap_or_default())))
+                    }
+                    None => Some(Failure::Hangs),
                 };
             if let Some(failure) = failure {
+                let first = self.memory.progress.first_failure.get_or_insert_with(|| failure.clone());
+                let failure = failure.describe(first);
                 return Err(Obstacle::new(format!(
                     "the command {} of `set_up` {failure}",
                     self.memory.progress.commands + 1
                 )));
             }
             self.memory.progress.commands += 1;
+            self.memory.progress.first_failure = None;
         }
         Ok(())
     }
@@ -98,6 +129,20 @@ impl Watch<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_first_failure_of_another_kind_is_named_too() {
+        let exits = |line: &str| Failure::Exits(line.to_owned());
+        assert_eq!(exits("busy at 9").describe(&exits("busy at 10")), "fails with `busy at 9`");
+        assert_eq!(
+            exits("exists").describe(&exits("no quorum")),
+            "fails with `exists`. Its first attempt failed with `no quorum`"
+        );
+        assert_eq!(
+            exits("exists").describe(&Failure::Hangs),
+            "fails with `exists`. Its first attempt had not ended after 180 s"
+        );
+    }
 
     #[test]
     fn only_a_short_sleep_is_work() {
