@@ -23,8 +23,19 @@ configs:
     content: |
       import os, time, pymongo
       admin = pymongo.MongoClient("localhost", directConnection=True).admin
-      members = [{"_id": n, "host": host, "arbiterOnly": host == "voter"} for n, host in enumerate(["m1", "m2", "m3", "voter"])]
+      # Only a client on the primary's own machine may create the first user, so no other member may win the first election.
+      members = [
+          {"_id": n, "host": host, "arbiterOnly": host == "voter", "priority": int(host == "m1")}
+          for n, host in enumerate(["m1", "m2", "m3", "voter"])
+      ]
       admin.command("replSetInitiate", {"_id": "shop", "members": members})
       while not admin.command("hello")["isWritablePrimary"]:
           time.sleep(0.5)
-      admin.command("createUser", "admin", pwd=os.environ["MONGO_INITDB_ROOT_PASSWORD"], roles=["root"])
+      password = os.environ["MONGO_INITDB_ROOT_PASSWORD"]
+      admin.command("createUser", "admin", pwd=password, roles=["root"])
+      admin = pymongo.MongoClient("localhost", directConnection=True, username="admin", password=password).admin
+      config = admin.command("replSetGetConfig")["config"]
+      config["version"] += 1
+      for member in config["members"]:
+          member["priority"] = int(not member["arbiterOnly"])
+      admin.command("replSetReconfig", config)
