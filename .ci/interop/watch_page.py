@@ -130,7 +130,7 @@ def with_hostile_texts(program: str, folder: Path) -> str:
         key["name"] = HOSTILE
     records["observations"].append({**records["observations"][-1], "node": 0, "fact": {"note": HOSTILE}})
     file.write_bytes(gzip.compress(json.dumps(stored).encode()))
-    command = [program, "report", results, "--format", "html", "--output", f"{folder}/pages/", "--exit-zero"]
+    command = [program, "report", str(results), "--format", "html", "--output", f"{folder}/pages/", "--exit-zero"]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
     [page] = (folder / "pages/timelines").iterdir()
     return str(page)
