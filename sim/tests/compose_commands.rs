@@ -159,7 +159,7 @@ secrets: {login: {file: login}}
         let exec = "replay results/drills/process-killed.json --seed 1 --real --at 1s --on cache --exec env";
         printed += &folder.says(exec, 0, &["DB_PW=***", "REDIS_PASSWORD=***", "_FILE=/etc/app/admin"]);
         assert!(!printed.contains("Hush"), "{printed}");
-        assert!(folder.read("results/report.html").contains(shown));
+        assert!(folder.read("results/timelines/process-killed.timeline.html").contains(shown));
         let found =
             std::process::Command::new("grep").arg("-rl").arg("Hush").arg(folder.0.join("results")).output();
         assert_eq!(String::from_utf8_lossy(&found.expect("grep runs").stdout), "");
