@@ -80,7 +80,7 @@ mod tests {
     fn the_sites_in_installed_libraries_are_among_those_that_objdump_finds() {
         let usual = ["libc.so.6", "libstdc++.so.6", "libcrypto.so.3"]
             .map(|it| format!("/usr/lib/x86_64-linux-gnu/{it}"));
-        for path in std::env::var("FIREDRILL_CODE").unwrap_or_else(|_| usual.join(":")).split(':') {
+        for path in std::env::var("FIREDRILL_FILES").unwrap_or_else(|_| usual.join(":")).split(':') {
             let ours = crate::guest::atomic_instructions(path.as_ref(), false).unwrap();
             let segments = crate::guest::loader::Executable::read(path.as_ref()).unwrap().segments;
             let address = |offset: u64| {
