@@ -22,6 +22,8 @@ pub enum Note<'a> {
     PostStartFailed,
     ProbeFailed,
     GracePeriodOver,
+    /// Any other remark of the simulation about a program, such as the delay of its restart.
+    Remark,
     /// A line that a program has logged, or a remark of a model.
     Other,
 }
@@ -37,6 +39,18 @@ impl<'a> Note<'a> {
             (Sentence::StoppedForProbe, Note::ProbeFailed),
             (Sentence::GraceOver, Note::GracePeriodOver),
         ];
+        const REMARKS: [Sentence; 10] = [
+            Sentence::StoppedForImage,
+            Sentence::StopSignal,
+            Sentence::BackOff,
+            Sentence::Healthy,
+            Sentence::Unhealthy,
+            Sentence::WatchdogReset,
+            Sentence::Damaged,
+            Sentence::MadeReadOnly,
+            Sentence::Promoted,
+            Sentence::TestCommandStarts,
+        ];
         if let Some(event) = text.strip_prefix(KUBERNETES_STEP) {
             return Note::Kubernetes(event);
         }
@@ -45,6 +59,9 @@ impl<'a> Note<'a> {
         }
         if text.starts_with(NEW_ADDRESS) {
             return Note::NewAddress;
+        }
+        if REMARKS.iter().any(|sentence| sentence.matches(text)) {
+            return Note::Remark;
         }
         SENTENCES.iter().find(|(sentence, _)| sentence.matches(text)).map_or(Note::Other, |(_, note)| *note)
     }
@@ -235,6 +252,7 @@ mod tests {
         assert_eq!(Note::parse("Kubernetes: pod db-0 is gone"), Note::Kubernetes("pod db-0 is gone"));
         assert_eq!(Note::parse("failover blocked: no replica"), Note::FailoverBlocked("no replica"));
         assert_eq!(Note::parse("ends with exit code 1"), Note::ProgramExits);
+        assert_eq!(Note::parse("the kubelet sends its stop signal"), Note::Remark);
         assert_eq!(Note::parse("the log ends with an error"), Note::Other);
     }
 

@@ -86,6 +86,26 @@ pub enum Sentence {
     StoryUnproven,
     /// A part of the flaw of a member whose inventory lacks something.
     LacksOwnData,
+    /// The note of a container whose pod names another image now.
+    StoppedForImage,
+    /// The note of a container that is asked to exit.
+    StopSignal,
+    /// The note of a container that has exited, with the seconds until its restart.
+    BackOff,
+    /// The note of a container that passes Docker's health check.
+    Healthy,
+    /// The note of a container that fails Docker's health check, with the failure.
+    Unhealthy,
+    /// The note of a program that has not fed its watchdog.
+    WatchdogReset,
+    /// The note of a program, with the damaged place in its files.
+    Damaged,
+    /// The note of a managed database that was demoted.
+    MadeReadOnly,
+    /// The note of the standby of a managed database, with the name and the address.
+    Promoted,
+    /// The note of a container, with the name of the command.
+    TestCommandStarts,
 }
 
 impl Sentence {
@@ -109,6 +129,16 @@ impl Sentence {
                 "the kubelet stops it, because its postStart hook has failed: {}"
             }
             Sentence::StoppedForProbe => "the kubelet stops it, because it fails its {} ({})",
+            Sentence::StoppedForImage => "the kubelet stops it, because its image has changed",
+            Sentence::StopSignal => "the kubelet sends its stop signal",
+            Sentence::BackOff => "a restart must wait {} s (CrashLoopBackOff)",
+            Sentence::Healthy => "is healthy",
+            Sentence::Unhealthy => "is unhealthy (its check {})",
+            Sentence::WatchdogReset => "the watchdog resets its machine",
+            Sentence::Damaged => "the fault has damaged {}",
+            Sentence::MadeReadOnly => "refuses writes from now on",
+            Sentence::Promoted => "is promoted, and the name {} leads to {}",
+            Sentence::TestCommandStarts => "starts the test command {}",
             Sentence::PodScheduled => "pod {} is scheduled on {}",
             Sentence::PodStarted => "pod {} has started",
             Sentence::PodReady => "pod {} is ready",
@@ -218,6 +248,16 @@ mod tests {
             (Sentence::GraceOver, "its grace period is over"),
             (Sentence::StoppedForPostStart, "the kubelet stops it, because its postStart hook has failed: a"),
             (Sentence::StoppedForProbe, "the kubelet stops it, because it fails its livenessProbe (a)"),
+            (Sentence::StoppedForImage, "the kubelet stops it, because its image has changed"),
+            (Sentence::StopSignal, "the kubelet sends its stop signal"),
+            (Sentence::BackOff, "a restart must wait 10 s (CrashLoopBackOff)"),
+            (Sentence::Healthy, "is healthy"),
+            (Sentence::Unhealthy, "is unhealthy (its check has timed out)"),
+            (Sentence::WatchdogReset, "the watchdog resets its machine"),
+            (Sentence::Damaged, "the fault has damaged a file"),
+            (Sentence::MadeReadOnly, "refuses writes from now on"),
+            (Sentence::Promoted, "is promoted, and the name db leads to 10.0.0.2"),
+            (Sentence::TestCommandStarts, "starts the test command first_fill"),
             (Sentence::PodScheduled, "pod db-0 is scheduled on node-1"),
             (Sentence::PodStarted, "pod db-0 has started"),
             (Sentence::PodReady, "pod db-0 is ready"),

@@ -159,9 +159,18 @@ impl<'a> Log<'a> {
         self.servers[self.after_fault..].iter()
     }
 
+    /// The lines that the programs themselves wrote. Only these may be quoted as a member's log.
+    fn logged(&self) -> impl DoubleEndedIterator<Item = &Line<'a>> + Clone {
+        self.servers.iter().filter(|line| line.note == Note::Other)
+    }
+
+    fn logged_after_fault(&self) -> impl DoubleEndedIterator<Item = &Line<'a>> + Clone {
+        self.after_fault().filter(|line| line.note == Note::Other)
+    }
+
     /// The line that a member logged at this moment, or an empty text if there is no unusual one.
     pub fn line_at(&self, node: NodeIndex, at: SimTime) -> String {
-        self.after_fault()
+        self.logged_after_fault()
             .find(|line| line.node == node && line.at == at && !self.is_usual(line.text))
             .map(Line::quoted)
             .unwrap_or_default()
@@ -174,11 +183,8 @@ impl<'a> Log<'a> {
         let in_outage = |line: &&Line| outage.is_some_and(|it| it.includes(line.at));
         let mut clues = Vec::new();
         for sign in &scene.known.signs {
-            let is_sign = |line: &&Line| {
-                !matches!(line.note, Note::FailoverBlocked(_))
-                    && sign.texts.iter().any(|it| line.text.contains(it))
-            };
-            let lines: Vec<&Line> = self.after_fault().filter(is_sign).collect();
+            let is_sign = |line: &&Line| sign.texts.iter().any(|it| line.text.contains(it));
+            let lines: Vec<&Line> = self.logged_after_fault().filter(is_sign).collect();
             let mut explains = sign.explains.clone();
             explains.retain(|symptom| *symptom != Symptom::Outage || lines.iter().any(in_outage));
             // A line that another member logged for a while during a failover does not explain the state at the end.
@@ -250,11 +256,16 @@ impl<'a> Log<'a> {
         let load_ends =
             scene.records.history.operations.iter().rfind(|it| it.is_write()).map_or(0, |it| it.invoked.at.0);
         let late = (healed.0 + 10 * SECOND).max(load_ends.saturating_sub(15 * SECOND));
-        if !self.after_fault().rev().take_while(|line| line.at.0 > late).any(|line| is_error(line.text)) {
+        if !self
+            .logged_after_fault()
+            .rev()
+            .take_while(|line| line.at.0 > late)
+            .any(|line| is_error(line.text))
+        {
             return Vec::new();
         }
         let mut groups = BTreeMap::<(NodeIndex, String), Vec<Line>>::new();
-        for line in self.after_fault().filter(|line| is_error(line.text)) {
+        for line in self.logged_after_fault().filter(|line| is_error(line.text)) {
             groups.entry((line.node, shape(line.text))).or_default().push(*line);
         }
         groups.retain(|_, lines| {
@@ -289,7 +300,7 @@ impl<'a> Log<'a> {
     /// The last error of a member since this time, unless it only says that a peer was away. If other errors come directly before it,
     /// the first of them is returned, because a program logs the reason before the steps that it made fail.
     pub fn last_error(&self, node: NodeIndex, since: SimTime) -> Option<Line<'a>> {
-        let own = self.after_fault().filter(|line| line.node == node && line.at >= since);
+        let own = self.logged_after_fault().filter(|line| line.node == node && line.at >= since);
         let counts = |line: &Line| !has_any(line.text, &OF_THE_NETWORK) && self.is_new_error(line.text);
         let mut earlier = own.rev();
         let last = earlier.find(|line| counts(line))?;
@@ -299,11 +310,7 @@ impl<'a> Log<'a> {
 
     /// The error that an application has logged most often in this period. The last line of a dump names its exception.
     pub fn error_of_application(&self, node: NodeIndex, period: std::ops::Range<SimTime>) -> Option<String> {
-        let is_own = |line: &&Line| {
-            line.node == node
-                && period.contains(&line.at)
-                && !matches!(line.note, Note::CheckFails | Note::CheckPasses)
-        };
+        let is_own = |line: &&Line| line.node == node && period.contains(&line.at);
         let is_code = |text: &str| {
             text.starts_with([' ', '\t'])
                 || text.contains("Traceback")
@@ -311,8 +318,10 @@ impl<'a> Log<'a> {
                 || text.contains("://")
         };
         let mut counts = BTreeMap::<String, (usize, &str)>::new();
-        for line in
-            self.after_fault().filter(is_own).filter(|it| !is_code(it.text) && self.is_new_error(it.text))
+        for line in self
+            .logged_after_fault()
+            .filter(is_own)
+            .filter(|it| !is_code(it.text) && self.is_new_error(it.text))
         {
             counts.entry(shape(line.text)).or_insert((0, line.text)).0 += 1;
         }
@@ -322,10 +331,7 @@ impl<'a> Log<'a> {
     /// The first error that any server has logged in this period. Usual lines count too, because the period is that of a
     /// backup, which may have failed before the first fault.
     pub fn error_between(&self, period: std::ops::Range<SimTime>) -> Option<Line<'a>> {
-        self.servers
-            .iter()
-            .find(|line| period.contains(&line.at) && line.at.0 > 0 && is_error(line.text))
-            .copied()
+        self.logged().find(|line| period.contains(&line.at) && line.at.0 > 0 && is_error(line.text)).copied()
     }
 
     /// Returns the line that best explains why a program exited, from its last second or else from the lines stored
@@ -334,9 +340,7 @@ impl<'a> Log<'a> {
     pub fn last_words(&self, node: Option<NodeIndex>, crash: &Crash) -> String {
         let is_last =
             |line: &&Line| Some(line.node) == node && line.at <= crash.at && line.at.0 + SECOND > crash.at.0;
-        let is_logged = |line: &&Line| !matches!(line.note, Note::ProgramExits | Note::FailoverBlocked(_));
-        let mut lines: Vec<&str> =
-            self.servers.iter().filter(is_last).filter(is_logged).map(|line| line.text).collect();
+        let mut lines: Vec<&str> = self.logged().filter(is_last).map(|line| line.text).collect();
         if lines.is_empty() {
             lines = crash.last_lines.iter().map(String::as_str).collect();
         }

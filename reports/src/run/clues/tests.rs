@@ -251,6 +251,25 @@ fn a_sign_explains_the_end_only_on_an_unhealthy_member_or_if_it_lasts() {
 }
 
 #[test]
+fn a_remark_of_the_simulation_is_never_quoted_as_a_log_line() {
+    let remarks = [
+        "the kubelet sends its stop signal",
+        "a restart must wait 10 s (CrashLoopBackOff)",
+        "is unhealthy (its check failed)",
+        "its check fails: error 500",
+    ];
+    for remark in remarks {
+        let exited = Run::new(&[], 11).unhealthy("db-2").with_exit(20, 1).logs([20], 1, remark);
+        let stuck = Run::new(&[0], 12).unhealthy("db-1").logs(61..99, 0, remark);
+        for run in [exited, stuck] {
+            let clues = run.clues();
+            assert!(!clues.is_empty());
+            assert!(clues.iter().all(|clue| clue.line.is_empty()), "{clues:?}");
+        }
+    }
+}
+
+#[test]
 fn a_failed_hook_is_trouble_and_a_run_without_clues_has_an_unknown_cause() {
     let hook =
         Run::new(&[], 11).logs([11], 0, "its preStop hook has failed: it cannot run").clues().remove(0);

@@ -1,7 +1,7 @@
 //! Applies the harness's actions to machines, programs and models, and undoes them when a fault heals.
 
 use super::BinaryWorld;
-use firedrill_checkers::record::{Life, NodeIndex};
+use firedrill_checkers::record::{Life, NodeIndex, Sentence};
 use firedrill_contract::{Observation, Orchestration, Shard, SocketAddrV4};
 use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, FileHarm, HostIndex};
 
@@ -100,7 +100,7 @@ impl BinaryWorld {
         match self.shared.linux.damage_file(node, path, how) {
             Ok(Some(place)) => {
                 self.shared.linux.count_effect(fault);
-                self.announce(node, Shard(0), Observation::Note(format!("the fault has damaged {place}")));
+                self.announce(node, Shard(0), Observation::Note(Sentence::Damaged.with(&[&place])));
             }
             Ok(None) => _ = self.refused.insert(fault, "the process has written no such file"),
             Err(error) => self.shared.linux.report_problem(format!("cannot damage a file: {error}")),

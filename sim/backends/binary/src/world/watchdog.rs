@@ -2,6 +2,7 @@
 
 use super::{BinaryWorld, Task};
 use crate::Restart;
+use firedrill_checkers::record::Sentence;
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::{Action, Data, FaultId};
 use std::time::Duration;
@@ -12,7 +13,7 @@ const NO_FAULT: FaultId = FaultId(u32::MAX);
 
 impl BinaryWorld {
     pub(super) fn reset_by_watchdog(&mut self, node: usize) {
-        self.announce(node, Shard(0), Observation::Note("the watchdog resets its machine".to_owned()));
+        self.announce(node, Shard(0), Observation::Note(Sentence::WatchdogReset.with(&[])));
         let machine = self.shared.machine_below(self.shared.members[node].host);
         let on_machine = (0..self.shared.members.len()).filter(|it| self.shared.members[*it].host == machine);
         let returning = Vec::from_iter(on_machine.filter(|it| self.starts_at_boot(*it)));

@@ -366,7 +366,7 @@ impl Container {
                 self.list(runtime);
             }
             if let pause @ 1.. = (self.restart.at - now).as_secs() {
-                runtime.note(self.node, format!("a restart must wait {pause} s (CrashLoopBackOff)"));
+                runtime.note(self.node, Sentence::BackOff.with(&[&pause]));
             }
         }
         true
@@ -396,7 +396,7 @@ impl Container {
                 life.stage = Stage::Running;
             }
             Stage::Running if spec.image() != life.image => {
-                return Err("the kubelet stops it, because its image has changed".to_owned());
+                return Err(Sentence::StoppedForImage.with(&[]));
             }
             Stage::PreStop { deadline, waits, hook_has_ended } => {
                 let is_late = is_due(place.runtime, deadline);
@@ -408,7 +408,7 @@ impl Container {
                 life.stage = Stage::PreStop { deadline, waits, hook_has_ended: result.is_some() };
                 let may_signal = is_late || result.is_some() && !waits;
                 if may_signal && life.gap.has_passed(place.runtime) {
-                    place.runtime.note(node, "the kubelet sends its stop signal".to_owned());
+                    place.runtime.note(node, Sentence::StopSignal.with(&[]));
                     place.runtime.stop_container(node);
                     life.stage = Stage::Signalled { deadline: deadline.max(now + GRACE_MIN) };
                     place.runtime.wake_at(now + GRACE_MIN);

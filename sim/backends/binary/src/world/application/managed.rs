@@ -3,7 +3,7 @@
 use crate::linux::JobId;
 use crate::world::{BinaryWorld, Purpose};
 use crate::{Command, Exit};
-use firedrill_checkers::record::NodeClass;
+use firedrill_checkers::record::{NodeClass, Sentence};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::{FaultId, HostIndex, Resolution};
 use std::collections::{BTreeMap, BTreeSet};
@@ -87,7 +87,7 @@ impl BinaryWorld {
             let clients = all.iter().filter(|it| it.class.is_client());
             let pairs = Vec::from_iter(clients.flat_map(|it| [(it.host, server), (server, it.host)]));
             self.shared.linux.net.reset(fault, &pairs);
-            return self.announce(node, Shard(0), Observation::Note("refuses writes from now on".to_owned()));
+            return self.announce(node, Shard(0), Observation::Note(Sentence::MadeReadOnly.with(&[])));
         }
         let name = self.shared.members[primary].name.clone();
         let address = self.shared.ip_of(node);
@@ -98,10 +98,6 @@ impl BinaryWorld {
             pods.moved_names.clone_from(&managed.services);
         }
         self.application.endpoint.moved_at = Some(self.shared.linux.now());
-        self.announce(
-            node,
-            Shard(0),
-            Observation::Note(format!("is promoted, and the name {name} leads to {address}")),
-        );
+        self.announce(node, Shard(0), Observation::Note(Sentence::Promoted.with(&[&name, &address])));
     }
 }

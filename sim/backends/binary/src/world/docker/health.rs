@@ -5,6 +5,7 @@ use super::Chore;
 use crate::linux::JobId;
 use crate::world::{BinaryWorld, Purpose};
 use crate::{Exit, HealthCheck};
+use firedrill_checkers::record::Sentence;
 use firedrill_contract::{Observation, Shard};
 
 const OUTPUT_MAX: usize = 4_096;
@@ -23,7 +24,7 @@ pub(super) struct Health {
 impl Health {
     /// Continues a sentence that begins with the container's name.
     pub(super) fn complaint(&self) -> String {
-        format!("is unhealthy (its check {})", self.last_failure)
+        Sentence::Unhealthy.with(&[&self.last_failure])
     }
 }
 
@@ -121,7 +122,8 @@ impl BinaryWorld {
 
     fn announce_health(&mut self, node: usize) {
         let health = &self.managed(node).health;
-        let note = if health.verdict == Some(true) { "is healthy".to_owned() } else { health.complaint() };
+        let note =
+            if health.verdict == Some(true) { Sentence::Healthy.with(&[]) } else { health.complaint() };
         self.announce(node, Shard(0), Observation::Note(note));
     }
 

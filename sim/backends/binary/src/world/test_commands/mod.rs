@@ -11,6 +11,7 @@ use super::last_lines::LastLines;
 use super::{BinaryWorld, Purpose, Task};
 use crate::linux::{JobId, SECOND, TEMPLATES};
 use crate::{Command, Exit};
+use firedrill_checkers::record::Sentence;
 use firedrill_checkers::record::properties::{Location, Properties, PropertyKind};
 use firedrill_contract::{Observation, Random, Shard, stream};
 use schedule::{Role, Schedule};
@@ -211,7 +212,7 @@ impl BinaryWorld {
         match self.shared.linux.start_job(node, &words, false) {
             Ok(job) => {
                 self.shared.linux.sdk.properties.command(name).started += 1;
-                self.announce(node, Shard(0), Observation::Note(format!("starts the test command {name}")));
+                self.announce(node, Shard(0), Observation::Note(Sentence::TestCommandStarts.with(&[&name])));
                 self.jobs.insert(job, Purpose::TestCommand);
                 self.test_commands.has_driven |= command.role.is_driver();
                 let starts = self.real(node).starts;
