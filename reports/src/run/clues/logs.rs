@@ -49,6 +49,9 @@ const OF_THE_NETWORK: [&str; 13] = [
     "i/o error",
 ];
 
+/// A new address can cause an error with one of these words.
+const OF_ADDRESSES: [&str; 6] = ["addr", "bind", "connect", "resolve", "peer", "url"];
+
 #[derive(Clone, Copy)]
 pub(super) struct Line<'a> {
     pub node: NodeIndex,
@@ -74,6 +77,11 @@ fn has_any(text: &str, words: &[&str]) -> bool {
 
 fn is_error(text: &str) -> bool {
     has_any(text, &FATAL) || has_any(text, &ERROR)
+}
+
+/// Whether a line reports an error that has nothing to do with peers or addresses.
+pub(super) fn is_local_error(text: &str) -> bool {
+    is_error(text) && !has_any(text, &OF_THE_NETWORK) && !has_any(text, &OF_ADDRESSES)
 }
 
 /// Returns the texts that a line in JSON has for people. A long line may have been cut, so it is searched and not parsed. Its escapes

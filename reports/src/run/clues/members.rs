@@ -1,6 +1,6 @@
 //! Finds the members that exited, whose hooks or probes failed, or that were not in order at the end.
 
-use super::logs::Log;
+use super::logs::{Log, is_local_error};
 use super::outage::Outage;
 use super::setup::lack_of_restart;
 use super::{Scene, clue, time};
@@ -155,7 +155,19 @@ pub(super) fn problems_at_end(scene: &Scene, log: &Log, explained: &[String]) ->
         found.text = format!("{}. At {}, it logged", found.text, time(line.at));
         found.line = line.quoted();
     }
+    // Every replaced pod gets a new address, so that alone does not explain why a program exits.
+    if has_own_reason_to_exit(scene, log, &problem.member) {
+        return vec![found];
+    }
     [found].into_iter().chain(new_address(scene, log, ABOUT)).collect()
+}
+
+/// Whether the member's latest exit came with an error that is about neither the network nor an address.
+fn has_own_reason_to_exit(scene: &Scene, log: &Log, member: &str) -> bool {
+    let crashes = scene.records.programs.iter().flat_map(|programs| &programs.crashes);
+    let Some(crash) = crashes.rev().find(|crash| crash.node == member) else { return false };
+    let lane = scene.lanes.lanes.iter().find(|lane| lane.name == member);
+    is_local_error(&log.last_words(lane.map(|lane| lane.node), crash))
 }
 
 /// Returns a clue for the first data node that came back with another address.

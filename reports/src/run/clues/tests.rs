@@ -270,6 +270,21 @@ fn a_remark_of_the_simulation_is_never_quoted_as_a_log_line() {
 }
 
 #[test]
+fn a_new_address_does_not_explain_an_exit_with_another_reason() {
+    let blames_address = |last_words: &str| {
+        let run = Run::new(&[0], 12)
+            .unhealthy("db-1")
+            .logs([60], 0, "returned with the new address 10.0.0.9 in the place of 10.0.0.1")
+            .logs([61], 0, last_words)
+            .with_exit(61, 0);
+        run.clues().iter().any(|clue| clue.clue_kind() == ClueKind::NewAddress)
+    };
+    assert!(!blames_address("fatal: the data file has an unknown format"));
+    assert!(blames_address("fatal: cannot assign requested address"));
+    assert!(blames_address("fatal: the join has timed out"));
+}
+
+#[test]
 fn a_failed_hook_is_trouble_and_a_run_without_clues_has_an_unknown_cause() {
     let hook =
         Run::new(&[], 11).logs([11], 0, "its preStop hook has failed: it cannot run").clues().remove(0);
