@@ -311,7 +311,7 @@ pub struct Figures {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub not_run: bool,
-    /// Whether `outage` exceeds its limit. This field and the next two are set only for real programs.
+    /// Whether `outage` exceeds its limit. This field and the next three are set only for real programs.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub misses_rto: bool,
@@ -319,6 +319,10 @@ pub struct Figures {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub misses_rpo: bool,
+    /// Whether a fault outlasted the RTO, and writes returned only after that fault.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_heal: bool,
     /// The other reasons for its failure, each in a few words.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -1165,6 +1165,9 @@ pub struct ClientsSummary {
     /// that replica did not keep the role.
     #[serde(skip_serializing_if = "is_zero")]
     pub runs_promoted_in_vain: u64,
+    /// The longest time for which writes failed during a fault, if they returned only after it had ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wait_for_heal_ms: Option<f64>,
     /// The errors that clients reported during long outages, each with its number of runs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub reported: BTreeMap<String, u64>,

@@ -50,7 +50,10 @@ impl Figures {
             return figures;
         }
         let row = row(0, result, &[]);
+        let wait_and_limit = result.summary.clients.wait_for_heal_ms.zip(row.recovery.bound_ms);
         Figures {
+            waits_for_heal: row.recovery.is_missed
+                && wait_and_limit.is_some_and(|(wait, limit)| wait > limit),
             outage: row.recovery.ms.map(|ms| Span { ms, censored: row.recovery.is_open }),
             loss_ms: row.loss.ms,
             misses_rto: row.recovery.is_missed || result.summary.stuck > 0,

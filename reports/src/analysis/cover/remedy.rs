@@ -237,41 +237,57 @@ fn short_name(change: &str) -> String {
 
 /// Names the objectives that these failed drills would meet, and the failures that no objective allows.
 fn reachable(failed: &[Figures], has_patch: bool) -> String {
-    let mut objectives = Vec::new();
-    let mut beyond: Vec<&str> = Vec::new();
-    for figures in failed {
-        let is_endless = figures.misses_rto && figures.outage.is_none_or(|span| span.censored);
-        let unlimited = [
-            is_endless.then_some("no recovery"),
-            (figures.misses_rpo && figures.lost_everything).then_some("all data lost"),
-        ];
-        for failure in
-            unlimited.into_iter().flatten().chain(figures.other_failures.iter().map(String::as_str))
-        {
-            if !beyond.contains(&failure) {
-                beyond.push(failure);
+    let state = if has_patch { "With the recommended changes" } else { "Without a change" };
+    let names = |drills: &[&Figures]| some_drills(&Vec::from_iter(drills.iter().map(|it| &it.name)));
+    let (bounded, beyond): (Vec<&Figures>, Vec<&Figures>) =
+        failed.iter().partition(|it| failures_beyond_objectives(it).is_empty());
+    // The drills fit their long faults to the RTO, so the figure of such a drill grows with the objective.
+    let (waiting, bounded): (Vec<&Figures>, Vec<&Figures>) =
+        bounded.into_iter().partition(|it| it.waits_for_heal);
+
+    let mut sentences = Vec::new();
+    if !bounded.is_empty() {
+        sentences.push(match objectives(&bounded).as_slice() {
+            [] => format!("{state}, {} would still fail.", names(&bounded)),
+            all => format!("{state}, {} can meet {}.", names(&bounded), listed(all)),
+        });
+    }
+    if !waiting.is_empty() {
+        sentences.push(format!(
+            "In {}, writes returned only after the fault had ended. A longer RTO may not help, because a drill's long fault \
+             always outlasts the RTO.",
+            names(&waiting)
+        ));
+    }
+    if !beyond.is_empty() {
+        let mut failures = Vec::new();
+        for failure in beyond.iter().flat_map(|it| failures_beyond_objectives(it)) {
+            if !failures.contains(&failure) {
+                failures.push(failure);
             }
         }
+        let failures = failures.join("; ");
+        sentences.push(format!("{state}, {} would fail with any objective ({failures}).", names(&beyond)));
     }
-    let bounded_outage = |it: &Figures| it.outage.filter(|span| !span.censored).map(|span| span.ms);
-    let bounded_loss = |it: &Figures| if it.lost_everything { None } else { it.loss_ms };
-    let rto = objective(failed.iter().filter(|it| it.misses_rto).map(bounded_outage));
-    let rpo = objective(failed.iter().filter(|it| it.misses_rpo).map(bounded_loss));
-    objectives.extend(rto.map(|time| format!("an RTO of {time}")));
-    objectives.extend(rpo.map(|time| format!("an RPO of {time}")));
+    sentences.join(" ")
+}
 
-    let state = if has_patch { "With the changes of your files" } else { "Without a change" };
-    let drills = some_drills(&Vec::from_iter(failed.iter().map(|it| &it.name)));
-    let rest = beyond.join("; ");
-    match (objectives.is_empty(), beyond.is_empty()) {
-        (false, true) => format!("{state}, {drills} can meet {}.", listed(&objectives)),
-        (false, false) => format!(
-            "{state}, relaxing the objectives to {} is not enough for {drills}, because another failure remains ({rest}).",
-            listed(&objectives)
-        ),
-        (true, false) => format!("{state}, {drills} would fail with any objective ({rest})."),
-        (true, true) => format!("{state}, {drills} would still fail."),
-    }
+/// Returns the failures of a drill that no RTO and no RPO allows.
+fn failures_beyond_objectives(figures: &Figures) -> Vec<&str> {
+    let is_endless = figures.misses_rto && figures.outage.is_none_or(|span| span.censored);
+    let unlimited = [
+        is_endless.then_some("no recovery"),
+        (figures.misses_rpo && figures.lost_everything).then_some("all data lost"),
+    ];
+    unlimited.into_iter().flatten().chain(figures.other_failures.iter().map(String::as_str)).collect()
+}
+
+/// Returns the objectives that all these drills would meet, in the place of those that they miss.
+fn objectives(drills: &[&Figures]) -> Vec<String> {
+    let rto = objective(drills.iter().filter(|it| it.misses_rto).map(|it| it.outage.map(|span| span.ms)));
+    let rpo = objective(drills.iter().filter(|it| it.misses_rpo).map(|it| it.loss_ms));
+    let rto = rto.map(|time| format!("an RTO of {time}"));
+    rto.into_iter().chain(rpo.map(|time| format!("an RPO of {time}"))).collect()
 }
 
 /// Returns a limit in whole seconds above all these times, or `None` if there are none or one has no end.
@@ -327,7 +343,7 @@ mod tests {
         assert_eq!(
             limit.unwrap(),
             "No setting that Firedrill knows meets the objective. `ttl 5` did not help in long-cut. \
-             With the changes of your files, long-cut can meet an RPO of 4 s."
+             With the recommended changes, long-cut can meet an RPO of 4 s."
         );
     }
 
@@ -366,6 +382,27 @@ mod tests {
         assert!(unchecked_drills(&step).unwrap().contains("only 1 of 2 drills"));
         step.scenarios.pop();
         assert_eq!(unchecked_drills(&step), None);
+    }
+
+    #[test]
+    fn no_rto_is_offered_for_an_outage_that_lasts_as_long_as_its_fault() {
+        let outage = Some(Span { ms: 55e3, censored: false });
+        let mut failed = Figures { misses_rto: true, outage, ..losing(0.0) };
+        assert!(reachable(slice::from_ref(&failed), false).ends_with("can meet an RTO of 69 s."));
+        failed.waits_for_heal = true;
+        let words = reachable(&[failed], false);
+        assert!(words.contains("only after the fault had ended") && !words.contains("can meet"), "{words}");
+    }
+
+    #[test]
+    fn a_drill_that_fails_with_any_objective_does_not_speak_for_the_others() {
+        let other_failures = vec!["split-brain".to_owned()];
+        let split = Figures { name: "switchover".to_owned(), other_failures, ..losing(9.0) };
+        assert_eq!(
+            reachable(&[split, losing(3.0)], false),
+            "Without a change, long-cut can meet an RPO of 4 s. \
+             Without a change, switchover would fail with any objective (split-brain)."
+        );
     }
 
     #[test]

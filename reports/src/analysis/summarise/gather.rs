@@ -211,6 +211,11 @@ impl Gatherer {
         if let Some(text) = &m.clients_reported {
             *clients.reported.entry(text.clone()).or_default() += 1;
         }
+        if let Some((outage, after_heal)) = m.rto.first.zip(m.rto.after_heal) {
+            let wait = outage.ms - after_heal.ms;
+            clients.wait_for_heal_ms =
+                Some(clients.wait_for_heal_ms.map_or(wait, |longest| longest.max(wait)));
+        }
         if waited_for_the_heal(m) && m.failover.incomplete {
             clients.runs_promoted_in_vain += 1;
         } else if waited_for_the_heal(m) {
