@@ -35,6 +35,8 @@ struct Entry {
     earlier: Option<Risk>,
     /// The drills that need it.
     drills: Vec<String>,
+    /// What happened in one of its runs. Further seeds can show a cause that the user has never seen.
+    example: Option<String>,
 }
 
 impl Entries {
@@ -66,9 +68,18 @@ impl Entries {
         self.all.iter().map(|entry| (entry.key.clone(), entry.risk.clone())).collect()
     }
 
-    /// Returns a line for each entry, and one about the failures that stay.
+    /// Returns a line for each entry and one for its cause, and a line about the failures that stay.
     pub(super) fn report(&self) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.all.iter().map(Entry::report));
+        let mut lines = Vec::new();
+        for entry in &self.all {
+            lines.push(entry.report());
+            lines.extend(entry.example.as_ref().map(|example| format!("  cause  {example}")));
+        }
+        if self.all.iter().any(|entry| entry.earlier.is_none()) {
+            lines.push(format!(
+                "note: further seeds can show causes that your earlier tests did not, so review the entries in {FILE_NAME}"
+            ));
+        }
         if !self.refused.is_empty() {
             let names = listed(&self.refused);
             lines
@@ -86,6 +97,9 @@ impl Entry {
         let name = &cases[0].1.name;
         let today = real_day();
         let drills = Vec::from_iter(cases.iter().map(|(scenario, _)| drill_name(scenario).to_owned()));
+        let example = cases.iter().find_map(|(scenario, cause)| {
+            Some(format!("In {scenario} with seed {}: {}", cause.seed, cause.clue.as_ref()?.sentence()))
+        });
         let is_enough = |risk: &Risk| {
             cases
                 .iter()
@@ -106,7 +120,7 @@ impl Entry {
             let mut risk = Risk::of_cause(name, reason.trim());
             widen_terms(&mut risk, cases);
             add_drills(&mut risk, cases, has_no_limit);
-            return Entry { key: free_key(name, taken), risk, earlier: None, drills };
+            return Entry { key: free_key(name, taken), risk, earlier: None, drills, example };
         };
         let mut risk = earlier.clone();
         if !is_enough(earlier) {
@@ -116,7 +130,7 @@ impl Entry {
             }
             add_drills(&mut risk, cases, !earlier.drills.is_empty());
         }
-        Entry { key: key.clone(), risk, earlier: Some(earlier.clone()), drills }
+        Entry { key: key.clone(), risk, earlier: Some(earlier.clone()), drills, example }
     }
 
     fn report(&self) -> String {
@@ -250,6 +264,16 @@ mod tests {
         {
             assert_eq!(round_bound(ms).to_string(), bound);
         }
+    }
+
+    #[test]
+    fn a_new_entry_is_reported_with_its_cause() {
+        let clue = json!({"text": "db-1 cannot read its log"});
+        let torn = serde_json::from_value(json!({"name": "torn-file", "seed": "7", "clue": clue})).unwrap();
+        let entry = Entry::of(&[("machine-lost", &torn)], &Risks::new(), "new", &BTreeSet::new());
+        let lines = Entries { all: vec![entry], refused: Vec::new() }.report();
+        assert_eq!(lines[1], "  cause  In machine-lost with seed 7: db-1 cannot read its log.");
+        assert!(lines[2].contains("review the entries"), "{lines:?}");
     }
 
     #[test]
