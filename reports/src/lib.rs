@@ -40,6 +40,8 @@ pub mod table;
 pub mod text;
 
 #[doc(hidden)]
+pub use analysis::broken::explained_expectation;
+#[doc(hidden)]
 pub use analysis::transactions;
 pub use analysis::{clients, cover, damage, headline, side_by_side, summarise, targets};
 pub use experiments::{compare, confirmation, hunt, shrink, sweep, why};

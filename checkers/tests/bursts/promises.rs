@@ -154,7 +154,7 @@ fn contention_needs_enough_concurrent_operations_and_transactions() {
     assert_eq!(missing(11, 10, false, ""), "");
     assert_eq!(missing(11, 10, true, "| 3r a=1"), "");
     assert!(missing(10, 10, false, "").contains("only 9 of the 10 necessary operations"));
-    assert!(missing(11, 9, false, "").contains("only 9 of the 10 necessary transactions"));
+    assert!(missing(11, 9, false, "").contains("needs 10 concurrent transactions, and there were only 9"));
     assert!(missing(11, 10, true, "").contains("replicas were not tested"));
 }
 

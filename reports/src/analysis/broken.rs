@@ -47,6 +47,14 @@ const SENTENCES: [(&str, &str); 36] = [
     ("restore.rto", "the restore took {}"),
 ];
 
+/// Returns a broken expectation for a terminal. A bare name such as `whole` is followed by the failure in words.
+pub fn explained_expectation(expect: &str) -> String {
+    match SENTENCES.iter().find(|(name, sentence)| *name == expect && !sentence.contains("{}")) {
+        Some((_, sentence)) => format!("{expect} ({sentence})"),
+        None => expect.to_owned(),
+    }
+}
+
 impl ExpectationResult {
     /// Returns the sentence without its capital and its full stop, if the expectation is broken.
     pub(crate) fn in_words(&self) -> Option<String> {
@@ -87,6 +95,12 @@ impl ExpectationResult {
 mod tests {
     use super::*;
     use firedrill_checkers::measure::{Measurement, Span};
+
+    #[test]
+    fn only_a_bare_name_is_explained() {
+        assert_eq!(explained_expectation("whole"), "whole (the deployment did not regain its redundancy)");
+        assert_eq!(explained_expectation("rto.max <= 1s"), "rto.max <= 1s");
+    }
 
     #[test]
     fn each_sentence_belongs_to_a_metric() {

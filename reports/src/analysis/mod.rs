@@ -2,7 +2,7 @@
 
 pub(crate) mod account;
 pub(crate) mod application;
-mod broken;
+pub(crate) mod broken;
 pub mod clients;
 pub(crate) mod consistency;
 pub mod cover;

@@ -214,7 +214,9 @@ fn lack_of_concurrency(record: &record::Transactions, concurrent: u64) -> String
         (None, None) => "no client has reached the server".to_owned(),
         (None, Some(it)) if it.statements.is_empty() => "the protocol has no transactions".to_owned(),
         (None, Some(_)) => {
-            format!("only {concurrent} of the {CONCURRENT_MIN} necessary transactions were concurrent")
+            format!(
+                "a verdict needs {CONCURRENT_MIN} concurrent transactions, and there were only {concurrent}"
+            )
         }
     }
 }

@@ -244,7 +244,7 @@ impl Advice {
             _ if !self.findings.is_empty() => {
                 let mut sentences = vec![format!("Firedrill tried {tried} on {subject}.")];
                 if self.patch.is_some() {
-                    sentences.push("`fix.patch` has the recommended changes of your files.".to_owned());
+                    sentences.push("`fix.patch` has the recommended changes to your files.".to_owned());
                 }
                 [sentences, self.limits_of_patch()].concat().join(" ")
             }
@@ -282,7 +282,7 @@ impl Advice {
         let all = &self.last_of_patch()?.scenarios;
         let run = all.iter().filter(|it| !it.not_run).count();
         let drills = plural(all.len() as u64, "drill");
-        let mut sentence = format!("The changes of your files were measured together in {run} of {drills}");
+        let mut sentence = format!("The recommended changes were measured together in {run} of {drills}");
         if run < all.len() {
             sentence += " (`--advise` checks all)";
         }

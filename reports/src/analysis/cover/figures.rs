@@ -299,7 +299,10 @@ impl<'a> Drills<'a> {
         } else if damage::runs_with_two_primaries(split) > 0 {
             let lost = match split.lost_writes_max {
                 0 => String::new(),
-                lost => format!(", losing {} (with Firedrill's probe writes)", plural(lost, "write")),
+                lost => format!(
+                    ", losing {} (including the extra writes that measure availability)",
+                    plural(lost, "write")
+                ),
             };
             let value = match self.summaries().filter(|it| has_used_two_primaries(it)).count() as u64 {
                 drills @ 2.. => format!(

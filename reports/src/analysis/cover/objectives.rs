@@ -364,7 +364,7 @@ fn recovery(result: &ScenarioResult) -> Measured {
         value += &format!(" (of {})", outage_in_words(outage.worst.elapsed));
     }
     if let Some(client) = s.outage_of_one_client() {
-        value += &format!(" (one client: {})", outage_in_words(client));
+        value += &format!(" (worst single client: {})", outage_in_words(client));
     }
     let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.recovery().target) {
         (_, Some(target)) if over_target(s.recovery()) => (Some(target), String::new(), true),

@@ -65,7 +65,7 @@ pub(crate) fn result(sum: &TransactionSummary) -> String {
     let label = if sum.promise.is_some() { "allowed" } else { "seen" };
     let parts = [
         Some(if sum.lost > 0 && sum.held.is_some() {
-            format!("for the surviving commits, {verdict}")
+            format!("for the transactions that were not lost, {verdict}")
         } else {
             verdict
         }),
@@ -168,7 +168,8 @@ impl Prevention {
 /// Returns the few sentences that a terminal has about the anomalies which fail nothing.
 pub(crate) fn note_on_allowed(campaign: &Campaign, sum: &TransactionSummary) -> Option<String> {
     sum.anomalies.iter().find(|it| !it.anomaly.breaks_promise)?;
-    let mut sentences = vec!["The report has an example of each anomaly.".to_owned()];
+    let mut sentences =
+        vec!["The report has an example of each kind of inconsistent transaction or read.".to_owned()];
     let all = preventions(campaign, sum);
     let mut changes: Vec<&str> = Vec::new();
     for (it, _) in &all {

@@ -94,7 +94,7 @@ impl RunArchive<'_> {
             let (remaining, bar) = &mut *queue.lock().expect(NOT_POISONED);
             let (index, result) = remaining.next()?;
             let completed = if index == 0 { 0.0 } else { 1.0 };
-            bar.advance(completed, || format!("replays for pictures, {} of {total}", index + 1));
+            bar.advance(completed, || format!("replays for the report, {} of {total}", index + 1));
             Some((index, result))
         };
 

@@ -7,10 +7,10 @@ use crate::scenario::Scenario;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Backend {
-    /// The event loop: exact to the microsecond, thousands of times real time.
+    /// The built-in models of servers, thousands of times faster than real time.
     #[default]
     Kernel,
-    /// The production driver over turmoil's simulated TCP.
+    /// The built-in models with their real wire protocols, on the simulated TCP of the turmoil library.
     Turmoil,
     /// Real processes on loopback sockets, in real time.
     Tcp,

@@ -313,7 +313,8 @@ fn describe_failure(line: &RunLine, has_cause: bool) -> String {
         symptoms.push(Symptom::Outage);
     }
     let cause = Cause::of(line.seed, &line.clues, &symptoms);
-    let unmet = line.failures.join("; ");
+    let unmet = Vec::from_iter(line.failures.iter().map(|it| firedrill_reports::explained_expectation(it)))
+        .join("; ");
     let mut text = printable(&format!("failed  {} seed {}: not met: {unmet}", line.scenario, line.seed));
     if has_cause && !cause.clues.is_empty() {
         text += &format!("\n  cause {}", printable(&cause.sentences().join(" ")));
