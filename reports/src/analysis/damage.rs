@@ -105,12 +105,12 @@ impl ScenarioSummary {
         Some(split.lost_writes_max)
     }
 
-    /// Returns words such as `, losing 93 writes (including the extra writes that measure availability)` if the scenario is judged by that count.
+    /// Returns words such as `, losing 93 writes (including those of the clients that measure availability)` if the scenario is judged by that count.
     pub(crate) fn lost_to_split_brain(&self) -> String {
         match self.split_brain.lost_writes_max {
             lost @ 1.. if self.limits("split_brain.lost_writes") => {
                 format!(
-                    ", losing {} (including the extra writes that measure availability)",
+                    ", losing {} (including those of the clients that measure availability)",
                     plural(lost, "write")
                 )
             }
@@ -249,9 +249,9 @@ mod tests {
         for grade in [0, 1, 2] {
             let campaign = lost_to_two_primaries(grade, NO_LOST_WRITES, 1);
             assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), Some(7));
-            let claim = "Two primaries acknowledged writes (split-brain) in the scenario switchover, losing 7 writes (including the extra writes that measure availability).";
+            let claim = "Two primaries acknowledged writes (split-brain) in the scenario switchover, losing 7 writes (including those of the clients that measure availability).";
             assert!(account(&campaign).contains(claim), "{}", account(&campaign));
-            let figure = "two primaries both acknowledged writes, and 7 of those were lost (including the extra writes that measure availability)";
+            let figure = "two primaries both acknowledged writes, and 7 of those were lost (including those of the clients that measure availability)";
             assert!(screen(&campaign).contains(figure), "{}", screen(&campaign));
             let table = screen(&lost_to_two_primaries(grade, NO_LOST_WRITES, 5));
             assert!(table.contains(" 7 lost ") && table.contains(claim), "{table}");
@@ -262,7 +262,7 @@ mod tests {
     fn primaries_that_were_written_at_once_did_not_alternate() {
         let campaign = lost_to_two_primaries(4, NO_LOST_WRITES, 1);
         assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), None);
-        let claim = "Two primaries accepted writes (split-brain) for 3.0 s in the scenario switchover, losing 7 writes (including the extra writes that measure availability).";
+        let claim = "Two primaries accepted writes (split-brain) for 3.0 s in the scenario switchover, losing 7 writes (including those of the clients that measure availability).";
         assert!(account(&campaign).contains(claim), "{}", account(&campaign));
         assert!(screen(&campaign).contains("two primaries in 1 run, for up to 3.00 s"));
     }

@@ -300,7 +300,7 @@ impl<'a> Drills<'a> {
             let lost = match split.lost_writes_max {
                 0 => String::new(),
                 lost => format!(
-                    ", losing {} (including the extra writes that measure availability)",
+                    ", losing {} (including those of the clients that measure availability)",
                     plural(lost, "write")
                 ),
             };

@@ -96,7 +96,7 @@ impl Row<'_> {
         let what = match damage::runs_with_two_primaries(split) {
             _ if split.runs == 0 => return [verdict, anomalies],
             0 => "two machines with one address",
-            _ if damage::is_unused(split) => "unused 2nd primary",
+            _ if damage::is_unused(split) => "two primaries (one without writes)",
             _ => "two primaries",
         };
         [format!("{what} for {}{}; {verdict}", seconds(split.ms_max), s.lost_to_split_brain()), anomalies]

@@ -254,8 +254,8 @@ fn reachable(failed: &[Figures], has_patch: bool) -> String {
     }
     if !waiting.is_empty() {
         sentences.push(format!(
-            "In {}, writes returned only after the fault had ended. A longer RTO may not help, because a drill's long fault \
-             always outlasts the RTO.",
+            "In {}, writes returned only after the fault had ended. A longer RTO may not help, because Firedrill then \
+             lets long faults last longer too.",
             names(&waiting)
         ));
     }

@@ -227,7 +227,7 @@ pub fn loss_age(rpo: &RpoSummary) -> String {
 pub(crate) fn two_primaries(s: &ScenarioSummary) -> String {
     if let Some(lost) = s.lost_to_alternating_primaries() {
         return format!(
-            "both acknowledged writes, and {} of those were lost (including the extra writes that measure availability)",
+            "both acknowledged writes, and {} of those were lost (including those of the clients that measure availability)",
             count(lost)
         );
     }

@@ -81,7 +81,7 @@ fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed,
                     dt.paper { "Fix" } dd.paper { "report.html has a measured change, with its effect and its rollout." } "\n"
                 }
                 @for numbered in &one.changes { (change(numbered, is_short)) }
-                @if let Some(limit) = &one.limit { dt.screen[is_short] { "Limit" } dd.screen[is_short] { (with_code(limit)) } "\n" }
+                @if let Some(limit) = &one.limit { dt.screen[is_short] { "Note" } dd.screen[is_short] { (with_code(limit)) } "\n" }
             }
             @if at == 0 && !has_example { (picture(campaign, row.index, printed)) }
         }

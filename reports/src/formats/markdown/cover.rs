@@ -184,7 +184,7 @@ fn finding(campaign: &Campaign, one: &Finding<'_>, number: usize) -> String {
         out += &labelled("Fix", NO_FIX);
     }
     out.extend(one.changes.iter().map(change));
-    out.extend(one.limit.as_ref().map(|limit| labelled("Limit", limit)));
+    out.extend(one.limit.as_ref().map(|limit| labelled("Note", limit)));
     // This text is pasted into comments and job summaries, where a relative link would lead nowhere.
     if worst_run(campaign, one.row.index).is_some() {
         out += &labelled("Viewer", &format!("`{}`, in the folder of the results", timeline_of(s)));

@@ -205,7 +205,7 @@ fn remedy_text<'a>(remedy: &'a Remedy<'_>, drill: &'a str, shown: &mut Shown<'a>
     if !further_ideas.is_empty() {
         texts.push(layout.paragraph(&label(texts.len()), &further_ideas.join(" ")));
     }
-    let limit = remedy.limit.as_ref().map(|limit| layout.paragraph("  limit", limit));
+    let limit = remedy.limit.as_ref().map(|limit| layout.paragraph("  note", limit));
     texts.into_iter().chain(limit).collect()
 }
 

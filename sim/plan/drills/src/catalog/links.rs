@@ -53,7 +53,7 @@ fn plan(fit: &Fit<'_>, description: &str, link: Cut, lasts: u64, outage: Expect)
 
 const PARTIAL_CUT: Drill = Drill {
     name: "partial-cut",
-    title: "A partial partition occurs",
+    title: "The primary cannot reach some members",
     topic: Topic::Network,
     failure_rank: None,
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \

@@ -18,6 +18,8 @@ pub(super) fn in_words<'a>(drill: &str, variant: &'a str) -> &'a str {
     match (drill, variant) {
         ("machine-lost" | "zone-lost", "packed") => "with packed pods",
         ("machine-lost" | "zone-lost", "fullest") => "the fullest one instead",
+        ("partial-cut", "replicas") => "all its replicas",
+        ("partial-cut", "arbiters") => "the arbiters",
         _ => variant,
     }
 }

@@ -194,7 +194,7 @@ fn turmoil_agrees(jobs: &[Job]) -> Result<bool, Failure> {
     if agrees {
         println!(
             "{:<58} equal",
-            format!("verdicts of {} on turmoil", plural(systems.len() as u64, "system"))
+            format!("verdicts of {} on a second simulator (turmoil)", plural(systems.len() as u64, "system"))
         );
     }
     Ok(agrees)
@@ -213,7 +213,7 @@ fn calm_without_faults(jobs: &[Job], threads: usize) -> bool {
     }
     let calm = found.iter().all(Vec::is_empty);
     if calm {
-        println!("{:<58} calm", "every scenario without its faults");
+        println!("{:<58} nothing fails", "every scenario without its faults");
     }
     calm
 }
@@ -339,7 +339,7 @@ fn canary(cli: &Cli) -> Result<Exit, Failure> {
                 expect::parse(text).map_err(|error| Failure::BadInput(error.to_string()))?.judge(&runs);
             let seen = judged.verdict == expect::Verdict::Ok;
             println!(
-                "canary {:<51} {}",
+                "the planted bug of {:<39} {}",
                 job.loaded.scenario.name,
                 if seen { "caught" } else { "NOT CAUGHT" }
             );

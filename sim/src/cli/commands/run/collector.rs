@@ -234,7 +234,7 @@ impl<'a> Collector<'a> {
         }
         let time_left = HumanDuration(self.bar.time_left());
         let rest = match self.selection {
-            Some(_) => "further seeds run where they can differ".to_owned(),
+            Some(_) => "drills that depend on timing get more seeds".to_owned(),
             None => format!("the other seeds take about {time_left}"),
         };
         mention(&printable(&format!("{message}; {rest}")));
