@@ -35,7 +35,7 @@ struct Entry {
     earlier: Option<Risk>,
     /// The drills that need it.
     drills: Vec<String>,
-    /// What happened in one of its runs. Further seeds can show a cause that the user has never seen.
+    /// A sentence on the cause in one run. Further seeds can show a cause that the user has never seen.
     example: Option<String>,
 }
 
