@@ -238,10 +238,13 @@ pub struct AdvisedChange {
     pub change: String,
     /// What the change costs outside of these scenarios, as a sentence.
     pub cost: String,
-    /// The safe way to make the change in a deployment that already runs and has data, in sentences. It is empty if none is known.
+    /// The preconditions and hazards of the change in a deployment that already runs, in sentences.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub requires: String,
+    /// Written steps, which no rehearsal has run. They come from a user's own profile, or from stored results.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub rollout: String,
-    /// The documentation or code on which `rollout` rests.
+    /// The documentation or code on which the change and its preconditions rest.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub rollout_source: String,
     /// The result of making the change in a simulated deployment that runs and has data, if that was tried.

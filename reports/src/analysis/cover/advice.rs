@@ -121,20 +121,21 @@ impl AdvisedChange {
         }
     }
 
-    /// The steps for a deployment that already runs, with the result of their rehearsal or else with their source.
-    /// Every output shows them with the change.
-    #[doc(hidden)]
+    /// Returns what the profile says about a deployment that already runs, and the result of the rehearsal.
+    /// Every output shows it with the change.
     pub fn rollout_in_words(&self) -> Option<String> {
-        let unrehearsed = (!self.rollout.is_empty())
-            .then(|| format!("On a running deployment: {} Source: {}.", self.rollout, self.rollout_source));
-        match (&self.rehearsal, unrehearsed) {
-            (None, unrehearsed) => unrehearsed,
-            // Without any steps, the reader might simply restart the servers.
-            (Some(rehearsal), Some(steps)) if rehearsal.steps_in_words().is_none() => {
-                Some(format!("{steps} {}", rehearsal.in_words()))
-            }
-            (Some(rehearsal), _) => Some(rehearsal.in_words()),
+        let mut sentences = Vec::new();
+        if !self.requires.is_empty() {
+            sentences.push(self.requires.clone());
         }
+        if !self.rollout.is_empty() {
+            sentences.push(format!("These steps were not rehearsed: {}", self.rollout));
+        }
+        if !self.rollout_source.is_empty() {
+            sentences.push(format!("Source: {}", self.rollout_source));
+        }
+        sentences.extend(self.rehearsal.as_ref().map(|rehearsal| rehearsal.in_words()));
+        (!sentences.is_empty()).then(|| sentences.join(" "))
     }
 
     /// Says how to declare a change in the application.
