@@ -8,6 +8,8 @@ use std::time::Duration;
 
 /// A longer promise would make a single run take hours.
 const SECONDS_MAX: f64 = 86_400.0;
+/// The variables and their fields are settings. Deeper keys are names that a user has chosen, such as `db-2` in `manager.slots`.
+const LEVELS_OF_SETTINGS: usize = 2;
 
 /// A constant, or a Jinja expression such as `2 * ttl + 10`. Times count in seconds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -48,10 +50,13 @@ pub fn seconds_in(value: &Value) -> Option<f64> {
 }
 
 /// Makes settings fit for arithmetic: `failover-timeout: 3m` becomes `failover_timeout: 180`.
-fn as_variable(value: &Value) -> Value {
+fn as_variable(value: &Value, depth: usize) -> Value {
     match value {
         Value::Object(fields) => {
-            Map::from_iter(fields.iter().map(|(name, it)| (name.replace('-', "_"), as_variable(it)))).into()
+            let key = |name: &String| {
+                if depth < LEVELS_OF_SETTINGS { name.replace('-', "_") } else { name.clone() }
+            };
+            Map::from_iter(fields.iter().map(|(name, it)| (key(name), as_variable(it, depth + 1)))).into()
         }
         Value::String(_) => seconds_in(value).map_or_else(|| value.clone(), Value::from),
         _ => value.clone(),
@@ -63,7 +68,7 @@ impl Scope {
         let mut environment = Environment::new();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
         environment.set_fuel(Some(10_000));
-        Scope { environment, variables: minijinja::value::Serde(&as_variable(variables)).into() }
+        Scope { environment, variables: minijinja::value::Serde(&as_variable(variables, 0)).into() }
     }
 
     fn text(&self, Formula(formula): &Formula) -> Result<String, FormulaError> {
@@ -147,5 +152,13 @@ mod tests {
         assert_eq!(millis("5 if nodes > 2"), Ok(None));
         assert!(millis("dwon_after").is_err() && millis("1 - nodes").is_err());
         assert!(scope.holds(&Formula("nodes".into())).is_err());
+    }
+
+    #[test]
+    fn a_slot_with_a_hyphen_is_not_the_slot_with_an_underscore() {
+        let scope = Scope::new(&json!({"manager": {"loop-wait": 1, "slots": {"db-1": {}, "db_2": {}}}}));
+        let holds = |text: &str| scope.holds(&Formula(text.into())).unwrap();
+        assert!(holds("manager.loop_wait == 1") && holds("'db_2' in manager.slots"));
+        assert!(!holds("'db_1' in manager.slots"));
     }
 }
