@@ -168,7 +168,7 @@ fn of_files(
     found.warn_of_releases(mixed);
     if is_log_new {
         let comes = "started again with it, the server reads an empty log and has lost everything, and its replicas copy that";
-        found.warnings.push(format!("appendonly yes in the file and `no` in the running server: {comes}. Run `config set appendonly yes` first, and wait until its rewrite has finished"));
+        found.warnings.push(format!("appendonly yes in the file and `no` in the running server: {comes}. Only the running server can write its data into that log, as Redis's documentation of persistence describes"));
         found.not_simulated.push("appendonly yes in the file only".to_owned());
     }
     Ok(found)

@@ -233,8 +233,8 @@ fn account(
                 .filter(|mount| !mount.is_layer && mount.path.ends_with(".conf") && !mount.was_read.get());
             for mount in unloaded.filter(|_| started.unfollowed.is_empty() && service.problems.is_empty()) {
                 found.warnings.push(format!(
-                    "`{name}` mounts {}, but does not load it: name the file in `command`. If it turns `appendonly` on, first run \
-                     `CONFIG SET appendonly yes` on a server that has data",
+                    "`{name}` mounts {}, but does not load it: name the file in `command`. If it turns `appendonly` on, a server \
+                     that has only a snapshot starts empty",
                     mount.path
                 ));
             }

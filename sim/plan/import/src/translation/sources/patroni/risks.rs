@@ -43,7 +43,7 @@ pub(super) fn warnings(dynamic: &Options, members: &[Member]) -> Vec<String> {
         all.extend(off("check_timeline").map(|unchecked| {
             format!(
                 "{unchecked}: a node that missed a failover can become the primary later, which loses what was written since. Set \
-                 `check_timeline: true`, in an existing cluster with `patronictl edit-config`; the drills may not show this"
+                 `check_timeline: true`, which an existing cluster takes only from its dynamic configuration; the drills may not show this"
             )
         }));
     } else if let Some(lenient) = off("synchronous_mode_strict") {
