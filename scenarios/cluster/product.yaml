@@ -41,12 +41,13 @@ signs:
     log: [No cluster configuration found]
     means: started without its `nodes.conf`, and so with a new identity
     explains: [redundancy, outage]
+options:
+  aliases: {cluster-replica-no-failover: cluster-slave-no-failover, cluster-replica-validity-factor: cluster-slave-validity-factor}
 advice:
   - change: Set `cluster-node-timeout {time}`.
     cost: A stall of that many milliseconds then causes a failover.
     rollout:
-      steps: Run `CONFIG SET cluster-node-timeout {time}` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     models: [cluster]
     set: {cluster-node-timeout: 5s}
     values: {time: {usual: 5000, formula: "[[rto // 3, 1] | max, 5] | min * 1000"}}
@@ -56,8 +57,7 @@ advice:
   - change: Set `cluster-node-timeout {time}`.
     cost: A stall of that many milliseconds then causes a failover.
     rollout:
-      steps: Run `CONFIG SET cluster-node-timeout {time}` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     models: [cluster]
     set: {cluster-node-timeout: 3s}
     values: {time: {usual: 3000, formula: "[[rto // 6, 1] | max, 3] | min * 1000"}}
@@ -66,30 +66,28 @@ advice:
   - change: Set `cluster-replica-no-failover no`.
     cost: That replica must be able to carry its primary's load.
     rollout:
-      steps: Run `CONFIG SET cluster-replica-no-failover no` on that replica, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     helps: [no-failover]
     bears_on: [outage]
-    edits: [{option: cluster-replica-no-failover, to: "no"}, {option: cluster-slave-no-failover, to: "no"}]
+    edits: [{option: cluster-replica-no-failover, to: "no"}]
   - change: Do not delete `nodes.conf` at a start, because it holds the node's identity.
     cost: A node that should join as a new one must then be reset with `CLUSTER RESET`.
     rollout:
-      steps: Change the script on one node at a time. Run `CLUSTER FAILOVER` on a replica before you restart its primary.
-      source: the comments in `redis.conf`
+      requires: A changed script needs a restart, and a primary that stops takes its shard down until a replica has taken over.
+      source: https://github.com/redis/redis-doc/blob/master/docs/reference/cluster-spec.md
     helps: [no-cluster-file]
     edits: [{find: '(\brm -\w*f\w*(?: [^ ;&|]+)*?) [^ ;&|]*nodes\.conf\b', to: "${1}"}]
   - change: Let `cluster-config-file` name a file on a volume.
     design: true
     cost: A node that should join as a new one must then be reset first.
     rollout:
-      steps: A node that starts without this file gets a new ID, and has left its cluster. For one node at a time, copy the present file to the new path, and then restart. Run `CLUSTER FAILOVER` on a replica before you restart its primary.
-      source: the comments in `redis.conf`
+      requires: The option needs a restart, which takes the shard of a primary down. A node that does not find its present file at the new path gets a new ID, and has left its cluster.
+      source: https://github.com/redis/redis-doc/blob/master/docs/reference/cluster-spec.md
     helps: [no-cluster-file]
   - change: Set `cluster-replica-validity-factor 0`, so that a replica takes over however old its data is.
     cost: The writes that this replica has missed are then lost.
     rollout:
-      steps: Run `CONFIG SET cluster-replica-validity-factor 0` on every node, and change the files too. No restart is needed.
-      source: the comments in `redis.conf`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     needs: replicas > 0
     helps: ["no-failover: Disconnected from"]
     bears_on: [outage]
@@ -97,7 +95,6 @@ advice:
   - change: Set `cluster-require-full-coverage no`, so that the other shards go on while one has no primary.
     cost: The application must then cope with errors for a part of its keys.
     rollout:
-      steps: Run `CONFIG SET cluster-require-full-coverage no` on every node, and change the files too. No restart is needed.
-      source: the comments in `redis.conf`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     helps: [no-copy]
     edits: [{option: cluster-require-full-coverage, to: "no", default: "yes", beside: [cluster-enabled]}]

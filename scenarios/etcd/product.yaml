@@ -70,16 +70,16 @@ advice:
   - change: Remove the option `force-new-cluster`, which is meant for one start after a disaster.
     cost: The next recovery must add it again.
     rollout:
-      steps: Remove it before that member's next restart, at which it would drop all other members again. If it has done so already, add them with `etcdctl member add`, one at a time and with empty data folders.
-      source: etcd's guide to disaster recovery
+      requires: With the option, each restart of that member drops all other members again. A dropped member can only join as a new one, with an empty data folder.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/recovery.md
     helps: [forced-new-cluster]
     bears_on: [loss, split-brain]
     edits: [{find: '(?:,\s*|\s+|^\s*- )"?--force-new-cluster(?:=true)?"?|^.*ETCD_FORCE_NEW_CLUSTER[:=].*'}]
   - change: Remove the option `unsafe-no-fsync`.
     cost: Each write then waits for the disk.
-    rollout:
-      steps: Restart one member at a time, and wait until `etcdctl endpoint health --cluster` passes before the next.
-      source: etcd's guide to runtime reconfiguration
+    rollout: &restarts
+      requires: This needs a restart of each member, and the cluster works only while a majority is up.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/configuration.md
     helps: [not-stored, lost-in-restart, crash-loop]
     bears_on: [loss, redundancy]
     edits: [{find: '(?:,\s*|\s+|^\s*- )"?--unsafe-no-fsync(?:=true)?"?|^.*ETCD_UNSAFE_NO_FSYNC[:=].*'}]
@@ -87,44 +87,42 @@ advice:
     design: true
     cost: A member that should join as a new one must then be emptied first.
     rollout:
-      steps: A member cannot rejoin with an empty folder. Save a snapshot with `etcdctl snapshot save`. Then, for one member at a time, stop it, copy its folder to the volume, and start it. If the folder does not outlive the stop, use `etcdctl member remove` and `member add` instead.
-      source: etcd's guide to runtime reconfiguration
+      requires: A member cannot rejoin with an empty folder, so the volume needs the data of the stopped member, or the member must be replaced. The cluster works only while a majority is up, and only a snapshot restores one that has lost its folders.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/runtime-configuration.md
     helps: [data-not-kept]
   - change: Set `election-timeout` to 1000 and `heartbeat-interval` to 100, which are the defaults.
     cost: A stall of about a second then causes an election.
     rollout:
-      steps: Restart one member at a time, and wait until `etcdctl endpoint health --cluster` passes before the next. All members should end with the same values.
-      source: etcd's guide to tuning
+      requires: This needs a restart of each member, and the cluster works only while a majority is up. All members should have the same values.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/tuning.md
     helps: [slow-detection, slow-failover, no-failover]
     bears_on: [outage]
     edits: [{option: election-timeout, to: 1000, above: 1000}, {option: heartbeat-interval, to: 100, above: 100}]
   - change: Set `pre-vote=true`, so that a member that returns from a partition causes no election.
     cost: Each election then takes one more round trip.
-    rollout:
-      steps: Restart one member at a time, and wait until `etcdctl endpoint health --cluster` passes before the next.
-      source: etcd's reference of its configuration options
+    rollout: *restarts
     helps: [failover]
     bears_on: [outage]
     edits: [{option: pre-vote, to: "true"}]
   - change: Raise `quota-backend-bytes` to 8589934592, and set `auto-compaction-retention` if old revisions take the space.
     cost: The members then need that much disk space and memory, and a watcher that is further behind must read everything again.
     rollout:
-      steps: Restart one member at a time, and wait until `etcdctl endpoint health --cluster` passes before the next. If the alarm `NOSPACE` is raised already, also run `etcdctl compact`, `etcdctl defrag` and `etcdctl alarm disarm`.
-      source: etcd's guide to maintenance
+      requires: This needs a restart of each member, and the cluster works only while a majority is up. An alarm `NOSPACE` that is raised already stays until space is freed and the alarm is disarmed.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/maintenance.md
     helps: [quota]
     edits: [{option: quota-backend-bytes, to: 8589934592, below: 8589934592, default: 0}]
   - change: Do not remove a member when its container stops, as a `preStop` hook with `etcdctl member remove` does.
     design: true
     cost: A member that leaves permanently must then be removed by hand.
     rollout:
-      steps: Add a member that was removed with `etcdctl member add`, and start it with an empty data folder and `initial-cluster-state=existing`. The old hook still runs once in each existing pod.
-      source: etcd's guide to runtime reconfiguration
+      requires: The old hook still runs once in each existing pod. A removed member can only join as a new one, with an empty data folder and `initial-cluster-state=existing`.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/runtime-configuration.md
     helps: [member-removed]
   - change: Fence each write under a lock with a transaction, so that a holder whose lock has expired changes nothing.
     cost: The application must handle a refused write, and a resource outside the server needs a fencing token that it checks itself.
     rollout:
-      steps: Only the application changes. Let the transaction that writes compare the `create_revision` of the lock's key with the one that the holder got. The data is protected once all holders do so.
-      source: etcd's notes on the usage of locks and leases
+      requires: The transaction that writes must compare the `create_revision` of the lock's key with the one that the holder got. The data is protected only once all holders do so.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/learning/why.md
     helps: ["two-holders: locks: unfenced"]
     hints: {client: {locks: fenced}}
 files:

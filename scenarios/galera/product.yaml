@@ -35,47 +35,51 @@ advice:
     design: true
     cost: The cluster then returns only when all its former members are back, and after a clean stop of all nodes an operator must bootstrap it.
     rollout:
-      steps: "For a cluster that is down now, run `--wsrep-recover` on every node. Set `safe_to_bootstrap: 1` in `grastate.dat` only on the node with the highest position, and bootstrap that one. Change the start script on one node at a time, and wait until it is `Synced`."
-      source: Galera's documentation of crash recovery
+      requires: After a crash of all nodes, only the one with the highest recovered position may bootstrap, or the later writes are lost. A changed script needs a restart of each node, and the cluster works only while a quorum is `Synced`.
+      source: https://github.com/codership/documentation/blob/master/galeracluster/source/documentation/crash-recovery.rst
     helps: [bootstrap-again, new-cluster]
   - change: Restart a node that has left the cluster, for example with a health check of `wsrep_ready`, so that it takes a new copy.
     design: true
     cost: A full copy loads its donor.
     rollout:
-      steps: First free the disk or remove the other reason why the write failed. Restart only that node, while the others have a quorum.
-      source: Galera's documentation of crash recovery
+      requires: The reason for the failed write, such as a full disk, must be gone, and the other nodes must have a quorum.
+      source: https://github.com/codership/documentation/blob/master/galeracluster/source/documentation/crash-recovery.rst
     helps: [cannot-apply]
   - change: Run an odd number of Galera members on separate machines, if need be with the arbitrator `garbd`, so that one failure leaves a quorum.
     design: true
     cost: That may need a further machine.
     rollout:
-      steps: Add one member at a time, and wait until `wsrep_cluster_size` counts it. If no quorum is left now, set `pc.bootstrap=YES` in `wsrep_provider_options` on the node with the highest `wsrep_last_committed`.
-      source: Galera's documentation of the quorum
+      requires: A new member helps only once `wsrep_cluster_size` counts it, and it can join only a cluster that has a quorum. A lost quorum may be reset only on the node with the highest `wsrep_last_committed`.
+      source: https://github.com/codership/documentation/blob/master/galeracluster/source/documentation/quorum-reset.rst
     needs: replicas % 2 == 1 or replicas == 0
     helps: [no-quorum]
   - change: Set `pc.ignore_sb=false` and `pc.ignore_quorum=false`, so that only the side with a quorum takes writes.
     cost: The smaller side of a partition then refuses all queries.
     rollout:
-      steps: Run `SET GLOBAL wsrep_provider_options="pc.ignore_sb=false;pc.ignore_quorum=false"` on every node, and change the files too.
-      source: Galera's reference of its parameters
+      requires: Each node has its own values.
+      source: https://github.com/codership/documentation/blob/master/galeracluster/source/documentation/galera-parameters.rst
     helps: [two-primaries]
     bears_on: [loss, split-brain, inconsistency, redundancy]
     edits: [{find: '(?i)(pc\.ignore_(?:sb|quorum)\s*=\s*)(?:true|yes|on|1)\b', to: "${1}false"}]
-  - change: Set `evs.suspect_timeout=PT5S` and `evs.inactive_timeout=PT15S`, which are the defaults, so that a silent node is evicted sooner.
+  - change: Set `evs.suspect_timeout=PT5S` and `evs.inactive_timeout=PT15S`, which are the defaults, and lower the timeouts that depend on them, so that a silent node is evicted sooner.
     cost: A node that stalls for 5 s is then evicted.
     rollout:
-      steps: Change the files, and restart one node at a time. Wait until it is `Synced` before the next. All nodes should end with the same values.
-      source: Galera's reference of its parameters
+      requires: A node does not start if `evs.keepalive_period` exceeds a third of the first timeout, `evs.inactive_check_period` half of it, or `evs.install_timeout` the second. The options need a restart, and the cluster works only while a quorum is `Synced`. All nodes should have the same values.
+      source: https://github.com/codership/galera/blob/4.x/gcomm/src/evs_proto.cpp
     helps: [slow-detection, slow-failover]
     bears_on: [outage]
     edits:
-      - {find: '(evs\.suspect_timeout\s*=\s*)PT(?:\d+M\w*|(?:[6-9]|\d\d+)S)', to: "${1}PT5S"}
-      - {find: '(evs\.inactive_timeout\s*=\s*)PT(?:\d+M\w*|(?:1[6-9]|[2-9]\d|\d{3,})S)', to: "${1}PT15S"}
+      - {find: '(evs\.suspect_timeout\s*=\s*)PT(?:\d+[HM][\w.]*|(?:[6-9]|\d\d)[\d.]*S)', to: "${1}PT5S"}
+      - {find: '(evs\.inactive_timeout\s*=\s*)PT(?:\d+[HM][\w.]*|(?:1[6-9]|[2-9]\d|\d{3})[\d.]*S)', to: "${1}PT15S"}
+      # Each of these returns to its default if it exceeds the limit that follows from the two above: 1.67 s, 2.5 s and 15 s.
+      - {find: '(evs\.keepalive_period\s*=\s*)PT(?:\d+[HM][\w.]*|(?:1\.[6-9]|[2-9]|\d\d)[\d.]*S)', to: "${1}PT1S"}
+      - {find: '(evs\.inactive_check_period\s*=\s*)PT(?:\d+[HM][\w.]*|(?:2\.[5-9]|[3-9]|\d\d)[\d.]*S)', to: "${1}PT0.5S"}
+      - {find: '(evs\.install_timeout\s*=\s*)PT(?:\d+[HM][\w.]*|(?:15\.|1[6-9]|[2-9]\d|\d{3})[\d.]*S)', to: "${1}PT7.5S"}
   - change: Set `wsrep_sync_wait=1`, so that a read waits until its node has applied the earlier writes.
     cost: Each read then waits for the cluster.
     rollout:
-      steps: Run `SET GLOBAL wsrep_sync_wait=1` on every node, and change the files too. Only new sessions get the value.
-      source: Galera's reference of its system variables
+      requires: Only new sessions get the value.
+      source: https://github.com/codership/documentation/blob/master/galeracluster/source/documentation/mysql-wsrep-options.rst
     helps: [not-linearizable, stale-read, stale-replica-read]
     bears_on: [inconsistency]
     edits: [{option: wsrep_sync_wait, to: 1, below: 1, default: 0}]
@@ -83,6 +87,6 @@ advice:
     design: true
     cost: That node then carries all of these transactions, and they wait for each other.
     rollout:
-      steps: Change the application, and let the proxy use the other nodes only as backups. A higher isolation level is not enough, because locks hold only on their own node.
-      source: Galera's documentation of isolation levels
+      requires: The proxy may use the other nodes only as backups. A higher isolation level is not enough, because locks hold only on their own node.
+      source: https://github.com/codership/documentation/blob/master/galeracluster/source/documentation/isolation-levels.rst
     helps: [snapshot-anomaly, write-skew]

@@ -12,13 +12,13 @@ advice:
   - change: Set `use-rsid-psync yes`, so that an old primary with writes of its own gets a full copy.
     cost: A full copy takes longer than catching up.
     rollout:
-      steps: "`CONFIG SET` cannot change this option. Change the file of every node, restart one replica at a time, and switch over before you restart the primary. Expect full copies."
-      source: Kvrocks's `kvrocks.conf` and `config.cc`
+      requires: The option needs a restart, which on the primary is an outage without a switchover. The stricter check can cause full copies.
+      source: https://github.com/apache/kvrocks/blob/unstable/kvrocks.conf
   - change: Set `rocksdb.write_options.sync yes`, so that acknowledged writes survive a power loss of all machines.
     cost: Each write then waits for the disk.
     rollout:
-      steps: "`CONFIG SET` cannot change this option. Change the file of every node, restart one replica at a time, and switch over before you restart the primary."
-      source: Kvrocks's `config.cc`
+      requires: The option needs a restart, which on the primary is an outage without a switchover.
+      source: https://github.com/apache/kvrocks/blob/unstable/src/config/config.cc
 files:
   words: kvrocks
   images: kvrocks

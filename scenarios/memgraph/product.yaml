@@ -16,23 +16,23 @@ advice:
   - change: Set the coordinator setting `instance_down_timeout_sec` to 3.
     cost: A stall of about 3 s then causes a failover.
     rollout:
-      steps: Run `SET COORDINATOR SETTING 'instance_down_timeout_sec' TO '3'` on the leading coordinator. The flag `--instance-down-timeout-sec` has no effect since 3.10, and prevents the start since 3.12.
-      source: Memgraph's release notes
+      requires: Only `SET COORDINATOR SETTING` changes it. The flag `--instance-down-timeout-sec` has no effect since 3.10, and prevents the start since 3.12.
+      source: https://github.com/memgraph/documentation/blob/main/pages/release-notes.mdx
     models: [memgraph]
     set: {instance_down_timeout_sec: 3}
     when: coordinators != 0 and release >= [3, 10]
   - change: Upgrade to Memgraph 3.13.
     cost: A commit then succeeds with only a warning while a SYNC replica is down.
     rollout:
-      steps: "Back up every instance, and read the release notes, because removed flags prevent the start. Upgrade one instance at a time: the replicas, the main instance, and then the coordinators with their leader last."
-      source: Memgraph's documentation of high availability
+      requires: Flags that a release has removed prevent the start. The main instance must not be upgraded before its replicas, nor the coordinators before both. A backup should exist.
+      source: https://github.com/memgraph/documentation/blob/main/pages/clustering/high-availability/how-high-availability-works.mdx
     models: [memgraph]
     set: {system.memgraph.version: "3.13"}
     when: release < [3, 13]
   - change: Set `--storage-wal-file-flush-every-n-tx=1`.
     cost: Each commit then waits for the disk.
     rollout:
-      steps: Restart one data instance at a time with the flag, the replicas first. The restart of the main instance can cause a failover.
-      source: Memgraph's documentation of high availability
+      requires: The flag needs a restart, which on the main instance can cause a failover.
+      source: https://github.com/memgraph/documentation/blob/main/pages/database-management/configuration.mdx
     models: [memgraph]
     set: {storage-wal-file-flush-every-n-tx: 1}

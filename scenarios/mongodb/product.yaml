@@ -33,24 +33,22 @@ advice:
   - change: Give the application the write concern `w=majority`, so that no failover rolls back an acknowledged write.
     cost: Each write then waits for a secondary, and blocks while no majority of the data nodes is up.
     rollout:
-      steps: Only the application changes. Add `wtimeoutMS` if a write must not block.
-      source: MongoDB's documentation of the write concern
+      requires: Without `wtimeoutMS`, a write can block without a limit. One that times out is not undone.
+      source: https://github.com/mongodb/docs/blob/02bc7aaf90/source/reference/write-concern.txt
     helps: [not-replicated, stale-primary, not-stored]
     bears_on: [loss, split-brain]
     edits: [{find: '(mongodb(?:\+srv)?://\S*[?&]w=)[01]\b', to: "${1}majority", anywhere: true}]
   - change: "Set `writeConcernMajorityJournalDefault: true`, so that a majority has a write in its journal before it is acknowledged."
     cost: Each write then waits for the disks.
-    rollout:
-      steps: An existing replica set ignores `rs.initiate`, so also change the value in `rs.conf()` and pass that to `rs.reconfig` on the primary.
-      source: MongoDB's documentation of the replica set configuration
+    rollout: &reconfig
+      requires: An existing replica set ignores `rs.initiate`, and changes only through `rs.reconfig`.
+      source: https://github.com/mongodb/docs/blob/02bc7aaf90/source/reference/replica-configuration.txt
     helps: [not-stored, lost-in-restart]
     bears_on: [loss]
     edits: [{option: writeConcernMajorityJournalDefault, to: "true", anywhere: true}]
   - change: "Set `electionTimeoutMillis: {time}` in the `settings` of the replica set."
     cost: A stall of that many milliseconds then causes an election.
-    rollout:
-      steps: An existing replica set ignores `rs.initiate`, so also change the value in `rs.conf()` and pass that to `rs.reconfig` on the primary.
-      source: MongoDB's documentation of the replica set configuration
+    rollout: *reconfig
     values: {time: {usual: 10000, formula: "[[rto // 3, 2] | max, 10] | min * 1000"}}
     helps: [slow-detection, slow-failover]
     bears_on: [outage]
@@ -58,34 +56,38 @@ advice:
   - change: Give the secondaries a `priority` above 0, so that they may become the primary.
     cost: Each of them must be able to carry the primary's load, and a hidden or delayed member must keep the priority 0.
     rollout:
-      steps: An existing replica set ignores `rs.initiate`, so also change the value in `rs.conf()` and pass that to `rs.reconfig` on the primary.
-      source: MongoDB's documentation of the replica set configuration
+      requires: An existing replica set ignores `rs.initiate`, and changes only through `rs.reconfig`. New priorities can cause an election.
+      source: https://github.com/mongodb/docs/blob/02bc7aaf90/source/reference/replica-configuration.txt
     helps: [no-failover]
-    edits: [{find: '(\bhost\W[^{}]*\bpriority\W+)0([\s,}])', to: "${1}1${2}", anywhere: true}]
+    # Only a member with no further fields changes. MongoDB refuses a priority for a hidden, delayed or non-voting one.
+    edits:
+      - find: '(\{(?:\W*(?:(?:_id|host)\W[^,{}]*|votes\W+1\s*),)*\W*priority\W+)0((?:\s*,\W*(?:(?:_id|host)\W[^,{}]*|votes\W+1))*\s*\})'
+        to: "${1}1${2}"
+        anywhere: true
   - change: List the members of the replica set by names that outlive their containers, and that resolve when a member starts.
     cost: The members then depend on DNS.
     rollout:
-      steps: An existing replica set ignores `rs.initiate`, so also change the value in `rs.conf()` and pass that to `rs.reconfig` on the primary. Change one member at a time.
-      source: MongoDB's guide to changing host names
+      requires: An existing replica set ignores `rs.initiate`, and changes only through `rs.reconfig`. Every member must be able to resolve the new names, and a majority must stay reachable meanwhile.
+      source: https://github.com/mongodb/docs/blob/02bc7aaf90/source/reference/replica-configuration.txt
     helps: [not-a-member]
   - change: Run an odd number of voting members on separate machines, so that one failure leaves a majority.
     cost: That may need a further machine.
     rollout:
-      steps: Add one member at a time with `rs.add`, and wait until it is `SECONDARY`. Prefer a data node to an arbiter, which cannot acknowledge a write.
-      source: MongoDB's documentation of replica set architectures
+      requires: A reconfiguration can add only one voting member, which helps only once it is `SECONDARY`. An arbiter cannot acknowledge a write.
+      source: https://mongodb.com/docs/manual/tutorial/configure-a-non-voting-replica-set-member/
     needs: replicas < 2
     helps: [no-majority]
   - change: Commit transactions with `w=majority`, so that no failover rolls back a commit or the data that it has read.
     cost: Each commit then waits for a secondary, and blocks while no majority of the data nodes is up.
     rollout:
-      steps: Only the application changes. Give the write concern to the client or to the transaction, because that of a collection does not apply inside a transaction.
-      source: MongoDB's documentation of transactions
+      requires: The write concern must be that of the client or the transaction, because that of a collection does not apply inside a transaction.
+      source: https://github.com/mongodb/docs/blob/011457d753/source/core/transactions.txt
     helps: [lost-commit, dirty-read, corrupt-transaction]
     hints: {client: {write_concern: majority}}
   - change: Run transactions with `readConcernLevel=snapshot` and `w=majority`, so that each reads one snapshot that a majority has.
     cost: Each commit then waits for a secondary.
     rollout:
-      steps: Only the application changes. Give both concerns to the transaction, because those of a collection do not apply inside it. The snapshot is guaranteed only with this write concern. Write skew remains possible.
-      source: MongoDB's documentation of the read concern `snapshot`
+      requires: Both concerns must be those of the client or the transaction, because those of a collection do not apply inside it. The snapshot is guaranteed only with this write concern. Write skew remains possible.
+      source: https://github.com/mongodb/docs/blob/011457d753/source/core/transactions.txt
     helps: [snapshot-anomaly, dirty-read, corrupt-transaction]
     hints: {client: {read_concern: snapshot, write_concern: majority}}

@@ -11,6 +11,8 @@ asynchronous: true
 consistency:
   # Under `repeatable read`, an update works on the newest row and not on the snapshot, so that level promises no stronger model.
   promises:
+    # The locks of `serializable` hold only on their own member of a multi-primary group.
+    - {when: {isolation: [serializable], group_replication_single_primary_mode: ["off"]}, model: read_committed, source: MySQL's manual on the limitations of group replication}
     - {when: {isolation: [serializable]}, model: serializable, source: MySQL's manual on the isolation levels of InnoDB}
     - {when: {isolation: [read committed, repeatable read]}, model: read_committed, source: MySQL's manual on consistent nonlocking reads}
     - {model: read_uncommitted, source: MySQL's manual on the isolation levels of InnoDB}
@@ -62,11 +64,13 @@ audit:
     table: >-
       select engine, concat(table_schema, '.', table_name) from information_schema.tables
       where engine <> 'InnoDB' and table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')
-    # MariaDB answers the first question, and MySQL the second.
+    # MariaDB answers the first question, and MySQL the second. MySQL also shows `DYNAMIC` once any session has set its own value,
+    # so only the variables that sessions do not have can prove a `SET GLOBAL`.
     changed-setting: select lower(variable_name) from information_schema.system_variables where global_value_origin = 'SQL' and variable_name not rlike '^gtid|^wsrep|read_only|_now$'
     unsaved-setting: >-
       select variable_name from performance_schema.variables_info where variable_source = 'DYNAMIC' and variable_name not rlike '^gtid|^group_repl|^clone|offline_mode|read_only'
       and variable_name not in (select variable_name from performance_schema.persisted_variables)
+      and variable_name not in (select variable_name from performance_schema.variables_by_thread)
     # A member of a group has no thread that waits for a source, and each node of a pair of primaries sends its own log.
     replica-setting: >-
       select 'read_only=OFF' from information_schema.processlist where state like 'Waiting for % to send event' and not @@read_only
@@ -105,52 +109,51 @@ options:
   line: "{option} = {value}"
   sections: ["[mysqld]", "[mariadb]", "[mariadbd]", "[server]"]
   images: [mysql, mariadb]
+  aliases: {slave_net_timeout: replica_net_timeout}
 advice:
   - change: Set `innodb_flush_log_at_trx_commit=1`, so that a commit is on the disk before it is acknowledged.
     cost: Each commit then waits for the disk.
-    rollout:
-      steps: Run `SET GLOBAL innodb_flush_log_at_trx_commit=1` on every node, and change the files too. In MySQL, use `SET PERSIST` if the old value was set that way, because it overrides the files.
-      source: the references of system variables of MySQL and MariaDB
+    rollout: &persisted
+      requires: In MySQL, a value from `SET PERSIST` overrides the files.
+      source: https://dev.mysql.com/worklog/task/?id=8688
     helps: [not-stored, lost-in-restart]
     bears_on: [loss, redundancy]
     edits: [{option: innodb_flush_log_at_trx_commit, to: 1, keeps: [3]}]
   - change: Set `sync_binlog=1`, so that the binary log survives a power loss. MariaDB's default is 0.
     cost: Each commit then waits for a second sync.
-    rollout:
-      steps: Run `SET GLOBAL sync_binlog=1` on every node, and change the files too. In MySQL, use `SET PERSIST` if the old value was set that way, because it overrides the files.
-      source: the references of system variables of MySQL and MariaDB
+    rollout: *persisted
     helps: [not-stored, lost-in-restart, fatal error 1236]
     bears_on: [loss, redundancy, inconsistency]
     needs: "'galera' not in profiles"
     edits: [{option: sync_binlog, to: 1, default: 0}]
-  - change: Set `relay_log_recovery=ON`, so that a replica fetches its relay log again after a crash.
+  - change: Set `relay_log_recovery=ON`, which needs `relay_log_purge=ON`, so that a replica fetches its relay log again after a crash.
     cost: The primary must still have those binary logs.
     rollout:
-      steps: The option acts at the start, where it discards the relay log. Restart one replica at a time, after it has applied its relay log and while the primary is up.
-      source: the references of system variables of MySQL and MariaDB
+      requires: The option acts at a start, where it discards the relay log. Whatever the replica has not applied is lost if the primary has lost it too, even after a semisynchronous acknowledgement.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/ha-and-performance/standard-replication/replication-and-binary-log-system-variables.md
     needs: &replicates "replicas > 0 and 'galera' not in profiles and 'group-replication' not in profiles"
     helps: [torn-relay-log]
     bears_on: [redundancy]
-    edits: [{option: relay_log_recovery, to: "ON", default: "OFF"}]
+    edits: [{option: relay_log_recovery, to: "ON", default: "OFF"}, {option: relay_log_purge, to: "ON"}]
   - change: Let the replicas follow by GTID, with `MASTER_USE_GTID=slave_pos` in MariaDB or `SOURCE_AUTO_POSITION=1` in MySQL, so that a crash applies no write twice.
-    cost: MySQL then needs `gtid_mode=ON` on every node.
+    cost: MySQL then needs `gtid_mode=ON` and `enforce_gtid_consistency=ON` on every node.
     rollout:
-      steps: Give a replica whose data differs a new copy first. Then, for one replica at a time, stop the replication, change its source, and start it again. MySQL must go through each value of `gtid_mode` in turn.
-      source: the guides to GTID of MySQL and MariaDB
+      requires: A replica whose data differs needs a new copy. MySQL accepts `gtid_mode=ON` only with `enforce_gtid_consistency=ON`, which refuses some statements. The mode changes by one value at a time, on all nodes together, and must be `ON` before a replica can follow by GTID.
+      source: https://dev.mysql.com/doc/refman/8.4/en/replication-mode-change-online-concepts.html
     needs: *replicates
     helps: [Duplicate entry]
   - change: Turn on semisynchronous replication with the plugins `rpl_semi_sync_source` and `rpl_semi_sync_replica`.
     cost: Each commit then waits for a replica, until `rpl_semi_sync_source_timeout` turns that off.
     rollout:
-      steps: Install and enable both plugins on every node, and restart each replica's I/O thread. `Rpl_semi_sync_source_status` must then be `ON` on the primary.
-      source: MySQL's documentation of semisynchronous replication
+      requires: Every node needs both plugins, and only the default replication channel is supported. A replica acknowledges only once its I/O thread has restarted. Commits are protected only while `Rpl_semi_sync_source_status` is `ON`.
+      source: https://dev.mysql.com/doc/refman/9.5/en/replication-semisync-installation.html
     needs: "replicas > 0 and 'mysql' in profiles and 'galera' not in profiles and 'group-replication' not in profiles"
     helps: [not-replicated, stale-primary]
   - change: Set `slave_net_timeout={time}`, so that a replica notices a silent primary sooner.
     cost: An idle replica then needs heartbeats more often.
     rollout:
-      steps: Run `SET GLOBAL slave_net_timeout={time}` on every node, and change the files too. Restart the replication with a heartbeat period below that time, or an idle replica will connect again and again.
-      source: the references of system variables of MySQL and MariaDB
+      requires: An existing replica keeps its heartbeat period. If that exceeds this time, an idle replica connects again and again.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/ha-and-performance/standard-replication/replication-and-binary-log-system-variables.md
     needs: *replicates
     values: {time: {usual: 10, formula: "[[rto // 3, 4] | max, 20] | min"}}
     bears_on: [redundancy]
@@ -158,23 +161,24 @@ advice:
   - change: Set `innodb_doublewrite=ON`, so that recovery can repair a page that a power loss has torn.
     cost: Each page is then written twice.
     rollout:
-      steps: Change the files, and restart one replica at a time. Switch over before you restart the primary.
-      source: the references of system variables of MySQL and MariaDB
+      requires: MySQL and older releases of MariaDB need a restart for this, which on the primary is an outage without a switchover.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/server-usage/storage-engines/innodb/innodb-system-variables.md
     bears_on: [loss, outage, redundancy]
     edits: [{option: innodb_doublewrite, to: "ON", keeps: [DETECT_AND_RECOVER, fast]}]
   - change: Set `default_storage_engine=InnoDB`, because MyISAM syncs no commit.
     cost: Tables then take more space.
     rollout:
-      steps: The setting applies only to new tables. Convert each existing one with `ALTER TABLE … ENGINE=InnoDB`, which blocks its writes meanwhile.
-      source: MariaDB's guide to converting tables from MyISAM to InnoDB
+      requires: The setting applies only to new tables. Converting an existing table copies it, and blocks its writes meanwhile.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/server-usage/storage-engines/converting-tables-from-myisam-to-innodb.md
     helps: [not-stored, lost-in-restart]
     edits: [{option: default_storage_engine, to: InnoDB}]
   - change: Set `transaction_isolation=SERIALIZABLE`, so that the reads of a transaction lock their rows.
     cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must retry.
     rollout:
-      steps: First let the application retry transactions that fail with error 1213. Run `SET GLOBAL TRANSACTION ISOLATION LEVEL SERIALIZABLE` on every node, and change the files too. Only new sessions get the value, and a client that chooses its own level keeps that.
-      source: the documentation of InnoDB's isolation levels
-    needs: "'galera' not in profiles"
+      requires: The application must already retry transactions that fail with error 1213. Only new sessions get the value, and a client that chooses its own level keeps that.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/reference/sql-statements/transactions/set-transaction.md
+    # A multi-primary group refuses this level, or keeps it only within each member.
+    needs: &one_writer "'galera' not in profiles and settings.group_replication_single_primary_mode | default('ON') == 'ON'"
     # `isolation: re` matches read uncommitted, read committed and repeatable read.
     helps: &not_serializable
       - "dirty-read: isolation: read uncommitted"
@@ -184,11 +188,19 @@ advice:
   - change: Let the application choose the isolation level `SERIALIZABLE`, so that the reads of a transaction lock their rows.
     cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must retry.
     rollout:
-      steps: First let the application retry transactions that fail with error 1213. Then let each connection run `SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE`.
-      source: the documentation of InnoDB's isolation levels
-    needs: "'galera' not in profiles"
+      requires: The application must already retry transactions that fail with error 1213.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/reference/sql-statements/transactions/set-transaction.md
+    needs: *one_writer
     helps: *not_serializable
     hints: {client: {isolation: serializable}}
+  - change: Run the group in single-primary mode, so that the locks of a transaction hold against all others.
+    design: true
+    cost: One member then carries all writes, and the clients must find it.
+    rollout:
+      requires: A higher isolation level is not enough. A multi-primary group with `group_replication_enforce_update_everywhere_checks` refuses the writes of `SERIALIZABLE` transactions.
+      source: https://dev.mysql.com/doc/refman/9.5/en/group-replication-limitations.html
+    needs: settings.group_replication_single_primary_mode | default('ON') == 'OFF'
+    helps: [snapshot-anomaly, write-skew]
 # These statements need MySQL 8.0.26 or later.
 standby:
   # No application can depend on a random password, so a known one can take its place.

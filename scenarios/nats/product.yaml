@@ -28,8 +28,8 @@ advice:
   - change: "Set `sync_interval: always` in the block `jetstream`, so that a message is on the disk before it is acknowledged."
     cost: Each message then waits for the disk, which lowers the throughput a lot.
     rollout:
-      steps: The option needs NATS 2.10 and a restart. Restart one server at a time, and wait until its `/healthz` passes before the next.
-      source: NATS's documentation of JetStream
+      requires: The option needs NATS 2.10 and a restart, and a stream works only while a majority of its servers is up.
+      source: https://github.com/nats-io/nats.docs/blob/master/nats-concepts/jetstream/README.md
     helps: [not-stored, lost-in-restart]
     bears_on: [loss]
     edits: [{option: sync_interval, to: always, default: 2m, under: jetstream}]

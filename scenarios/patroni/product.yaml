@@ -48,16 +48,17 @@ audit:
     - {has: '\buse_slots: *(?:false|no|off)', unless: restore_command, means: "switches the slots off, so a replica that has been away for long cannot catch up"}
 signs:
   - {kind: store-unreachable, log: [self because DCS is not accessible], means: "could not reach the store, and gave up the primary's role", explains: [outage]}
+  - {kind: invalid-slot-name, log: [Invalid permanent replication slot name], means: "ignores a permanent slot, whose name may have only lower-case letters, digits and underscores", explains: [redundancy]}
 known_bugs:
   - {name: patroni/stale-primary-leads-again, clue: old-primary-leads, releases: [3.0.2]}
 # The options of PostgreSQL, whose advice Patroni takes too, go here.
-options: {under: dcs.postgresql.parameters}
+options: {under: dcs.postgresql.parameters, aliases: {primary_start_timeout: master_start_timeout}}
 advice:
   - change: "Set `synchronous_mode: true`, so that only a replica with all acknowledged writes is promoted."
     cost: Each commit then waits for a replica.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s synchronous_mode=true`. It protects commits once `patronictl list` shows a `Sync Standby`.
-      source: Patroni's documentation of its dynamic configuration
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. Commits are protected only while `patronictl list` shows a `Sync Standby`.
+      source: https://github.com/patroni/patroni/blob/master/docs/replication_modes.rst
     helps: [stale-primary, not-replicated, old-primary-leads, old-primary-returned, two-primaries]
     bears_on: [loss, split-brain]
     needs: replicas > 0
@@ -65,24 +66,24 @@ advice:
   - change: Set `synchronous_commit` to `on`, so that a commit waits for the disk and for the synchronous replica.
     cost: Each commit then takes longer.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -p synchronous_commit=on`. A value in a member's own `postgresql.parameters` overrides that, so change it and run `patronictl reload`.
-      source: Patroni's documentation of its dynamic configuration
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. A value in a member's own `postgresql.parameters` overrides that.
+      source: https://github.com/patroni/patroni/blob/master/docs/patroni_configuration.rst
     helps: [not-stored, lost-in-restart, stale-primary, not-replicated]
     bears_on: [loss]
     edits: [{option: synchronous_commit, to: "on", keeps: [remote_write, remote_apply]}]
   - change: "Set `failsafe_mode: true`, so that the primary stays while the store is down."
     cost: The primary must then reach all other members during such an outage.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s failsafe_mode=true`. Every member needs Patroni 3.0 or later first.
-      source: Patroni's documentation of the failsafe mode
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. Every member needs Patroni 3.0 or later.
+      source: https://github.com/patroni/patroni/blob/master/docs/dcs_failsafe_mode.rst
     helps: [store-unreachable]
     bears_on: [outage]
     edits: [{option: failsafe_mode, to: "true", default: "false", under: dcs, beside: *of_cluster}]
   - change: "Set `ttl: {ttl}`, `loop_wait: {loop}` and `retry_timeout: {retry}`, which shortens a failover."
     cost: A store that is silent for longer than `retry_timeout` then demotes the primary.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s ttl={ttl} -s loop_wait={loop} -s retry_timeout={retry}`. Set all three at once, because `loop_wait + 2 * retry_timeout` must not exceed `ttl`.
-      source: Patroni's documentation of its dynamic configuration
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. At no time may `loop_wait + 2 * retry_timeout` exceed `ttl`.
+      source: https://github.com/patroni/patroni/blob/master/docs/dynamic_configuration.rst
     # Patroni accepts no `ttl` below 20.
     values:
       ttl: {usual: 20, formula: 20 if rto < 45 else 30}
@@ -97,16 +98,16 @@ advice:
   - change: "Set `use_pg_rewind: true`, so that an old primary can follow its successor."
     cost: The writes that only the old primary has are then discarded.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s postgresql.use_pg_rewind=true`. A value in a member's own section `postgresql` overrides that. `pg_rewind` needs data checksums or `wal_log_hints`, which Patroni turns on by default.
-      source: Patroni's documentation of its dynamic configuration
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. A value in a member's own section `postgresql` overrides that. `pg_rewind` needs data checksums or `wal_log_hints`, which Patroni turns on by default.
+      source: https://github.com/patroni/patroni/blob/master/docs/dynamic_configuration.rst
     helps: [diverged]
     bears_on: [redundancy]
     edits: [{option: use_pg_rewind, to: "true", default: "false", under: dcs.postgresql, beside: [use_slots]}]
   - change: "Set `primary_start_timeout: 0`, so that a primary that has crashed is replaced at once."
     cost: With asynchronous replication, such a failover can lose commits that a restart would have kept.
-    rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s primary_start_timeout=0`.
-      source: Patroni's documentation of its dynamic configuration
+    rollout: &dynamic
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration.
+      source: https://github.com/patroni/patroni/blob/master/docs/dynamic_configuration.rst
     needs: replicas > 0
     helps: [disk-full]
     bears_on: [outage]
@@ -114,23 +115,23 @@ advice:
   - change: "Give each member the device `/dev/watchdog`, and set `watchdog: {mode: required}`, so that a primary whose Patroni hangs is reset."
     cost: A Patroni that stalls for almost `ttl` then reboots its machine.
     rollout:
-      steps: First let Patroni's user write to the device on every member, because a member without it cannot be the primary in this mode. Then change each `patroni.yml`, and run `patronictl reload`.
-      source: Patroni's documentation of the watchdog
+      requires: Patroni's user must be able to write to the device, because in this mode a member without it cannot be the primary. The mode belongs to each `patroni.yml`.
+      source: https://github.com/patroni/patroni/blob/master/docs/watchdog.rst
     needs: "'compose' not in profiles"
     helps: &hangs [during-hang, old-primary-leads, two-primaries]
   - change: "Give each member `devices: [/dev/watchdog]`, so that a primary whose Patroni hangs is reset."
     cost: A Patroni that stalls for almost `ttl` then reboots its machine, so each member needs a machine of its own.
     rollout:
-      steps: Let Patroni's user write to the device on every machine, and check that `watchdog.mode` is not `off` in `patroni.yml`, which `patronictl edit-config` does not change. Then replace one replica at a time, and switch over before the primary's turn.
-      source: Patroni's documentation of the watchdog
+      requires: Patroni's user must be able to write to the device, and `watchdog.mode` must not be `off` in any `patroni.yml`. Compose replaces all changed containers at once, including the primary.
+      source: https://github.com/patroni/patroni/blob/master/docs/watchdog.rst
     needs: "'compose' in profiles"
     helps: *hangs
     edits: [{within: "{member}", option: devices, to: "[/dev/watchdog]", default: none}]
   - change: "Set `synchronous_mode: true` and `synchronous_mode_strict: true`, so that a primary without a synchronous replica acknowledges nothing."
     cost: All writes then block while no replica is available.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s synchronous_mode=true -s synchronous_mode_strict=true`. First check that `patronictl list` shows a streaming replica.
-      source: Patroni's documentation of its replication modes
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. Without a streaming replica, writes block at once.
+      source: https://github.com/patroni/patroni/blob/master/docs/replication_modes.rst
     needs: replicas > 0
     helps: [stale-primary, not-replicated, old-primary-returned]
     bears_on: [loss]
@@ -139,49 +140,50 @@ advice:
       - {option: synchronous_mode_strict, to: "true", default: "false", under: dcs, beside: *of_cluster}
   - change: "Set `synchronous_mode_strict: false`, so that the primary takes writes while no replica is left."
     cost: Until a replica is back, the loss of the primary then takes the commits that only it has.
-    rollout:
-      steps: Run `patronictl edit-config`, because a running cluster ignores `bootstrap.dcs`.
-      source: Patroni's documentation of its dynamic configuration
+    rollout: *dynamic
     needs: replicas > 0 and rpo > 0
     helps: [needs-replica]
     edits: [{option: synchronous_mode_strict, to: "false", under: dcs}]
   - change: "Set the tag `nofailover: false` on the members that may become the primary."
     cost: Each of them must be able to carry the primary's load.
     rollout:
-      steps: Tags belong to each member, so `patronictl edit-config` does not change them. Change each `patroni.yml`, and run `patronictl reload`.
-      source: Patroni's documentation of its YAML configuration
+      requires: Tags belong to each member's `patroni.yml`, and not to the dynamic configuration. A `failover_priority` of 0 also excludes a member.
+      source: https://github.com/patroni/patroni/blob/master/docs/yaml_configuration.rst
     helps: [no-failover]
     bears_on: [outage]
     edits: [{option: nofailover, to: "false"}]
   - change: Raise `maximum_lag_on_failover` to its default of 1048576, so that a replica that is slightly behind may take over.
     cost: A failover can then lose that many bytes of WAL.
-    rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s maximum_lag_on_failover=1048576`.
-      source: Patroni's documentation of its dynamic configuration
+    rollout: *dynamic
     helps: [no-failover]
     bears_on: [outage]
     edits: [{option: maximum_lag_on_failover, to: 1048576, below: 1048576, under: dcs}]
   - change: "Set `use_slots: true`, so that the primary keeps the WAL that a replica still needs."
     cost: A replica that stays connected but does not replay can then fill the primary's disk, unless `max_slot_wal_keep_size` limits that.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s postgresql.use_slots=true`. A replica whose WAL is gone already needs `patronictl reinit`.
-      source: Patroni's documentation of its dynamic configuration
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. A replica whose WAL is gone already needs a new copy.
+      source: https://github.com/patroni/patroni/blob/master/docs/dynamic_configuration.rst
     helps: [wal-removed]
     bears_on: [redundancy]
     edits: [{option: use_slots, to: "true", under: dcs.postgresql}]
-  - change: Give each member a permanent slot of its own name under `slots`. Patroni drops any other slot of an absent member after `member_slots_ttl`, or before 4.0 when its key expires.
+  - change: Give each member a permanent physical slot under `slots`, such as `db_2` for the member `db-2`. Patroni drops any other slot of an absent member after `member_slots_ttl`, or before 4.0 when its key expires.
     design: true
     cost: A member that never returns then fills the primary's disk, unless `max_slot_wal_keep_size` limits that.
-    rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s slots.MEMBER.type=physical` for each member. Use Patroni 3.2 or later, which also advances these slots on the replicas. A replica whose WAL is gone already needs `patronictl reinit`.
-      source: Patroni's documentation of its dynamic configuration
+    rollout: &permanent_slots
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. Only Patroni 3.2 and later also advance these slots on the replicas. A replica whose WAL is gone already needs a new copy.
+      source: https://github.com/patroni/patroni/blob/master/docs/dynamic_configuration.rst
     needs: replicas > 0
     helps: [wal-removed]
+  - change: Write the names under `slots` in lower case, with `_` for `-` and `.`, such as `db_2` for the member `db-2`.
+    design: true
+    cost: A member that never returns then fills the primary's disk, unless `max_slot_wal_keep_size` limits that.
+    rollout: *permanent_slots
+    helps: [invalid-slot-name]
   - change: "Set `remove_data_directory_on_diverged_timelines: true` and `remove_data_directory_on_rewind_failure: true`, so that a member that cannot follow takes a new copy."
     cost: Patroni then deletes the data of that member without asking.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s postgresql.remove_data_directory_on_diverged_timelines=true -s postgresql.remove_data_directory_on_rewind_failure=true`.
-      source: Patroni's documentation of its dynamic configuration
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration.
+      source: https://github.com/patroni/patroni/blob/master/docs/yaml_configuration.rst
     bears_on: [redundancy]
     edits:
       - {option: remove_data_directory_on_diverged_timelines, to: "true", default: "false", under: dcs.postgresql}
@@ -189,8 +191,8 @@ advice:
   - change: "Set `synchronous_commit: remote_apply`, `synchronous_mode: true` and `synchronous_node_count: {all}`, so that a commit waits until all replicas show it."
     cost: Each commit then waits for the slowest replica. A replica that Patroni has taken out of the synchronous ones can still return old data.
     rollout:
-      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s synchronous_mode=true -s synchronous_node_count={all} -p synchronous_commit=remote_apply`. Let the proxy check `/synchronous` instead of `/replica`.
-      source: Patroni's documentation of its replication modes and of its REST API
+      requires: An existing cluster ignores `bootstrap.dcs`, and follows its dynamic configuration. The proxy must check `/synchronous`, because `/replica` also admits the other replicas.
+      source: https://github.com/patroni/patroni/blob/master/docs/rest_api.rst
     needs: replicas > 0
     values: {all: {usual: 2, formula: replicas}}
     helps: [stale-replica-read]

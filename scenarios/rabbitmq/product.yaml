@@ -36,9 +36,9 @@ files:
     cluster_formation.* cluster_partition_handling listeners.tcp.* loopback_users* vm_memory_high_watermark* auth.erlangCookie
     clustering RABBITMQ_*
 advice:
-  - change: Start the node that stopped last first, or let all nodes start together, because a node waits for its peers for only five minutes.
+  - change: Let all nodes start together, because a node waits for its peers for only five minutes.
     cost: A readiness check must then accept a node that still waits.
     rollout:
-      steps: Read the reason in the lines after the error first. Use `rabbitmqctl force_boot` only if the node that stopped last is lost, because its newest changes are lost too.
-      source: RabbitMQ's guide to clustering
+      requires: The log lines after the error have its reason, which may be another one. With Mnesia, `force_boot` loses the newest changes of the node that stopped last. With Khepri, which is the default since 4.2, it has no effect.
+      source: https://github.com/rabbitmq/rabbitmq-server/blob/04428e81e8/deps/rabbit/src/rabbit_db.erl
     helps: [boot-failed]

@@ -43,7 +43,7 @@ whole:
     usually: others
     means: >-
       Sentinel never forgets a replaced sentinel, and a failover needs the votes of a majority of all known ones. Keep each
-      sentinel's id (its file, or `sentinel myid`) or its address, or run `SENTINEL RESET` after a replacement
+      sentinel's id (its file, or `sentinel myid`) or its address
   # A working replica can be known by its name and by its address, so only those that are down count.
   - redis: SENTINEL SLAVES {group}
     lists: 'flags\s+\$\d+\s+\S*(?:s_down|disconnected)'
@@ -61,9 +61,9 @@ signs:
 advice:
   - change: Set `down-after-milliseconds {time}` on the sentinels.
     cost: A stall of that many milliseconds then causes a failover.
-    rollout:
-      steps: Run `SENTINEL SET NAME down-after-milliseconds {time}` on every sentinel, and change the files that they start from too. A sentinel that keeps its own rewritten copy ignores the original file.
-      source: Redis's documentation of Sentinel
+    rollout: &own_file
+      requires: Each sentinel has its own value, and one that keeps its rewritten file ignores the original file.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/sentinel.md
     models: [sentinel]
     set: {down-after-milliseconds: 5s}
     values: {time: {usual: 5000, formula: "[[rto // 3, 1] | max, 5] | min * 1000"}}
@@ -73,9 +73,7 @@ advice:
     when: sentinels != 0
   - change: Set `down-after-milliseconds {time}` on the sentinels.
     cost: A stall of that many milliseconds then causes a failover.
-    rollout:
-      steps: Run `SENTINEL SET NAME down-after-milliseconds {time}` on every sentinel, and change the files that they start from too. A sentinel that keeps its own rewritten copy ignores the original file.
-      source: Redis's documentation of Sentinel
+    rollout: *own_file
     models: [sentinel]
     set: {down-after-milliseconds: 3s}
     values: {time: {usual: 3000, formula: "[[rto // 6, 1] | max, 3] | min * 1000"}}
@@ -84,9 +82,7 @@ advice:
     when: sentinels != 0
   - change: Set `failover-timeout {time}` on the sentinels.
     cost: A promotion that takes longer than that many milliseconds is then given up and repeated.
-    rollout:
-      steps: Run `SENTINEL SET NAME failover-timeout {time}` on every sentinel, and change the files that they start from too. A sentinel that keeps its own rewritten copy ignores the original file.
-      source: Redis's documentation of Sentinel
+    rollout: *own_file
     models: [sentinel]
     set: {failover-timeout: 10s}
     when: sentinels != 0
@@ -97,9 +93,7 @@ advice:
     edits: [{option: failover-timeout *, to: "{time}", above: "{time}", unit: ms, default: 180000, beside: [monitor]}]
   - change: Set the quorum in `sentinel monitor` to 2, so that it can be reached while a sentinel is down.
     cost: Two sentinels then suffice to declare the primary down.
-    rollout:
-      steps: Run `SENTINEL SET NAME quorum 2` on every sentinel, and change the files that they start from too. A sentinel that keeps its own rewritten copy ignores the original file.
-      source: Redis's documentation of Sentinel
+    rollout: *own_file
     helps: [no-agreement]
     bears_on: [outage]
     edits: [{find: '(?i)(sentinel monitor \S+ \S+ \S+ |sentinel_quorum\W+)[3-9]\b', to: "${1}2"}]
@@ -107,14 +101,12 @@ advice:
     design: true
     cost: Later changes must then be made with `SENTINEL SET`.
     rollout:
-      steps: Change one sentinel at a time, and copy its present file to the volume first. A new file may name a former primary.
-      source: Redis's documentation of Sentinel
+      requires: The volume must begin with the present file of its sentinel, because a new file may name a former primary. A failover needs a majority of the sentinels to be up.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/sentinel.md
     helps: [takes a replica for the primary]
   - change: Raise `down-after-milliseconds` to 5000 on the sentinels, so that a short stall causes no failover.
     cost: A failed primary is then noticed only after 5 s.
-    rollout:
-      steps: Run `SENTINEL SET NAME down-after-milliseconds 5000` on every sentinel, and change the files that they start from too. A sentinel that keeps its own rewritten copy ignores the original file.
-      source: Redis's documentation of Sentinel
+    rollout: *own_file
     needs: rto >= 10
     helps: [failover]
     edits: [{option: down-after-milliseconds *, to: 5000, below: 5000, unit: ms}]
@@ -122,13 +114,13 @@ advice:
     design: true
     cost: Each data node then needs an address that outlives its container.
     rollout:
-      steps: Change one sentinel at a time with `SENTINEL REMOVE` and `SENTINEL MONITOR`, and wait until it knows the replicas and the other sentinels again.
-      source: Redis's documentation of Sentinel
+      requires: "`SENTINEL REMOVE` also deletes `auth-pass`, `auth-user`, the timeouts and the known replicas and sentinels. `SENTINEL MONITOR` starts from the defaults, and without its password a sentinel takes a healthy primary for down."
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/sentinel.md
     helps: [tilt]
   - change: Remove `sentinel myid` from the file that the sentinels start from, because sentinels with one id ignore each other.
     cost: Each sentinel then chooses a new id.
     rollout:
-      steps: Remove the line from the copies on the volumes too, while that sentinel is stopped. Change one sentinel at a time.
-      source: "`sentinelIsRunning` and `sentinelReceiveHelloMessages` in Redis's `sentinel.c`"
+      requires: The rewritten files on the volumes have the line too, and a running sentinel writes it again. A failover needs a majority of the sentinels to be up.
+      source: https://github.com/redis/redis/blob/unstable/src/sentinel.c
     helps: [sees too few other sentinels, no-agreement]
     edits: [{find: '(?i)^\s*sentinel myid \w+'}]

@@ -19,8 +19,8 @@ advice:
   - change: Fence each write under a lock with `multi`, so that a holder whose lock has expired changes nothing.
     cost: The application must handle a refused write, and a resource outside the server needs a fencing token that it checks itself.
     rollout:
-      steps: Only the application changes. Write in a `multi` that first checks that the holder's ephemeral node exists. The data is protected once all holders do so.
-      source: ZooKeeper's reference of `multi`
+      requires: The `multi` that writes must also check that the holder's ephemeral node exists. The data is protected only once all holders do so.
+      source: https://github.com/apache/zookeeper/blob/master/zookeeper-server/src/main/java/org/apache/zookeeper/ZooKeeper.java
     helps: ["two-holders: locks: unfenced"]
     hints: {client: {locks: fenced}}
 files:

@@ -220,7 +220,7 @@ fn writes_that_were_acknowledged_and_lost_are_no_outage() {
 const CACHE: &str = "services:\n  cache:\n    image: redis:7\n    restart: always\n";
 
 #[test]
-fn every_output_of_a_change_has_the_steps_for_a_running_deployment() {
+fn every_output_of_a_change_has_its_preconditions_and_its_source() {
     let folder = Folder::new("summary-rollout");
     folder.write("compose.yaml", CACHE);
     let run = "run compose.yaml --rpo 0s --drill process-killed --seeds 1 --out out";
@@ -229,13 +229,14 @@ fn every_output_of_a_change_has_the_steps_for_a_running_deployment() {
         let files = ["out/report.md", "out/report.html", "out/cover.json"].map(|name| folder.read(name));
         for output in files.iter().chain([&printed]) {
             let words = Vec::from_iter(output.split_whitespace()).join(" ");
-            assert!(words.contains("CONFIG SET appendonly yes"), "{options}: {output}");
-            assert!(words.contains("documentation of persistence"), "{options}: {output}");
+            assert!(words.contains("and starts empty"), "{options}: {output}");
+            assert!(words.contains("docs/management/persistence.md"), "{options}: {output}");
         }
     }
     let summary: Value = serde_json::from_str(&folder.read("out/summary.json")).expect("it is JSON");
     let steps = summary["advice"]["steps"].as_array().expect("it is a list");
-    assert!(steps.iter().any(|step| step["rollout"].to_string().contains("CONFIG SET appendonly yes")));
+    assert!(steps.iter().any(|step| step["requires"].to_string().contains("and starts empty")));
+    assert!(steps.iter().all(|step| step["rollout"].is_null()));
 }
 
 #[test]

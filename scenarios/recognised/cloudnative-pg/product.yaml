@@ -33,8 +33,7 @@ advice:
   - change: Run two pods of the operator on different nodes, so that one is left to promote a replica.
     cost: The second pod only waits for the lease of the first.
     rollout:
-      steps: Scale the operator's Deployment, or set `replicaCount` in its chart. The databases are not restarted.
-      source: CloudNativePG's documentation of its installation
+      source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/installation_upgrade.md
     helps: [operator-absent]
     edits:
       - {object: Deployment.apps, labels: &operator {app.kubernetes.io/name: cloudnative-pg}, field: spec.replicas, to: 2, below: 2}
@@ -45,34 +44,35 @@ advice:
   - change: "Set `smartShutdownTimeout: 0`, so that a primary that is stopped ends its sessions at once."
     cost: The open transactions of a deleted or isolated primary are then aborted.
     rollout:
-      steps: Change the Cluster. The instances read this field when they stop, so none is restarted.
-      source: CloudNativePG's documentation of its instance manager
+      source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/instance_manager.md
     helps: [slow-fence, slow-shutdown]
     caused_by: [smartShutdownTimeout]
     edits: [{object: &cluster Cluster.postgresql.cnpg.io, field: spec.smartShutdownTimeout, to: 0, above: 0, default: 180}]
-  - change: "Set `postgresql.synchronous: {method: any, number: 1}`, so that each commit waits for a replica."
+  - change: "Set `postgresql.synchronous: {method: any, number: 1}` in place of any other form of synchronous replication, so that each commit waits for a replica."
     cost: Each commit then takes longer, and all writes block while no replica is available.
     rollout:
-      steps: Change the Cluster while a replica is streaming. The operator reloads the configuration.
-      source: CloudNativePG's documentation of replication
+      requires: Without a streaming replica, writes block at once. The operator refuses a Cluster that also has `minSyncReplicas` or `maxSyncReplicas` above 0.
+      source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/replication.md
     needs: replicas > 1
     helps: [stale-primary, not-replicated, old-primary-returned, two-primaries]
     bears_on: [loss, split-brain]
     edits:
       - {object: *cluster, field: spec.postgresql.synchronous.method, to: any, keeps: [first]}
       - {object: *cluster, field: spec.postgresql.synchronous.number, to: 1, below: 1}
+      - {object: *cluster, field: spec.postgresql.synchronous.dataDurability, to: required, default: required}
+      - {object: *cluster, field: spec.minSyncReplicas, to: 0, above: 0, default: 0}
+      - {object: *cluster, field: spec.maxSyncReplicas, to: 0, above: 0, default: 0}
   - change: "Set `primaryUpdateMethod: switchover`, so that an update promotes a replica and does not wait for the primary's restart."
     cost: The image and the parameters of PostgreSQL can then not be changed in one step.
     rollout:
-      steps: Change the Cluster before the next update. No instance is restarted.
-      source: CloudNativePG's documentation of rolling updates
+      source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/rolling_update.md
     needs: replicas > 0
     helps: [slow-shutdown]
     edits: [{object: *cluster, field: spec.primaryUpdateMethod, to: switchover, default: restart}]
   - change: "Set `affinity.podAntiAffinityType: required`, so that no two instances share a node."
     cost: An instance then stays pending if no other node has room.
     rollout:
-      steps: The operator replaces the pods one by one. An instance whose volume lies on a shared node must be destroyed and copied again.
-      source: CloudNativePG's documentation of scheduling
+      requires: The operator then replaces the pods. An instance whose volume lies on a shared node stays pending, and needs a new copy elsewhere.
+      source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/scheduling.md
     helps: [shared-machine]
     edits: [{object: *cluster, field: spec.affinity.podAntiAffinityType, to: required, default: preferred}]

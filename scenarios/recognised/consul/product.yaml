@@ -30,8 +30,8 @@ advice:
   - change: Fence each write under a lock with `check-session`, so that a holder whose lock has expired changes nothing.
     cost: The application must handle a refused write, and a resource outside the server needs a fencing token that it checks itself.
     rollout:
-      steps: Only the application changes. Write through `/v1/txn`, with the verb `check-session` on the lock's key before the write. The data is protected once all holders do so.
-      source: Consul's documentation of sessions and of transactions
+      requires: The write must be in one transaction of `/v1/txn` with the verb `check-session` on the lock's key. The data is protected only once all holders do so.
+      source: https://github.com/hashicorp/consul/blob/032c5e07e9/website/content/api-docs/txn.mdx
     helps: ["two-holders: locks: unfenced"]
     hints: {client: {locks: fenced}}
 files:

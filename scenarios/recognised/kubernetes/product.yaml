@@ -4,8 +4,8 @@ advice:
   - change: Give the container a `startupProbe` that outlasts its start, or let the liveness probe accept a server that is loading.
     cost: A start that hangs is then repeated later.
     rollout: &replaces_pods
-      steps: "A changed template replaces every pod, whatever its role, and only persistent volumes keep their data. With `updateStrategy: {type: OnDelete}` in a StatefulSet, you can delete one replica at a time, and switch over before you delete the primary."
-      source: Kubernetes's documentation of StatefulSets
+      requires: "A changed template replaces every pod, whatever its role, unless a StatefulSet has `updateStrategy: {type: OnDelete}`. Only persistent volumes keep their data."
+      source: https://github.com/kubernetes/website/blob/main/content/en/docs/concepts/workloads/controllers/statefulset.md
     helps: [endless-start]
   - change: Let the liveness probe begin only after 600 s, so that it does not abort a long start.
     cost: A server that hangs in its first ten minutes is then restarted later. A `startupProbe` avoids that.
@@ -17,23 +17,23 @@ advice:
   - change: Keep the pods apart with a required `podAntiAffinity`.
     cost: A pod then stays pending if no other node has room.
     rollout:
-      steps: A changed template replaces every pod, and the update stops at a pod that stays pending. First check that each pod has a node of its own that can attach its volume. Only persistent volumes keep their data, so switch over before the primary's turn.
-      source: Kubernetes's documentation of StatefulSets
+      requires: "A changed template replaces every pod, whatever its role, unless a StatefulSet has `updateStrategy: {type: OnDelete}`. Only persistent volumes keep their data. The update stops at a pod that stays pending, so each pod needs a node of its own that can attach its volume."
+      source: https://github.com/kubernetes/website/blob/main/content/en/docs/concepts/workloads/controllers/statefulset.md
     helps: [shared-machine]
     edits: [{spread_pods: true}]
   - change: "Give the pods a disruption budget with `maxUnavailable: 1`."
     cost: A drain then waits until the previous pod is ready again, and stalls while one pod stays unready.
     rollout:
-      steps: Apply the budget, which restarts no pod. No other budget may select the same pods, because an eviction fails for a pod that has two.
-      source: Kubernetes's documentation of API-initiated eviction
+      requires: No other budget may select the same pods, because an eviction fails for a pod that has two.
+      source: https://github.com/kubernetes/website/blob/main/content/en/docs/concepts/scheduling-eviction/api-eviction.md
     needs: replicas > 0
     helps: [evicted-together]
     edits: [{limit_disruptions: true}]
   - change: Let the readiness probe pass only when the server has its data, for example when a replica's link to its primary is up.
     cost: A rollout or a drain then waits for each copy. A replica without a primary also leaves its Services, unless they have `publishNotReadyAddresses`.
     rollout:
-      steps: A changed template replaces every pod. The new pods have the new probe, so this rollout already waits for each copy. Back up the data first, and check that the new probe passes in every running pod.
-      source: Kubernetes's documentation of StatefulSets
+      requires: "A changed template replaces every pod, whatever its role, unless a StatefulSet has `updateStrategy: {type: OnDelete}`. Only persistent volumes keep their data. The update stops at the first pod that never passes the new probe."
+      source: https://github.com/kubernetes/website/blob/main/content/en/docs/concepts/workloads/controllers/statefulset.md
     helps: [early-readiness]
   - change: Let the liveness probe fail 12 times before it restarts the container.
     cost: A server that hangs is then restarted later.
@@ -58,8 +58,8 @@ advice:
   - change: Let the members know each other by names or by the addresses of Services, which outlive a pod.
     cost: They then depend on the cluster's DNS or on its Services.
     rollout:
-      steps: Members store the addresses of their peers with their data, so new manifests alone may change nothing. Update those addresses with the server's own commands, such as `etcdctl member update`, and replace one pod at a time.
-      source: for example, etcd's guide to runtime reconfiguration
+      requires: "Members such as those of etcd store the addresses of their peers with their data, so new manifests alone may change nothing. A changed template replaces every pod, whatever its role, unless a StatefulSet has `updateStrategy: {type: OnDelete}`. Only persistent volumes keep their data."
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/runtime-configuration.md
     # These two clusters learn new addresses from their members.
     needs: "'galera' not in profiles and 'cluster' not in profiles"
     helps: [new-address]
@@ -77,8 +77,8 @@ advice:
   - change: "Set `podManagementPolicy: Parallel`, so that a pod that waits for its peers does not keep them from starting."
     cost: The pods of a new deployment then start together, so their scripts must agree on the first primary.
     rollout:
-      steps: This field cannot be changed. Delete the StatefulSet with `--cascade=orphan`, which keeps its pods and volumes, and create it again.
-      source: Kubernetes's documentation of StatefulSets
+      requires: Kubernetes refuses to change this field of an existing StatefulSet. Deleting a StatefulSet also deletes its pods, unless they are orphaned.
+      source: https://github.com/kubernetes/kubernetes/blob/master/pkg/apis/apps/validation/validation.go
     needs: replicas > 0
     bears_on: [outage, redundancy]
     all_members: true

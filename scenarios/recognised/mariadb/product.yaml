@@ -78,8 +78,8 @@ advice:
   - change: Set `rpl_semi_sync_master_enabled=ON`, `rpl_semi_sync_slave_enabled=ON` and `rpl_semi_sync_master_wait_point=AFTER_SYNC`, so that a commit waits until a replica has it.
     cost: Each commit then waits for a replica, until `rpl_semi_sync_master_timeout` turns that off after 10 s.
     rollout:
-      steps: Set the three variables with `SET GLOBAL` on every node, and change the files too. Then run `STOP SLAVE IO_THREAD` and `START SLAVE IO_THREAD` on each replica. `Rpl_semi_sync_master_status` must be `ON` on the primary.
-      source: MariaDB's documentation of semisynchronous replication
+      requires: Every node needs all three values. A replica acknowledges only once its I/O thread has restarted. Commits are protected only while `Rpl_semi_sync_master_status` is `ON`.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/ha-and-performance/standard-replication/semisynchronous-replication.md
     needs: "replicas > 0 and 'galera' not in profiles"
     helps: [not-replicated, stale-primary]
     edits:
@@ -89,8 +89,7 @@ advice:
   - change: Set `rpl_semi_sync_master_timeout={time}`, so that the primary stops waiting for a replica that is away.
     cost: Until a replica is back, the loss of the primary then takes the commits that only it has.
     rollout:
-      steps: Set the variable with `SET GLOBAL` on every node, and change the files too.
-      source: MariaDB's documentation of semisynchronous replication
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/ha-and-performance/standard-replication/semisynchronous-replication.md
     needs: "replicas > 0 and rpo > 0 and 'galera' not in profiles"
     values: {time: {usual: 10000, formula: "[[rto // 3, 1] | max, 10] | min * 1000"}}
     helps: [needs-replica]
@@ -98,8 +97,8 @@ advice:
   - change: Set `innodb_snapshot_isolation=ON`, so that a transaction cannot change a row that has changed since its snapshot.
     cost: Such a transaction then fails with error 1020, and the application must retry it.
     rollout:
-      steps: The variable needs at least MariaDB 10.6.18, 10.11.8 or 11.4.2. First let the application retry transactions that fail with error 1020. Run `SET GLOBAL innodb_snapshot_isolation=ON` on every node, and change the files too. Only new sessions get the value.
-      source: MariaDB's reference of InnoDB's system variables
+      requires: The variable needs at least MariaDB 10.6.18, 10.11.8 or 11.4.2. The application must already retry transactions that fail with error 1020. Only new sessions get the value.
+      source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/server-usage/storage-engines/innodb/innodb-system-variables.md
     needs: "'galera' not in profiles"
     helps: ["snapshot-anomaly: isolation: repeatable read + broke snapshot isolation"]
     edits: [{option: innodb_snapshot_isolation, to: "ON"}]

@@ -15,8 +15,7 @@ advice:
   - change: Set `server_login_retry`, `server_connect_timeout`, `dns_max_ttl` and `dns_nxdomain_ttl` to {time}, so that the pooler finds a server that has returned or moved sooner.
     cost: A server that is down then gets more attempts, and a slow login is given up.
     rollout:
-      steps: Change the file, and run `RELOAD` in the admin console. No restart is needed.
-      source: PgBouncer's documentation of its configuration
+      source: https://github.com/pgbouncer/pgbouncer/blob/master/doc/usage.md
     values: {time: {usual: 3, formula: "[[rto // 10, 1] | max, 5] | min"}}
     helps: [after-failover, after-return, server login has been failing]
     bears_on: [outage, application]

@@ -147,21 +147,21 @@ advice:
   - change: Admit every node for replication in pg_hba.conf, also the one that begins as the primary.
     cost: Each of these addresses may then copy all data.
     rollout:
-      steps: Initialisation scripts and Patroni's `bootstrap.pg_hba` apply only to an empty data folder. Edit the file on every node, and run `SELECT pg_reload_conf()`. If Patroni has `postgresql.pg_hba`, change that list instead, because it overwrites the file.
-      source: the documentation of Patroni and of the image `postgres`
+      requires: The server reads the file at a start or a reload. Initialisation scripts and Patroni's `bootstrap.pg_hba` apply only to an empty data folder, and Patroni's `postgresql.pg_hba` overwrites the file.
+      source: https://www.postgresql.org/docs/15/auth-pg-hba-conf.html
     helps: [not-admitted]
   - change: Lower `max_wal_size` to 256MB, so that a crash leaves less to replay.
     cost: Checkpoints then write more.
     rollout:
-      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart. Under Patroni, use `patronictl edit-config -p NAME=VALUE`, because an existing cluster ignores `bootstrap.dcs`.
-      source: PostgreSQL's `pg_settings`, and Patroni's documentation of its dynamic configuration
+      requires: A value from `ALTER SYSTEM` overrides the file, and one on the command line overrides both until a restart. Under Patroni, an existing cluster ignores `bootstrap.dcs`.
+      source: https://www.postgresql.org/docs/15/config-setting.html
     helps: [was replaying]
     edits: [{option: max_wal_size, to: 256MB, above: 256, unit: MB, default: 1024}]
   - change: Set `synchronous_commit=on`, so that a commit is on the disk before it is acknowledged.
     cost: Each commit then waits for the disk, and for a synchronous standby if there is one.
-    rollout:
-      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart, and one from `ALTER SYSTEM` overrides the file.
-      source: PostgreSQL's documentation of its server configuration
+    rollout: &overridden
+      requires: A value from `ALTER SYSTEM` overrides the file, and one on the command line overrides both until a restart.
+      source: https://www.postgresql.org/docs/15/config-setting.html
     needs: "'patroni' not in profiles"
     helps: [not-stored, lost-in-restart]
     bears_on: [loss]
@@ -169,23 +169,23 @@ advice:
   - change: Set `fsync=on` and `full_page_writes=on`, without which a power loss can lose commits and corrupt the database.
     cost: Each commit then waits for the disk, and more WAL is written.
     rollout:
-      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart, and one from `ALTER SYSTEM` overrides the file. Then run `sync` on the host, because the earlier writes may still be in its cache. Under Patroni, use `patronictl edit-config -p NAME=VALUE`, because an existing cluster ignores `bootstrap.dcs`.
-      source: PostgreSQL's documentation of its server configuration
+      requires: Earlier writes are safe only once the host has flushed its cache, as `sync` does. A value from `ALTER SYSTEM` overrides the file, and one on the command line overrides both until a restart. Under Patroni, an existing cluster ignores `bootstrap.dcs`.
+      source: https://www.postgresql.org/docs/15/runtime-config-wal.html
     helps: [not-stored, lost-in-restart, crash-loop]
     bears_on: [loss, outage, redundancy]
     edits: [{option: fsync, to: "on"}, {option: full_page_writes, to: "on"}]
   - change: Name the standbys in `synchronous_standby_names`, so that a commit waits until one of them has it.
     cost: Commits then block while no standby is connected.
     rollout:
-      steps: Check that `pg_stat_replication` shows the standbys as `streaming`. Then set the value on every node, and run `SELECT pg_reload_conf()`. Do not put it on the command line of the image `postgres`, whose first start would wait for a standby.
-      source: PostgreSQL's documentation of synchronous replication
+      requires: Each name must be the standby's `application_name`, which by default is its `cluster_name`, or else `walreceiver`. `*` matches any standby. Commits block while too few streaming standbys match. With the value on its command line, the first start of the image `postgres` waits for a standby.
+      source: https://www.postgresql.org/docs/15/runtime-config-replication.html
     needs: "replicas > 0 and 'patroni' not in profiles and 'operator' not in profiles"
     helps: [not-replicated, stale-primary]
   - change: Set `wal_keep_size=1GB`, or give each standby a replication slot, so that a standby can catch up after an absence.
     cost: The primary then keeps that much more WAL on its disk.
     rollout:
-      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart, and one from `ALTER SYSTEM` overrides the file. A standby whose WAL is gone already needs a new base backup. Before PostgreSQL 13, the option is `wal_keep_segments`. Under Patroni, use `patronictl edit-config -p NAME=VALUE`, because an existing cluster ignores `bootstrap.dcs`.
-      source: PostgreSQL's documentation of its server configuration
+      requires: A standby whose WAL is gone already needs a new base backup. Before PostgreSQL 13, the option is `wal_keep_segments`. A value from `ALTER SYSTEM` overrides the file, and one on the command line overrides both until a restart. Under Patroni, an existing cluster ignores `bootstrap.dcs`.
+      source: https://www.postgresql.org/docs/15/warm-standby.html
     needs: replicas > 0
     helps: [wal-removed, log-outrun]
     edits: [{option: wal_keep_size, to: 1GB, below: 1024, unit: MB, default: 0}]
@@ -193,15 +193,15 @@ advice:
     design: true
     cost: The commits that only the old primary has are then discarded.
     rollout:
-      steps: "`pg_rewind` needs data checksums or `wal_log_hints=on`, which takes a restart and must be set before the failover. Until then, give an old primary a new base backup."
-      source: PostgreSQL's reference of `pg_rewind`
+      requires: "`pg_rewind` needs data checksums or `wal_log_hints=on`, which takes a restart and must be on before the failover. Without them, an old primary needs a new base backup."
+      source: https://www.postgresql.org/docs/15/app-pgrewind.html
     needs: "'patroni' not in profiles and 'operator' not in profiles"
     helps: [diverged]
   - change: Set `wal_sender_timeout` and `wal_receiver_timeout` to {time}s, so that a silent replication connection is given up sooner.
     cost: A standby that stalls for that long must then connect again.
     rollout:
-      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart, and one from `ALTER SYSTEM` overrides the file. Under Patroni, use `patronictl edit-config -p NAME=VALUE`, because an existing cluster ignores `bootstrap.dcs`.
-      source: PostgreSQL's documentation of its server configuration
+      requires: A value from `ALTER SYSTEM` overrides the file, and one on the command line overrides both until a restart. Under Patroni, an existing cluster ignores `bootstrap.dcs`.
+      source: https://www.postgresql.org/docs/15/config-setting.html
     needs: replicas > 0
     values:
       time: {usual: 10, formula: "[[rto // 3, 2] | max, 20] | min"}
@@ -212,17 +212,15 @@ advice:
   - change: Let `synchronous_standby_names` choose among all standbys, as in `ANY 1 (a, b)`, so that commits go on while one is away.
     cost: A commit may then be on only one standby, so a failover must choose the one with the most WAL.
     rollout:
-      steps: Check that `pg_stat_replication` shows the standbys as `streaming`. Then set the value on every node, and run `SELECT pg_reload_conf()`.
-      source: PostgreSQL's documentation of synchronous replication
+      requires: Each name must be the standby's `application_name`, which by default is its `cluster_name`, or else `walreceiver`. `*` matches any standby. Commits block while too few streaming standbys match.
+      source: https://www.postgresql.org/docs/15/runtime-config-replication.html
     needs: "replicas > 1 and 'patroni' not in profiles and 'operator' not in profiles"
     caused_by: [synchronous_standby_names]
     helps: [needs-replica]
     edits: [{find: '(synchronous_standby_names\s*=\s*\x27?)(?:(?i:any|first) )?[2-9] ?\(', to: "${1}ANY 1 ("}]
   - change: Set `synchronous_commit=local`, so that a commit does not wait for a standby.
     cost: The loss of the primary then takes the commits that no standby has received.
-    rollout:
-      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart.
-      source: PostgreSQL's documentation of synchronous replication
+    rollout: *overridden
     needs: "replicas > 0 and rpo > 0 and 'patroni' not in profiles"
     helps: [needs-replica]
     edits: [{option: synchronous_commit, to: local, keeps: ["off"], default: "on"}]
@@ -230,15 +228,15 @@ advice:
     design: true
     cost: It needs three machines for its quorum.
     rollout:
-      steps: Stop whatever promotes the standby now. Take a backup, and let the manager adopt the running primary before it manages the standbys.
-      source: Patroni's guide to converting a standalone server
+      requires: Nothing else may promote a standby beside the manager. The manager must adopt the running primary before the standbys, and a backup should exist.
+      source: https://github.com/patroni/patroni/blob/master/docs/existing_data.rst
     needs: "replicas > 0 and 'patroni' not in profiles and 'repmgr' not in profiles and 'pg-auto-failover' not in profiles and 'operator' not in profiles"
     helps: [two-primaries]
   - change: Set `default_transaction_isolation = 'repeatable read'` for the application, so that each transaction has one snapshot and loses no update.
     cost: A transaction that changes a row after a concurrent one then fails with SQLSTATE 40001, and the application must retry it.
     rollout:
-      steps: First let the application retry transactions that fail with 40001. Then run `ALTER ROLE … SET default_transaction_isolation = 'repeatable read'`. Only new sessions get the value, and a client that chooses its own level keeps that.
-      source: PostgreSQL's documentation of transaction isolation
+      requires: The application must already retry transactions that fail with 40001. Only new sessions get the value, and a client that chooses its own level keeps that.
+      source: https://www.postgresql.org/docs/15/transaction-iso.html
     helps:
       - "snapshot-anomaly: isolation: read committed + broke snapshot isolation"
       - "snapshot-anomaly: isolation: read uncommitted + broke snapshot isolation"
@@ -246,8 +244,8 @@ advice:
   - change: Set `default_transaction_isolation = serializable` for the application, so that some order of the transactions explains every read.
     cost: &serialization_failures More transactions then fail with SQLSTATE 40001, also at their commit, and the application must retry them.
     rollout:
-      steps: First let the application retry transactions that fail with 40001. Then run `ALTER ROLE … SET default_transaction_isolation = serializable`. Only new sessions get the value, and a client that chooses its own level keeps that. A hot standby that you add later refuses the queries of such a role.
-      source: PostgreSQL's documentation of transaction isolation and of hot standby
+      requires: The application must already retry transactions that fail with 40001. Only new sessions get the value, and a client that chooses its own level keeps that. A hot standby that you add later refuses the queries of such a role.
+      source: https://www.postgresql.org/docs/15/hot-standby.html
     needs: replicas == 0
     helps: &not_serializable
       - "snapshot-anomaly: isolation: read committed + serializability"
@@ -259,8 +257,8 @@ advice:
   - change: Begin transactions on the primary with `BEGIN ISOLATION LEVEL SERIALIZABLE`, so that some order of them explains every read.
     cost: *serialization_failures
     rollout:
-      steps: First let the application retry transactions that fail with 40001. Do not set `default_transaction_isolation = serializable` for a server or a role that reads from a hot standby, which then refuses its queries. Transactions at a lower level remain unprotected.
-      source: PostgreSQL's documentation of transaction isolation and of hot standby
+      requires: The application must already retry transactions that fail with 40001. A hot standby refuses this level, so it cannot be the default of a server or role that reads there. Transactions at a lower level remain unprotected.
+      source: https://www.postgresql.org/docs/15/hot-standby.html
     needs: replicas > 0
     helps: *not_serializable
     hints: {client: {isolation: serializable}}
@@ -268,14 +266,14 @@ advice:
     design: true
     cost: Each server must restart.
     rollout:
-      steps: A minor release needs no dump. Upgrade the standbys first, and switch over before you upgrade the primary. If you run such a release already, report the example to PostgreSQL.
-      source: PostgreSQL's commit "Avoid update conflict out serialization anomalies" of June 2020
+      requires: A minor release needs no dump. A standby should not run an older one than its primary, whose restart is an outage without a switchover. On a release that has the correction, this anomaly is an unknown bug.
+      source: https://www.postgresql.org/docs/15/warm-standby.html
     helps: ["write-skew: isolation: serializable"]
   - change: Set `synchronous_commit=remote_apply` and require all standbys in `synchronous_standby_names`, so that a commit waits until they show it.
     cost: Each commit then waits for the slowest of them, and blocks while one is away.
     rollout:
-      steps: Check that `pg_stat_replication` shows the standbys as `streaming`. Then set both values on every node, and run `SELECT pg_reload_conf()`. A standby whose `sync_state` is not `sync` can still return old data.
-      source: PostgreSQL's documentation of synchronous replication
+      requires: Each name must be the standby's `application_name`, which by default is its `cluster_name`, or else `walreceiver`. `*` matches any standby. Commits block while too few streaming standbys match. A standby whose `sync_state` is not `sync` can still return old data.
+      source: https://www.postgresql.org/docs/15/runtime-config-replication.html
     needs: "replicas > 0 and 'patroni' not in profiles"
     helps: [stale-replica-read]
     edits: [{option: synchronous_commit, to: remote_apply, default: "on"}]

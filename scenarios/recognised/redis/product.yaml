@@ -132,14 +132,23 @@ signs:
   - {kind: folder-not-kept, log: [Creating AOF base file], means: found no append-only file in its data folder when it started, explains: [loss]}
   - {kind: truncated-file, log: [Unexpected end of file reading the append only file], means: refuses an append-only file whose last write is incomplete, explains: [redundancy, outage]}
   - {kind: torn-file, log: [Bad file format reading the append only file], means: cannot read its append-only file, explains: [redundancy, outage]}
-options: {flag: "--{option} {value}", file: '(?:redis|valkey).*\.conf$', line: "{option} {value}", images: [redis, valkey/valkey]}
+options:
+  flag: "--{option} {value}"
+  file: '(?:redis|valkey).*\.conf$'
+  line: "{option} {value}"
+  images: [redis, valkey/valkey]
+  aliases:
+    min-replicas-to-write: min-slaves-to-write
+    min-replicas-max-lag: min-slaves-max-lag
+    replica-priority: slave-priority
+    replica-read-only: slave-read-only
 # The models also stand for Pika, which has none of these options and commands.
 advice:
   - change: Set `min-replicas-to-write 1` and `min-replicas-max-lag {lag}`.
     cost: A primary without a working replica then refuses writes, so a failover needs a second replica.
     rollout:
-      steps: Check that `INFO replication` shows two replicas online, because a primary without any refuses writes at once. Then set both options with `CONFIG SET` on every node, and change the files too.
-      source: Redis's documentation of `CONFIG SET`
+      requires: A primary without an online replica refuses writes at once, so it should have two. Every node needs both options, because each can become the primary.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     with_one_replica: Add a second replica, and then set `min-replicas-to-write 1` and `min-replicas-max-lag {lag}`.
     models: [sentinel, cluster]
     set: {min-replicas-to-write: 1, min-replicas-max-lag: 2s}
@@ -156,8 +165,8 @@ advice:
   - change: Set `appendonly yes`, which by default syncs every second.
     cost: The servers then write to disk constantly, and a disk that hangs blocks them.
     rollout:
-      steps: Do not just restart with this option, because the server can then start empty. Back up `dump.rdb`, run `CONFIG SET appendonly yes` on every node, and wait until `INFO persistence` shows `aof_rewrite_in_progress:0`, `aof_rewrite_scheduled:0` and `aof_last_bgrewrite_status:ok`. Only then change the files.
-      source: Redis's documentation of persistence
+      requires: A Redis that starts with `appendonly yes` and no append-only file ignores `dump.rdb`, and starts empty. The file is complete only when its first rewrite has succeeded.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     models: [sentinel, cluster]
     set: {persistence: log_every_second}
     when: "'pika' not in version and release >= [2]"
@@ -167,23 +176,22 @@ advice:
   - change: Set `appendfsync always`.
     cost: Each write then waits for the disk, and a server exits when its disk is full.
     rollout:
-      steps: Run `CONFIG SET appendfsync always` on every node, and change the files too. No restart is needed. It has an effect only with an append-only file.
-      source: Redis's documentation of `CONFIG SET`
+      requires: It has an effect only with an append-only file.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     helps: [before they were safe on a disk]
     bears_on: [loss]
     edits: [{option: appendfsync, to: always, default: everysec, except: sentinel, beside: [appendonly]}]
   - change: Set `appendfsync everysec`, with which a full disk makes the server refuse writes instead of exiting.
     cost: With `everysec`, a power loss can take the writes of two seconds.
     rollout:
-      steps: Run `CONFIG SET appendfsync everysec` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     helps: [Can't recover from AOF write error, "disk-full: AOF"]
     edits: [{option: appendfsync, to: everysec, keeps: ["no"], except: sentinel}]
   - change: Make the application send `WAIT 1 100` after each write, and treat a reply of 0 as an error.
     cost: Each write then waits for a replica, and fails while no replica is reachable.
     rollout:
-      steps: Only the application changes. A write for which `WAIT` returns 0 is not undone, so repeat it only if that is harmless.
-      source: Redis's documentation of `WAIT`
+      requires: A write for which `WAIT` returns 0 is not undone, so a retry must be harmless.
+      source: https://github.com/redis/redis-doc/blob/master/commands/wait.md
     models: [sentinel]
     set: {wait_replicas: 1}
     when: "'pika' not in version and release >= [3]"
@@ -194,8 +202,7 @@ advice:
   - change: Set `min-replicas-to-write 1`, so that the primary takes writes while one replica is away.
     cost: A write may then exist on only two nodes.
     rollout:
-      steps: Run `CONFIG SET min-replicas-to-write 1` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     needs: replicas > 1
     helps: [NOREPLICAS, needs-replica]
     edits: [{option: min-replicas-to-write, to: 1, above: 1, except: sentinel}]
@@ -203,110 +210,102 @@ advice:
     design: true
     cost: It needs a machine of its own.
     rollout:
-      steps: The new replica takes a full copy, for which the primary forks. Check that the primary has memory to spare.
-      source: Redis's documentation of replication
+      requires: The new replica takes a full copy, for which the primary forks and needs spare memory.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     helps: [old-primary-returned]
   - change: Give every node `masterauth`, also the one that begins as the primary.
     cost: Every node then holds that password.
     rollout:
-      steps: Run `CONFIG SET masterauth PASSWORD` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     helps: [no-login]
     edits: [{option: masterauth, copies: requirepass, except: sentinel, beside: [requirepass]}]
   - change: Let `dir` name a folder on a volume.
     cost: The volume needs room for the data and its rewrites.
     rollout:
-      steps: A primary that starts in an empty folder empties its replicas. Change one replica at a time, wait for `master_link_status:up`, and switch over before you change the primary. A cluster's node must keep its `nodes.conf`. For a single server, stop the writes, run `SAVE`, and copy the folder to the volume first.
-      source: Redis's documentation of replication
+      requires: A server starts empty in a new folder, and a primary then empties its replicas. A single server has no other copy. A cluster's node also needs its `nodes.conf`.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     helps: [folder-not-kept]
   - change: Let a node without data wait for the failover, and then start as a replica.
     design: true
     cost: Its start script must ask the sentinels for the primary.
     needs: replicas > 0
-    rollout: &replicas_first
-      steps: A primary that restarts without its data empties its replicas. Restart one replica at a time, wait for `master_link_status:up`, and switch over before you restart the primary.
-      source: Redis's documentation of replication
+    rollout: &empties_replicas
+      requires: A primary that restarts without its data empties its replicas.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     helps: [empty-volume]
   - change: Let a primary that restarts wait for the failover before it starts its server. A server that is loading counts as alive.
     design: true
     cost: Each restart of the primary then causes a failover.
-    rollout: *replicas_first
+    rollout: *empties_replicas
     helps: [primary-loads]
   - change: Raise both sizes of `client-output-buffer-limit replica` above the writes during a full copy.
     cost: The primary needs that much more memory meanwhile.
     rollout:
-      steps: Run `CONFIG SET client-output-buffer-limit "replica HARD SOFT SECONDS"` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     helps: [replication-buffer]
   - change: Set `appendonly yes` and `save ""`, so that a stop need not save all data.
     cost: The servers then write to disk constantly, and a backup that copies `dump.rdb` must first run `BGSAVE`.
     rollout:
-      steps: Do not just restart with these options, because the server can then start empty. Back up `dump.rdb`, run `CONFIG SET appendonly yes` on every node, and wait until `INFO persistence` shows `aof_rewrite_in_progress:0`, `aof_rewrite_scheduled:0` and `aof_last_bgrewrite_status:ok`. Only then run `CONFIG SET save ""` and change the files.
-      source: Redis's documentation of persistence
+      requires: A Redis that starts with `appendonly yes` and no append-only file ignores `dump.rdb`, and starts empty. Until the first rewrite has succeeded, the snapshots are the only copy on the disk.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     helps: [unfinished-save]
   - change: Run `redis-check-aof --fix` on the append-only file before the server starts.
     cost: The repair discards every write after the damage, without asking.
     rollout:
-      steps: For a node that does not start now, copy its folder `appendonlydir` first, or empty it if another node has the data. Then restart one replica at a time, and switch over before you restart the primary. Before Redis 7, the file is `appendonly.aof`.
-      source: Redis's documentation of persistence
+      requires: The repair changes the file in place, and damage near its start can cost most of the data. A primary that restarts without its data empties its replicas. Before Redis 7, the file is `appendonly.aof`.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     helps: [torn-file]
     edits: [{before_start: "echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest || true", except: sentinel}]
   - change: Set `aof-load-truncated yes`, so that the server drops an incomplete last write and starts.
     cost: That write is then discarded without asking.
     rollout:
-      steps: Run `CONFIG SET aof-load-truncated yes` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of persistence
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     helps: [truncated-file]
     edits: [{option: aof-load-truncated, to: "yes", except: sentinel}]
   - change: Set `replica-read-only yes`, so that a demoted primary refuses the writes of its old clients.
     cost: Clients can then keep no temporary keys on a replica.
     rollout:
-      steps: Run `CONFIG SET replica-read-only yes` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     bears_on: [loss, split-brain, inconsistency]
-    edits: [{option: replica-read-only, to: "yes", except: sentinel}, {option: slave-read-only, to: "yes", except: sentinel}]
+    edits: [{option: replica-read-only, to: "yes", except: sentinel}]
   - change: Set `no-appendfsync-on-rewrite no`, so that writes are also synced during a rewrite.
     cost: A sync can then wait behind the writes of the rewrite.
     rollout:
-      steps: Run `CONFIG SET no-appendfsync-on-rewrite no` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     bears_on: [loss]
     edits: [{option: no-appendfsync-on-rewrite, to: "no", except: sentinel}]
   - change: Set `stop-writes-on-bgsave-error no`, and monitor `rdb_last_bgsave_status` instead.
     cost: The server then goes on taking writes that no snapshot has.
     rollout:
-      steps: Run `CONFIG SET stop-writes-on-bgsave-error no` on every node, and change the files too. No restart is needed.
-      source: the comments in `redis.conf`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     helps: [configured to save RDB]
     edits: [{option: stop-writes-on-bgsave-error, to: "no", default: "yes", except: sentinel, beside: *usual}]
   - change: Add a second replica, or set `min-replicas-to-write 0`, because a primary has no replica after a failover.
     cost: With the value 0, an isolated primary goes on acknowledging writes that are then lost.
     rollout:
-      steps: Run `CONFIG SET min-replicas-to-write 0` on every node, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     needs: replicas < 2
     helps: [NOREPLICAS, needs-replica]
     edits: [{option: min-replicas-to-write, to: 0, above: 0, except: sentinel}]
   - change: Set `replica-priority 100` on the nodes that may become the primary.
     cost: Each of them must be able to carry the primary's load.
     rollout:
-      steps: Run `CONFIG SET replica-priority 100` on those nodes, and change the files too. No restart is needed.
-      source: Redis's documentation of `CONFIG SET`
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
     helps: [no-good-replica]
     bears_on: [outage]
-    edits: [{option: replica-priority, to: 100, below: 1, except: sentinel}, {option: slave-priority, to: 100, below: 1, except: sentinel}]
+    edits: [{option: replica-priority, to: 100, below: 1, except: sentinel}]
   - change: Do not rename `CONFIG`, `REPLICAOF` or `SLAVEOF`, with which the sentinels promote a replica.
     cost: Clients can then use these commands too, unless an ACL forbids that.
     rollout:
-      steps: This needs a restart, and a primary that returns without its data empties its replicas. Restart one replica at a time, and wait for `master_link_status:up`. Remove any `sentinel rename-command` for these commands, and run `SENTINEL FAILOVER NAME` before you restart the primary.
-      source: Redis's documentation of replication
+      requires: This needs a restart. A primary that restarts without its data empties its replicas. No sentinel may keep a `sentinel rename-command` for these commands.
+      source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
     helps: [promotion-refused]
     edits: [{find: '(?i)^\s*rename-command (?:config|replicaof|slaveof) .*| --rename-command (?:config|replicaof|slaveof) (?:""|\x27\x27|\w+)'}]
   - change: Fence each write under a lock with a check of its token, so that a holder whose lock has expired changes nothing.
     cost: The application must handle a refused write, and a resource outside the server needs a fencing token that it checks itself.
     rollout:
-      steps: Only the application changes. Check the lock's token and write in one step, with a script or with `WATCH` and `MULTI`. A failover can still lose the lock itself. The data is protected once all holders do so.
-      source: Redis's documentation of distributed locks
+      requires: The check and the write must be atomic, as in a script or with `WATCH` and `MULTI`. A failover can still lose the lock itself. The data is protected only once all holders do so.
+      source: https://github.com/redis/redis-doc/blob/master/docs/manual/patterns/distributed-locks.md
     helps: ["two-holders: locks: unfenced"]
     hints: {client: {locks: fenced}}
 standby:

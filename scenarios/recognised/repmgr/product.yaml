@@ -17,9 +17,6 @@ advice:
       if another one has taken over. repmgrd does not do that.
     cost: The rewind discards the writes that only the former primary has.
     rollout:
-      steps: >-
-        First check that `wal_log_hints` or data checksums are on, because `pg_rewind` needs one of them. The rejoin also needs a server that has shut
-        down cleanly, so after a crash let the script run `postgres --single` with no input. Change the script on the standbys first, and switch
-        over before the primary's turn.
-      source: repmgr's reference of `repmgr node rejoin`
+      requires: "`pg_rewind` needs `wal_log_hints` or data checksums. The rejoin needs a server that has shut down cleanly, which after a crash takes a recovery such as that of `postgres --single`. A changed script needs a restart, which on the primary is an outage without a switchover."
+      source: https://github.com/EnterpriseDB/repmgr/blob/master/doc/repmgr-node-rejoin.xml
     helps: [old-primary-returned, "two-primaries: started as a primary"]

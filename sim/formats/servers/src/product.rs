@@ -311,17 +311,17 @@ pub struct Advice {
     #[doc(hidden)]
     pub with_one_replica: Option<String>,
     /// Drills start a new deployment, so they cannot show what the change does to one that has data.
-    #[doc(hidden)]
     pub rollout: Option<Rollout>,
 }
 
-/// The safe way to make a change in a deployment that already runs.
+/// The facts about making a change in a deployment that already runs.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct Rollout {
+    /// Its preconditions and hazards, in sentences. It is empty if the change has none.
+    pub requires: String,
+    /// Written steps, which no rehearsal runs. Only a user's own profile has them.
     pub steps: String,
-    /// The documentation or code on which the steps rest.
+    /// The documentation or code on which the advice rests.
     pub source: String,
 }
 

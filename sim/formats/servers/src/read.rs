@@ -456,7 +456,11 @@ fn derived_values(mapping: Option<Cursor<'_>>) -> Result<Vec<Derived>, Error> {
 
 fn rollout(mapping: Cursor<'_>) -> Result<Rollout, Error> {
     let mut fields = Fields::of(Some(mapping))?;
-    let rollout = Rollout { steps: fields.required("steps")?, source: fields.required("source")? };
+    let rollout = Rollout {
+        requires: fields.text("requires")?.unwrap_or_default(),
+        steps: fields.text("steps")?.unwrap_or_default(),
+        source: fields.required("source")?,
+    };
     fields.finish().map(|()| rollout)
 }
 

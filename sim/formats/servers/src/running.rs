@@ -1,6 +1,6 @@
-//! Keeps the settings that the running servers have told the discovery, as far as some advice could change them.
+//! Keeps the settings that the running servers have told the discovery, as far as some advice could change them or depends on them.
 
-use crate::Catalog;
+use crate::{Advice, Catalog};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,10 +48,12 @@ impl Running {
     }
 
     /// Returns the settings of a member that runs this server. It leaves out those with several values, and those that no
-    /// advice changes, which may be passwords.
+    /// advice names, which may be passwords.
     pub fn of(&self, member: &str, server: &str, catalog: &Catalog) -> Settings {
-        let edits = catalog.products().iter().flat_map(|it| &it.advice).flat_map(|it| &it.edits);
-        let advised = BTreeSet::from_iter(edits.filter_map(|it| Some(normalised(it.setting()?.0))));
+        let advice = || catalog.products().iter().flat_map(|it| &it.advice);
+        let changed = advice().flat_map(|it| &it.edits).filter_map(|it| Some(it.setting()?.0));
+        let needed = advice().flat_map(Advice::needed_settings);
+        let advised = BTreeSet::from_iter(changed.chain(needed).map(normalised));
         let told = [server, member].into_iter().filter_map(|owner| self.0.get(owner)).flatten();
         let kept = told.filter(|(name, values)| values.len() == 1 && advised.contains(*name));
         kept.filter_map(|(name, values)| Some((name.clone(), values.first()?.clone()))).collect()

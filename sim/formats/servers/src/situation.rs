@@ -1,7 +1,7 @@
 //! Fits an advice to a deployment and to the user's objectives.
 
-use crate::Advice;
 use crate::formula::{Formula, Scope};
+use crate::{Advice, Settings};
 use serde::Serialize;
 
 /// The facts that the formulas of an advice can name.
@@ -15,6 +15,8 @@ pub struct Situation {
     pub replicas: usize,
     /// The names of the profiles of the servers that run, such as `galera`.
     pub profiles: Vec<String>,
+    /// The settings that a data node has reported. A model has none.
+    pub settings: Settings,
 }
 
 /// A number that follows from the situation, and stands in the texts of an advice as `{name}`.
@@ -56,6 +58,13 @@ impl Advice {
         situation.fulfils(self.suffices.as_ref())
     }
 
+    /// Returns the names that follow `settings.` in its condition `needs`.
+    pub(crate) fn needed_settings(&self) -> impl Iterator<Item = &str> {
+        let condition = self.needs.as_ref().and_then(|formula| formula.0.as_str()).unwrap_or_default();
+        let rests = condition.split("settings.").skip(1);
+        rests.filter_map(|rest| rest.split(|c: char| !c.is_alphanumeric() && c != '_').next())
+    }
+
     /// Returns a message if one of its formulas cannot be evaluated.
     pub(crate) fn mistake_in_formulas(&self) -> Option<String> {
         let scope = Situation { rto: 30.0, ..Situation::default() }.scope();
@@ -81,7 +90,8 @@ impl Advice {
         let sentences =
             [&mut advice.change, &mut advice.cost].into_iter().chain(&mut advice.with_one_replica);
         let values = Vec::from_iter(self.values.iter().map(|it| (format!("{{{}}}", it.name), value(it))));
-        for text in sentences.chain(advice.rollout.iter_mut().map(|it| &mut it.steps)).chain(of_edits) {
+        let of_rollout = advice.rollout.iter_mut().flat_map(|it| [&mut it.requires, &mut it.steps]);
+        for text in sentences.chain(of_rollout).chain(of_edits) {
             *text = values.iter().fold(text.clone(), |text, (name, value)| text.replace(name, value));
         }
         advice

@@ -1,9 +1,10 @@
 //! Describes the ways in which a server takes an option, which is the field `options` of its profile.
 
-use crate::fields::Fields;
+use crate::fields::{self, Fields};
 use crate::{Catalog, Product};
 use firedrill_input::Error;
 use firedrill_input::yaml::Cursor;
+use std::collections::BTreeMap;
 
 /// In each form, `{option}` and `{value}` stand for the option's name and its value.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +17,8 @@ pub struct Syntax {
     pub(crate) under: Option<String>,
     /// The images that start the server without further arguments, unless the container has a command.
     pub(crate) images: Vec<String>,
+    /// For an option that an edit names, the other name under which the server also takes it.
+    aliases: BTreeMap<String, String>,
     pub(crate) programs: Vec<String>,
     /// A variable counts as one of its options only if its name begins with one of these words.
     pub(crate) prefixes: Vec<String>,
@@ -42,7 +45,11 @@ impl Syntax {
         if let Some(Err(why)) = file.as_ref().map(|it| regex_lite::Regex::new(&it.names)) {
             return Err(fields.error("file", &why.to_string()));
         }
+        let aliases = fields.get("aliases");
+        Fields::of(aliases)?;
+        let alias = |(option, other): (&str, Cursor<'_>)| Ok((option.to_owned(), fields::text(other)?));
         let syntax = Syntax {
+            aliases: aliases.into_iter().flat_map(Cursor::fields).map(alias).collect::<Result<_, Error>>()?,
             flag: fields.text("flag")?,
             variable: fields.text("variable")?,
             under: fields.text("under")?,
@@ -51,6 +58,11 @@ impl Syntax {
             ..Syntax::default()
         };
         fields.finish().map(|()| syntax)
+    }
+
+    /// Returns the option's other name, such as `slave-priority` for `replica-priority`.
+    pub fn alias_of(&self, option: &str) -> Option<&str> {
+        self.aliases.get(option).map(String::as_str)
     }
 }
 
@@ -62,7 +74,10 @@ impl Catalog {
         let names = related().flat_map(|it| it.programs.iter().chain([&it.name]));
         let prefix =
             |name: &String| Some(name.split(['-', ' ', '.']).next()?.trim_end_matches('d').to_uppercase());
+        // A mode such as Redis Cluster has options of its own, which stand among those of its server.
+        let all = self.products().iter().filter_map(|it| it.syntax.as_ref());
         Syntax {
+            aliases: all.flat_map(|it| it.aliases.clone()).collect(),
             programs: [&product.programs[..], &product.poses_as].concat(),
             prefixes: names.filter_map(prefix).collect(),
             ..related().find_map(|it| it.syntax.clone()).unwrap_or_default()

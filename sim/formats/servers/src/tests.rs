@@ -1,5 +1,5 @@
 use crate::formula::{Formula, Scope};
-use crate::{Catalog, OWN_FOLDERS, Product, Purpose, Situation, Timing};
+use crate::{Catalog, OWN_FOLDERS, Product, Purpose, Rollout, Running, Situation, Timing};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -191,7 +191,7 @@ fn a_mistake_is_named_with_its_line_and_the_next_step() {
 }
 
 #[test]
-fn every_change_to_a_server_has_steps_for_a_running_deployment() {
+fn every_change_to_a_server_has_a_link_and_no_written_steps() {
     // A change to an application or its client library touches no stored data.
     let is_of_application = |product: &Product| {
         product.id() == "application"
@@ -203,15 +203,52 @@ fn every_change_to_a_server_has_steps_for_a_running_deployment() {
             let Some(rollout) = &advice.rollout else {
                 panic!("{}: add `rollout` to the advice \"{}\"", product.id(), advice.change);
             };
-            assert!(rollout.steps.ends_with('.') && !rollout.source.is_empty(), "{}", advice.change);
+            let Rollout { requires, steps, source } = rollout;
+            assert!(steps.is_empty(), "no rehearsal runs the steps of \"{}\"", advice.change);
+            assert!(source.starts_with("https://") && !source.contains(' '), "{source} is not a link");
+            assert!(requires.is_empty() || requires.ends_with('.'), "{requires}");
             if advice.change.contains("appendonly yes") {
-                assert!(rollout.steps.contains("`CONFIG SET appendonly yes`"), "{}", advice.change);
+                assert!(requires.contains("starts empty"), "{}", advice.change);
             }
-            if product.id() == "patroni" && !advice.edits.is_empty() {
-                assert!(rollout.steps.contains("patronictl edit-config"), "{}", advice.change);
+            if product.id() == "patroni" && advice.edits.iter().any(|edit| edit.under.is_some()) {
+                assert!(requires.contains("ignores `bootstrap.dcs`"), "{}", advice.change);
+            }
+            if advice.change.contains("`synchronous_standby_names`") {
+                assert!(requires.contains("`application_name`"), "{}", advice.change);
             }
         }
     }
+}
+
+#[test]
+fn a_profile_of_the_user_may_have_steps_and_preconditions() {
+    let text = "name: A
+advice:
+  - change: a
+    cost: b
+    values: {time: {usual: 5, formula: rto // 3}}
+    rollout: {requires: 'Below {time}.', steps: 'Set {time}.', source: the guide}";
+    let catalog = with_files(&[("a/product.yaml", text)]).unwrap();
+    let situation = Situation { rto: 9.0, ..Situation::default() };
+    let rollout = catalog.by_id("a").unwrap().advice[0].fitted(&situation).unwrap().rollout.unwrap();
+    assert_eq!([rollout.requires, rollout.steps, rollout.source], ["Below 3.", "Set 3.", "the guide"]);
+}
+
+#[test]
+fn a_multi_primary_group_is_not_advised_to_use_serializable() {
+    let catalog = Catalog::built_in();
+    let advice_for_write_skew = |reported: serde_json::Value| {
+        let mut running = Running::default();
+        running.add("db", &reported);
+        let situation = Situation { settings: running.of("db", "MySQL", catalog), ..Situation::default() };
+        let fitted = catalog.by_id("mysql").unwrap().advice.iter().filter_map(|it| it.fitted(&situation));
+        let helpful = fitted.filter(|it| it.helps.iter().any(|kind| kind.starts_with("write-skew")));
+        let changes = String::from_iter(helpful.map(|it| it.change));
+        ["SERIALIZABLE", "single-primary"].map(|word| changes.contains(word))
+    };
+    assert_eq!(advice_for_write_skew(json!({})), [true, false]);
+    assert_eq!(advice_for_write_skew(json!({"group_replication_single_primary_mode": "ON"})), [true, false]);
+    assert_eq!(advice_for_write_skew(json!({"group_replication_single_primary_mode": "OFF"})), [false, true]);
 }
 
 #[test]
@@ -245,7 +282,7 @@ fn the_formulas_of_every_advice_work_and_fill_its_texts() {
 #[test]
 fn timeouts_and_lags_follow_the_objectives() {
     let fitted = |id: &str, rto, rpo, replicas| {
-        let situation = Situation { rto, rpo, replicas, profiles: Vec::new() };
+        let situation = Situation { rto, rpo, replicas, ..Situation::default() };
         let advice = Catalog::built_in().by_id(id).unwrap().advice[0].fitted(&situation)?;
         let (_, value) = advice.edits.last()?.setting()?;
         assert!(advice.change.contains(&format!(" {value}`")), "{}", advice.change);

@@ -53,11 +53,17 @@ impl<'a> Reference<'a> {
 }
 
 impl Step<'_> {
-    /// Returns the places of the option's values.
+    /// Returns the places of the option's values, under each of its names.
     pub(super) fn values_in(&self, regions: &[Region]) -> Vec<Region> {
+        let option = self.edit.option.as_str();
+        let alias = self.context.syntax.and_then(|syntax| syntax.alias_of(option));
+        [option].into_iter().chain(alias).flat_map(|name| self.values_named(name, regions)).collect()
+    }
+
+    fn values_named(&self, option: &str, regions: &[Region]) -> Vec<Region> {
         // The pattern is too slow for each part of a large manifest.
-        let first_word = self.edit.option.split(['-', '_', ' ']).next().unwrap_or_default().to_lowercase();
-        let pattern = pattern(&self.edit.option);
+        let first_word = option.split(['-', '_', ' ']).next().unwrap_or_default().to_lowercase();
+        let pattern = pattern(option);
         let mut values = Vec::new();
         for region in regions.iter().filter(|it| self.texts.code(it).to_lowercase().contains(&first_word)) {
             let code = self.texts.code(region);
@@ -67,9 +73,9 @@ impl Step<'_> {
         let rest = |value: &Region| {
             self.texts.code(&Region { end: self.texts.line_at(value.file, value.start).end, ..*value })
         };
-        let setting = format!("\"{}\":", self.edit.option);
+        let setting = format!("\"{option}\":");
         if regions.iter().any(|it| self.texts.code(it).contains(&setting)) {
-            let template = ["{{", &self.edit.option, "}}"].concat();
+            let template = ["{{", option, "}}"].concat();
             values.retain(|value| !rest(value).replace(' ', "").starts_with(&template));
         }
         values

@@ -71,6 +71,9 @@ impl Advisor {
         situation.rpo = rpo;
         situation.replicas = self.replicas;
         situation.profiles = self.servers.iter().cloned().chain(self.platform.map(str::to_owned)).collect();
+        if let Some(node) = self.members().find(|node| node.role == NodeRole::Data) {
+            situation.settings = node.settings.clone();
+        }
         if self.containers.iter().any(|(node, _)| node.role == NodeRole::Operator) {
             situation.profiles.push("operator".to_owned());
         }

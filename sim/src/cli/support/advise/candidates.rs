@@ -48,11 +48,12 @@ impl Candidate {
     }
 }
 
-/// Every change that a report shows is made here, so that none lacks its steps for a running deployment.
+/// Every change that a report shows is made here, so that none lacks its preconditions and its source.
 pub(super) fn step_of(advice: &Advice, figures: Vec<Figures>) -> AdvisedChange {
     let mut step = AdvisedChange::new(&advice.change, &advice.cost, figures);
     step.is_of_design = advice.is_of_design;
     if let Some(rollout) = &advice.rollout {
+        step.requires = rollout.requires.clone();
         step.rollout = rollout.steps.clone();
         step.rollout_source = rollout.source.clone();
     }

@@ -218,3 +218,60 @@ fn a_change_can_be_located_without_knowing_the_containers() {
         assert_eq!(changed_text(text, 0, &changes), text.replace(old, new));
     }
 }
+
+#[test]
+fn an_option_is_changed_under_the_name_that_the_file_uses() {
+    for (words, text, old, new) in [
+        ("replica-priority 100", "redis-server --replica-priority 0\n", " 0", " 100"),
+        ("replica-priority 100", "redis-server --slave-priority 0\n", " 0", " 100"),
+        ("max-lag", "min-slaves-to-write 1\nmin-slaves-max-lag 9\n", "9", "2"),
+        ("validity-factor", "cluster-enabled yes\ncluster-slave-validity-factor 9\n", "9", "0"),
+        ("primary_start_timeout", "dcs:\n  master_start_timeout: 9\n", "9", "0"),
+        ("slave_net_timeout", "[mysqld]\nreplica_net_timeout = 99\n", "99", "10"),
+    ] {
+        assert_eq!(after(words, text), text.replace(old, new));
+    }
+}
+
+#[test]
+fn an_option_is_not_added_again_under_its_other_name() {
+    let file = "services:\n  db:\n    command: redis-server --replica-priority 0\n";
+    let files = [("/p/compose.yaml", file)];
+    let case = Case::new("replica-priority 100", &files).of(&["db"], &[]);
+    case.running("replica-priority", "0").running("slave-priority", "0").replaces(" 0", " 100");
+}
+
+#[test]
+fn the_timeouts_that_galera_bounds_by_the_lowered_ones_are_lowered_too() {
+    let options = |[suspect, inactive, keepalive, check, install]: [&str; 5]| {
+        format!(
+            "wsrep_provider_options = \"evs.suspect_timeout=PT{suspect}; evs.inactive_timeout=PT{inactive}; \
+             evs.keepalive_period=PT{keepalive}; evs.inactive_check_period=PT{check}; evs.install_timeout=PT{install}\"\n"
+        )
+    };
+    let defaults = ["5S", "15S", "1S", "0.5S", "7.5S"];
+    for (before, expected) in [
+        (["30S", "1M", "3S", "10S", "1M"], defaults),
+        (["1M30S", "1H", "1.7S", "2.6S", "15.5S"], defaults),
+        (["7.5S", "20.0S", "1.5S", "2S", "15S"], ["5S", "15S", "1.5S", "2S", "15S"]),
+    ] {
+        assert_eq!(after("evs.suspect_timeout", &options(before)), options(expected));
+    }
+}
+
+#[test]
+fn the_recovery_of_the_relay_log_comes_with_its_purge() {
+    let text = "relay_log_recovery = OFF\nrelay_log_purge = OFF\n";
+    assert_eq!(after("relay_log_recovery", text), text.replace("OFF", "ON"));
+}
+
+#[test]
+fn a_member_of_mongodb_that_must_have_the_priority_0_keeps_it() {
+    let members = |priority: u8| {
+        format!(
+            "members: [{{_id: 0, host: 'a:1', priority: {priority}}}, {{ \"priority\": {priority}, \"host\": \"b\", votes: 1 }}, \
+             {{host: 'c', priority: 0, hidden: true}}, {{host: 'd', votes: 0, priority: 0}}, {{host: 'e', priority: 0.5}}]\n"
+        )
+    };
+    assert_eq!(after("`priority` above 0", &members(0)), members(1));
+}

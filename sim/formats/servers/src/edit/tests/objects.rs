@@ -153,3 +153,18 @@ fn a_value_is_set_in_any_file_of_values() {
     assert_eq!(set("a:\nc: 1\n"), "a:\n  b: \"no\"\nc: 1\n");
     assert_eq!(set("a:\n  b: x # Why\n"), "a:\n  b: \"no\" # Why\n");
 }
+
+#[test]
+fn a_cluster_of_cloudnative_pg_keeps_only_one_form_of_synchronous_replication() {
+    let cluster = |spec: &str| {
+        format!("apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {{name: db}}\nspec:\n{spec}")
+    };
+    let changed = after("postgresql.synchronous", &cluster("  minSyncReplicas: 1\n  maxSyncReplicas: 2\n"));
+    for line in ["minSyncReplicas: 0", "maxSyncReplicas: 0", "method: any", "number: 1"] {
+        assert!(changed.contains(line), "{changed}");
+    }
+    assert!(!after("postgresql.synchronous", &cluster("  instances: 3\n")).contains("SyncReplicas"));
+    let preferred =
+        cluster("  postgresql:\n    synchronous: {method: any, number: 1, dataDurability: preferred}\n");
+    assert_eq!(after("postgresql.synchronous", &preferred), preferred.replace("preferred", "required"));
+}
