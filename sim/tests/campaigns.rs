@@ -1,11 +1,14 @@
 //! Tests campaigns that are interrupted, that write to a folder in use, or whose output nobody reads.
 
 use crate::program::{ends, program, text};
+use firedrill::files::LIST;
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
+
+const OLD_BASELINE: &str = r#"{"run":1,"scenario_hash":"an earlier one"}"#;
 
 /// A folder of this test that does not exist yet.
 pub(crate) fn fresh(name: &str) -> PathBuf {
@@ -50,12 +53,12 @@ fn hears_hang_ups() -> bool {
 #[test]
 fn the_exit_code_names_the_signal_and_a_stopped_campaign_replaces_no_baseline() {
     let baseline = fresh("baseline.jsonl");
-    std::fs::write(&baseline, "the old one").expect("there is room");
+    std::fs::write(&baseline, OLD_BASELINE).expect("there is room");
     let signals = [(Signal::TERM, 143), (Signal::HUP, 129)];
     for (signal, code) in signals.into_iter().take(if hears_hang_ups() { 2 } else { 1 }) {
         let ended = long_campaign(&["--save-baseline", text(&baseline)], |run| send(signal, run));
         assert_eq!(ended, Some(code));
-        assert_eq!(std::fs::read_to_string(&baseline).expect("it is there"), "the old one");
+        assert_eq!(std::fs::read_to_string(&baseline).expect("it is there"), OLD_BASELINE);
     }
 }
 
@@ -64,7 +67,7 @@ fn two_campaigns_do_not_write_to_one_folder() {
     let out = fresh("shared");
     let ended = long_campaign(&["--out", text(&out)], |run| {
         let second = ["run", "raft/leader-killed", "--seeds", "1", "--out", text(&out)];
-        ends(&second, 2, &["another test run is writing to", "--out"]);
+        ends(&second, 2, &["another command is writing to", "--out"]);
         send(Signal::INT, run);
     });
     assert_eq!(ended, Some(130));
@@ -89,7 +92,12 @@ fn a_stopped_campaign_leaves_the_complete_one_in_its_folder() {
     assert_eq!(ended, Some(130));
     let (stopped, kept): (BTreeMap<_, _>, _) =
         content(&out).into_iter().partition(|(name, _)| name.starts_with("unfinished"));
-    assert!(kept == complete, "{:?}", kept.keys());
+    assert!(kept.keys().eq(complete.keys()));
+    assert!(
+        kept.iter().all(|(name, bytes)| name == Path::new(LIST) || *bytes == complete[name]),
+        "{:?}",
+        kept.keys()
+    );
     assert!(stopped.contains_key(Path::new("unfinished/report.html")), "{:?}", stopped.keys());
     ends(&["report", text(&out)], 3, &["unfinished has a later test run, which is not complete"]);
     assert_eq!(run_to(&out, &campaign, &[]), 3);
@@ -101,10 +109,11 @@ fn a_stopped_campaign_has_its_reports_before_its_records() {
     let folder = fresh("stopped-reports");
     let bad = short(&folder, "bad", "rto.max <= 1ms");
     let out = folder.join("out");
-    std::fs::create_dir_all(&out).expect("it can be made");
-    std::fs::write(out.join("capsules"), "so that no capsule can be written").expect("there is room");
-    let ended = long_campaign_of(&bad, &["--out", text(&out)], |run| send(Signal::INT, run));
-    assert_eq!(ended, Some(74));
+    let ended = long_campaign_of(&bad, &["--out", text(&out)], |run| {
+        std::fs::write(out.join("capsules"), "so that no capsule can be written").expect("there is room");
+        send(Signal::INT, run);
+    });
+    assert_eq!(ended, Some(2));
     let report = std::fs::read_to_string(out.join("report.txt")).expect("it was written before");
     assert!(report.contains("target missed"), "{report}");
 }
@@ -177,7 +186,7 @@ fn an_objective_that_is_no_percentage_is_refused() {
 }
 
 /// Every file below a folder, with its bytes.
-fn content(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(crate) fn content(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(folder).expect("a folder").flatten() {
         let path = entry.path();
@@ -288,12 +297,12 @@ fn a_part_without_runs_is_named_and_merged() {
 fn a_part_replaces_no_baseline() {
     let out = fresh("part-of-baseline");
     let baseline = fresh("whole-baseline.jsonl");
-    std::fs::write(&baseline, "the old one").expect("there is room");
+    std::fs::write(&baseline, OLD_BASELINE).expect("there is room");
     let run =
         ["run", "raft/leader-killed", "--seeds", "1..4", "--partition", "slice:1/2", "--out", text(&out)];
     let save = ["--save-baseline", text(&baseline)];
     ends(&[&run[..], &save].concat(), 2, &["slice:1/2 cannot be a baseline", "firedrill merge"]);
-    assert_eq!(std::fs::read_to_string(&baseline).expect("it is there"), "the old one");
+    assert_eq!(std::fs::read_to_string(&baseline).expect("it is there"), OLD_BASELINE);
 }
 
 #[test]

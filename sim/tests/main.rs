@@ -30,6 +30,7 @@ mod kubernetes;
 mod ladder;
 mod live;
 mod memgraph;
+mod output_folders;
 mod outputs;
 mod own_code;
 mod pages;

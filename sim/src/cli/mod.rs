@@ -9,6 +9,7 @@ mod help;
 
 pub use support::exit::{Exit, Failure};
 
+use crate::files::Content;
 use clap::{FromArgMatches, Parser, Subcommand};
 use commands::{
     availability, bench, calibrate, check, compare, completions, doctor, exec, export, hunt, images,
@@ -136,18 +137,9 @@ impl Command {
 }
 
 /// Writes a file that the user named.
-fn write(path: &std::path::Path, bytes: &[u8]) -> Result<(), Failure> {
-    crate::files::replace(path, |out| out.write_all(bytes))
+fn write(path: &std::path::Path, content: Content<'_>) -> Result<(), Failure> {
+    crate::files::replace(path, content)
         .map_err(|source| Failure::Unwritable { path: path.to_owned(), source })
-}
-
-/// Writes a file below a folder that the user named, and creates any missing folders.
-fn write_below(folder: &std::path::Path, name: &str, bytes: &[u8]) -> Result<(), Failure> {
-    let path = folder.join(name);
-    let parent = path.parent().unwrap_or(folder);
-    std::fs::create_dir_all(parent)
-        .map_err(|source| Failure::Unwritable { path: parent.to_owned(), source })?;
-    write(&path, bytes)
 }
 
 /// Runs the program and returns its exit code.
@@ -155,6 +147,8 @@ pub fn main() -> std::process::ExitCode {
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     log::begin(cli.verbose);
     support::trouble::listen();
+    // They may hold copies of secrets. Those that stay have files of other users, of which the backend `docker` warns.
+    crate::files::remove_abandoned();
     progress::name_long_computations();
     let work = || {
         if cli.command.runs_scenarios() {

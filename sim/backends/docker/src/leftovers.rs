@@ -67,15 +67,13 @@ pub(crate) fn remove_abandoned(api: &Api) -> Result<()> {
     let is_ours = |run: &&String| {
         run.strip_prefix(NAME_PREFIX).is_some_and(|id| id.chars().all(|it| it.is_ascii_hexdigit()))
     };
-    for run in runs.iter().filter(is_ours) {
-        remove(api, run)?;
-        let folder = std::env::temp_dir().join(run);
-        if std::fs::remove_dir_all(&folder).is_err() && folder.exists() {
-            eprintln!(
-                "warning: a killed run has left {}, which has files of other users. Remove it as root",
-                folder.display()
-            );
-        }
+    runs.iter().filter(is_ours).try_for_each(|run| remove(api, run))?;
+    // The containers of a killed run may have gone on writing into its folder.
+    for folder in firedrill_files::remove_abandoned() {
+        eprintln!(
+            "warning: a killed run has left {}, which has files of other users. Remove it as root",
+            folder.display()
+        );
     }
     Ok(())
 }

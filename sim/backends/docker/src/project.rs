@@ -8,11 +8,10 @@ use crate::events::{self, Known};
 use crate::leftovers::{self, NAME_PREFIX};
 use crate::{Container, Engine, Request, Result, StartError, harmless, locked};
 use firedrill_binary::activity::{self, Phase};
+use firedrill_files::TemporaryFolder;
 use serde_json::Value;
 use std::hash::BuildHasher;
 use std::net::Ipv4Addr;
-use std::os::unix::fs::DirBuilderExt;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
@@ -61,7 +60,7 @@ pub(crate) struct Project {
     pub(crate) releases: String,
     compose: Compose,
     name: String,
-    folder: PathBuf,
+    folder: TemporaryFolder,
     /// The project with the user's paths, and with those of their copies.
     original: Value,
     copy: Mutex<Value>,
@@ -124,11 +123,8 @@ pub fn try_start(request: &Request) -> Result<Engine, StartError> {
     activity::enter(Phase::Starting(vec!["Docker".to_owned()]));
     leftovers::remove_abandoned(&api).map_err(StartError::Engine)?;
     check_subnets(&api, &subnets)?;
-    let folder = std::env::temp_dir().join(&name);
-    std::fs::DirBuilder::new()
-        .mode(0o700)
-        .create(&folder)
-        .map_err(|source| StartError::Folder { folder: folder.clone(), source })?;
+    let folder = TemporaryFolder::new("docker")
+        .map_err(|source| StartError::Folder { folder: std::env::temp_dir(), source })?;
     let image = request.containers.first().map_or("", |first| &first.image);
     let project = Arc::new(Project {
         launcher: Launcher::new(&api, &name, image, &request.program),
@@ -149,7 +145,8 @@ pub fn try_start(request: &Request) -> Result<Engine, StartError> {
     });
     let (sender, receiver) = mpsc::channel();
     // An engine on another machine would lack this folder, and so refuses here.
-    let observer = project.launcher.start(&Place::Observer(&project.folder)).map_err(StartError::Agent)?;
+    let observer =
+        project.launcher.start(&Place::Observer(project.folder.path())).map_err(StartError::Agent)?;
     let events = events::follow(&project.api, &project.name, request, project.known.clone(), sender.clone())
         .map_err(StartError::Engine)?;
     let mut engine = Engine::new(project.clone(), observer, events, (sender, receiver));
@@ -190,8 +187,8 @@ impl Project {
     /// Returns the names of the networks.
     fn up(&self) -> Result<Vec<String>> {
         let mut copy = locked(&self.copy);
-        Copies::below(self.folder.join("files")).replace_all(&mut copy)?;
-        let started = self.compose.up(&copy, &self.folder, None);
+        Copies::below(self.folder.path().join("files")).replace_all(&mut copy)?;
+        let started = self.compose.up(&copy, self.folder.path(), None);
         let began = Instant::now();
         while started.is_ok()
             && locked(&self.known).changed_at.elapsed() < SETTLED_AFTER[0]
@@ -220,8 +217,8 @@ impl Project {
             // The engine keeps a volume that is in use.
             let _ = self.api.delete(&format!("/volumes/{}_{}", self.name, text(&mount["source"])));
         }
-        Copies::below(self.folder.join(random_name())).renew(&mut copy, &self.original, service)?;
-        self.compose.up(&copy, &self.folder, Some(service))
+        Copies::below(self.folder.path().join(random_name())).renew(&mut copy, &self.original, service)?;
+        self.compose.up(&copy, self.folder.path(), Some(service))
     }
 
     /// Ends the containers, so that none writes to the copies while those are removed.
@@ -237,8 +234,10 @@ impl Project {
 impl Drop for Project {
     fn drop(&mut self) {
         let removed = leftovers::remove(&self.api, &self.name);
-        let left = std::fs::remove_dir_all(&self.folder)
-            .map_err(|error| format!("cannot remove {}: {error}", self.folder.display()));
+        let left = self
+            .folder
+            .remove()
+            .map_err(|error| format!("cannot remove {}: {error}", self.folder.path().display()));
         [removed, left]
             .into_iter()
             .filter_map(|result| result.err())

@@ -1,5 +1,6 @@
 //! The errors of an import.
 
+use firedrill_files::FolderError;
 use std::path::PathBuf;
 
 /// The reason why an import failed. Each message says what is wrong, where, and what to do.
@@ -31,6 +32,15 @@ pub enum Error {
         /// The error of the operating system.
         source: std::io::Error,
     },
+}
+
+impl From<FolderError> for Error {
+    fn from(error: FolderError) -> Error {
+        match error {
+            FolderError::Io { path, source } => Error::Unwritable { path, source },
+            refusal => Error::Usage(refusal.to_string()),
+        }
+    }
 }
 
 impl Error {

@@ -7,6 +7,7 @@ use crate::{Findings, RealPrograms, RealSystem};
 use firedrill_binary::activity::{self, Activity};
 use firedrill_binary::{Report, TwoWatchers};
 use firedrill_checkers::record::NodeClass;
+use firedrill_files::{Content, TemporaryFolder};
 use firedrill_secrets::Passwords;
 use firedrill_secrets::run::{self, mask};
 use firedrill_simulator::layout::{Client, NoModel, SIMULATED};
@@ -105,9 +106,10 @@ fn keep_logs(logs: &[(String, String)]) -> Option<PathBuf> {
     if logs.is_empty() {
         return None;
     }
-    let folder = tempfile::TempDir::with_prefix("firedrill-logs-").ok()?;
+    let folder = TemporaryFolder::new("logs").ok()?;
     for (name, log) in logs {
-        std::fs::write(folder.path().join(format!("{}.log", name.replace('/', "-"))), log).ok()?;
+        let path = folder.path().join(format!("{}.log", name.replace('/', "-")));
+        firedrill_files::replace(&path, Content::Text(log)).ok()?;
     }
     Some(folder.keep())
 }

@@ -49,7 +49,7 @@ pub use experiment::Experiment;
 pub use firedrill_deployments::size::ByteRate;
 #[doc(hidden)]
 pub use fit::model_on_programs;
-pub use folder::{COPIES, Files};
+pub use folder::{COPIES, Files, open_folder};
 #[doc(hidden)]
 pub use model::{HookFailover, ModelFacts, ModelKind, NEW_POD_MS, NO_HOOK, Pods};
 pub use model::{Model, NodeConfig};
@@ -78,6 +78,7 @@ pub type Reader = fn(&Ledger, &Request) -> Result<Draft, Error>;
 /// # Errors
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn write(request: &Request, read: Reader) -> Result<Report, Error> {
+    folder::must_be_usable(request)?;
     let ledger = Ledger::default();
     match steps::write_drills(&ledger, request, read) {
         Ok(report) => Ok(report.without_secrets(ledger.secrets())),

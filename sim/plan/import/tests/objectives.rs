@@ -181,9 +181,25 @@ fn a_failed_update_changes_nothing() {
     let project = imported();
     let before = project.output("deployment.json");
     project.write("sentinel.conf", SENTINEL.replace("5000", "3000"));
-    // A folder in the place of a temporary file makes a late write fail, as a full disk does.
-    project.write("out/import.lock.new/file", "");
+    // This makes the write of a late file fail, as a full disk does.
+    let [record, elsewhere] = ["out/import.lock", "import.lock"].map(|name| project.folder.join(name));
+    std::fs::rename(&record, &elsewhere).unwrap();
+    std::os::unix::fs::symlink(&elsewhere, &record).unwrap();
     assert!(import(&update(&project)).is_err());
     assert_eq!(project.output("deployment.json"), before);
-    assert!(!project.folder.join("out/deployment.json.new").exists());
+}
+
+#[test]
+fn an_update_overwrites_no_backup_and_no_draft_of_the_user() {
+    let project = imported();
+    let own = ["out/deployment.json.new", "out/import.lock.new", "out/deployment.json.bak"];
+    own.iter().for_each(|name| project.write(name, "mine"));
+    let edited = std::fs::read_to_string(project.folder.join("out/deployment.json")).unwrap();
+    let edited = edited.replace("\"5s\"", "\"7s\"");
+    project.write("out/deployment.json", &edited);
+    project.write("sentinel.conf", SENTINEL.replace("5000", "3000"));
+    import(&update(&project)).unwrap();
+    let read = |name: &str| std::fs::read_to_string(project.folder.join(name)).unwrap();
+    assert_eq!(own.map(read), ["mine"; 3]);
+    assert_eq!(read("out/deployment.json.2.bak"), edited);
 }

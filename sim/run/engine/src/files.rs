@@ -1,69 +1,99 @@
-//! Writes files atomically, so that a reader never sees a partly written file.
+//! Recognises Firedrill's files by their contents, where no list names them: in a folder of an earlier release, and at a path
+//! that the user has given for a single file. The writers come from `firedrill_files`.
 
-use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
-use std::path::{Path, PathBuf};
+pub use firedrill_files::*;
 
-/// Write a file beside its place and then put it there: after an error, a kill or in the middle of it there is the old one or none.
-/// `write` is called again where a file cannot be replaced.
-///
-/// # Errors
-/// The operating system refused, or `write` failed.
-pub fn replace(path: &Path, mut write: impl FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    // A pipe or a device has nothing that could be lost.
-    if path.exists() && !path.is_file() || path.starts_with("/dev") {
-        return fill(File::create(path)?, &mut write);
+use flate2::read::GzDecoder;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+
+/// The description of a picture stands before its colours, and can be this long.
+const BEGINNING_BYTES: u64 = 16 << 10;
+
+/// Every page, picture and style sheet defines this colour.
+const OUR_COLOUR: &str = "--ground:";
+
+/// A kind of file that Firedrill writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// Lines of runs, as in a baseline.
+    Runs,
+    Capsule,
+    Records,
+    Trace,
+    Page,
+    Picture,
+    StyleSheet,
+    /// A report in any other format.
+    Report,
+}
+
+impl Kind {
+    /// Returns `None` if the file is of no kind of ours, or cannot be read.
+    pub fn of(path: &Path) -> Option<Kind> {
+        if holds_records(path) {
+            return Some(Kind::Records);
+        }
+        let text = beginning(path);
+        let matches = |start: &str, part: &str| text.starts_with(start) && text.contains(part);
+        let kind = SIGNATURES.iter().find(|(_, start, part)| matches(start, part)).map(|(kind, ..)| *kind);
+        let build = text.strip_prefix("Build").and_then(|rest| rest.split_once(':'));
+        let has_build = build.is_some_and(|(id, _)| id.len() == 16 && u64::from_str_radix(id, 16).is_ok());
+        kind.or(has_build.then_some(Kind::Report))
     }
-    // What a link points to is replaced, not the link.
-    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let mut fresh = path.clone().into_os_string();
-    fresh.push(".new");
-    let fresh = PathBuf::from(fresh);
-    let file = match File::create(&fresh) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(error),
-        // Some folders take no new files, and some names can be no longer.
-        Err(_) => return fill(File::create(&path)?, &mut write),
+}
+
+/// How each kind begins, and what else its [`beginning`] has.
+const SIGNATURES: [(Kind, &str, &str); 15] = [
+    (Kind::Runs, "{\"run\":", "\"scenario_hash\":"),
+    (Kind::Runs, "{\"scenario\":\"", "\"scenario_hash\":"),
+    // Git has left a conflict in its first line.
+    (Kind::Runs, "<<<<<<<", "\"scenario_hash\":"),
+    (Kind::Capsule, "{\"capsule\":", ""),
+    (Kind::Trace, "{\"displayTimeUnit\":\"ms\",\"traceEvents\":", ""),
+    (Kind::Page, "<!doctypehtml><htmllang=\"en\">", "content=\"default-src'none';style-src"),
+    (Kind::Picture, "<svg", OUR_COLOUR),
+    (Kind::StyleSheet, ":root{", OUR_COLOUR),
+    (Kind::Report, "##Firedrill", ""),
+    (Kind::Report, "Thefirstpass:", ""),
+    (Kind::Report, "{\"schema\":", "\"scenarios\":"),
+    (Kind::Report, "<?xml", "<testsuitesname=\"firedrill\""),
+    (Kind::Report, "[", "\"check_name\":\"firedrill\""),
+    (Kind::Report, "::", "title="),
+    (Kind::Report, "#[Scenario=", ""),
+];
+
+/// Returns the first bytes of a file as text, without white space, and without the marks and zero bytes of UTF-16.
+pub fn beginning(path: &Path) -> String {
+    let mut bytes = Vec::new();
+    // A pipe would lose what is read. If a file cannot be read, whoever opens it next reports the reason.
+    if path.is_file() {
+        let _ = File::open(path).and_then(|file| file.take(BEGINNING_BYTES).read_to_end(&mut bytes));
+    }
+    bytes.into_iter().filter(u8::is_ascii_graphic).map(char::from).collect()
+}
+
+/// How a recorded run begins.
+pub(crate) const RECORDS_BEGINNING: &[u8] = b"{\"recorded_run\":";
+
+/// The first bytes of a compressed file.
+pub(crate) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// Returns whether a file contains a recorded run. Pipes are not inspected, because reading would consume their data.
+pub fn holds_records(path: &Path) -> bool {
+    path.is_file() && File::open(path).is_ok_and(|file| begin_records(BufReader::new(file)))
+}
+
+/// Returns whether the input, compressed or not, begins like a recorded run. No other file of ours and no line of a
+/// history begins that way.
+pub(crate) fn begin_records(mut file: impl BufRead) -> bool {
+    let begins = |file: &mut dyn Read| {
+        let mut first = [0; RECORDS_BEGINNING.len()];
+        // Recorded runs of the first release begin with the seed.
+        file.read_exact(&mut first).is_ok()
+            && (first == *RECORDS_BEGINNING || first.starts_with(b"{\"seed\":\""))
     };
-    let filled = fill(file, &mut write);
-    if filled.is_ok() {
-        if let Ok(old) = fs::metadata(&path) {
-            // Without them the file is as readable as any new one.
-            let _ = fs::set_permissions(&fresh, old.permissions());
-        }
-        if fs::rename(&fresh, &path).is_ok() {
-            return Ok(());
-        }
-    }
-    let _ = fs::remove_file(&fresh);
-    // A file that is mounted by itself cannot be replaced.
-    filled.and_then(|()| fill(File::create(&path)?, &mut write))
-}
-
-fn fill(file: File, write: &mut impl FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    let mut file = BufWriter::new(file);
-    write(&mut file)?;
-    file.flush()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_that_cannot_be_written_whole_leaves_the_old_one() {
-        let temporary = tempfile::tempdir().expect("a temporary folder");
-        let folder = temporary.path().to_owned();
-        let path = folder.join("report.txt");
-        replace(&path, |out| out.write_all(b"old")).expect("there is room");
-        let half = |out: &mut dyn Write| {
-            out.write_all(b"ne")?;
-            Err(io::Error::from(io::ErrorKind::StorageFull))
-        };
-        assert!(replace(&path, half).is_err());
-        assert_eq!(fs::read(&path).expect("it is there"), b"old");
-        assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 1, "nothing is left beside it");
-        replace(&path, |out| out.write_all(b"new")).expect("there is room");
-        assert_eq!(fs::read(&path).expect("it is there"), b"new");
-    }
+    let is_packed = file.fill_buf().is_ok_and(|bytes| bytes.starts_with(&GZIP_MAGIC));
+    if is_packed { begins(&mut GzDecoder::new(file)) } else { begins(&mut file) }
 }

@@ -8,10 +8,9 @@ use firedrill_checkers::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Capsule, Job, line_from};
 use firedrill_engine::explore::terse;
+use firedrill_engine::files::{Content, Kind, OutputFolder};
 use firedrill_engine::scenario::{Loaded, Scenario};
 use firedrill_reports::text::{escape, printable, shell_word};
-use rustix::fs::{FlockOperation, flock};
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The name does not end in `.json`, because `run` would take that for a scenario.
@@ -20,18 +19,22 @@ const STATE: &str = "search.state";
 /// The scenario of a finding has this tag.
 pub const TAG: &str = "finding";
 
-pub struct Folder {
-    path: PathBuf,
-    _lock: File,
-}
+/// The endings of a finding's files.
+const ENDINGS: [&str; 4] = ["capsule", "json", "html", "timeline.html"];
+
+pub struct Folder(OutputFolder);
 
 /// The file of the finding with this index.
 pub(crate) fn file(folder: &Path, at: usize, ending: &str) -> PathBuf {
-    folder.join(format!("{}.{ending}", at + 1))
+    folder.join(name(at, ending))
+}
+
+fn name(at: usize, ending: &str) -> String {
+    format!("{}.{ending}", at + 1)
 }
 
 fn timeline(at: usize) -> String {
-    format!("{}.timeline.html", at + 1)
+    name(at, "timeline.html")
 }
 
 pub(crate) fn replay(folder: &Path, at: usize, finding: &Finding) -> String {
@@ -47,11 +50,6 @@ fn read(path: &Path) -> Result<String, Error> {
         .map_err(|error| Error::Missing(format!("cannot read {}: {error}", path.display())))
 }
 
-fn write(path: PathBuf, text: &str) -> Result<(), Error> {
-    firedrill_engine::files::replace(&path, |out| out.write_all(text.as_bytes()))
-        .map_err(|source| Error::Unwritable { path, source })
-}
-
 fn stored(folder: &Path) -> Result<Search, Error> {
     let path = folder.join(STATE);
     serde_json::from_str(&read(&path)?).map_err(|error| {
@@ -62,20 +60,9 @@ fn stored(folder: &Path) -> Result<Search, Error> {
     })
 }
 
-fn has_numbered_files(folder: &Path) -> bool {
-    let is_numbered = |(stem, ending): (&str, &str)| {
-        stem.parse::<u32>().is_ok() && ["capsule", "json", "html", "timeline.html"].contains(&ending)
-    };
-    folder
-        .read_dir()
-        .into_iter()
-        .flatten()
-        .flatten()
-        .any(|entry| entry.file_name().to_string_lossy().split_once('.').is_some_and(is_numbered))
-}
-
-fn occupied(folder: &Path, by: &str) -> Error {
-    Error::Usage(format!("{} {by}\n  help: name another folder with --out", folder.display()))
+fn is_of_finding(name: &str) -> bool {
+    name.split_once('.')
+        .is_some_and(|(stem, ending)| stem.parse::<u32>().is_ok() && ENDINGS.contains(&ending))
 }
 
 impl Folder {
@@ -83,35 +70,45 @@ impl Folder {
         path.join(STATE).is_file()
     }
 
-    /// Returns the folder with its search, which is `new` unless the same search was begun there before.
-    pub fn open(path: &Path, new: Search) -> Result<(Folder, Search), Error> {
-        let lock = std::fs::create_dir_all(path).and_then(|()| File::create(path.join(".search.lock")));
-        let lock = lock.map_err(|source| Error::Unwritable { path: path.to_owned(), source })?;
-        // Some network file systems have no locks, which is no reason to refuse them.
-        if flock(&lock, FlockOperation::NonBlockingLockExclusive) == Err(rustix::io::Errno::WOULDBLOCK) {
-            return Err(occupied(path, "is in use by another search"));
+    /// Locks the folder for a search, and changes nothing in it. It fails if a file of the user's has a name that the search may need.
+    pub fn lock(path: &Path) -> Result<Folder, Error> {
+        let output = OutputFolder::open(path)?;
+        if Folder::holds_search(path) && !output.is_listed(STATE) {
+            // An earlier release has written the folder, or it was copied without its hidden files.
+            let findings = 0..stored(path)?.findings.len();
+            findings
+                .flat_map(|at| ENDINGS.map(|ending| name(at, ending)))
+                .for_each(|name| output.adopt(&name));
+            if Kind::of(&path.join(excuses::PAGE)) == Some(Kind::Page) {
+                output.adopt(excuses::PAGE);
+            }
+            output.adopt(STATE);
         }
-        let search = match Folder::holds_search(path).then(|| stored(path)).transpose()? {
-            Some(old) if (&old.inputs, old.seed, old.part) == (&new.inputs, new.seed, new.part) => old,
-            Some(_) => {
-                return Err(occupied(
-                    path,
-                    "contains a merged search, or one with another system, program, description, build, --crashes, --seed or --partition",
-                ));
-            }
-            None if has_numbered_files(path) => {
-                return Err(occupied(path, "has numbered files that this search would overwrite"));
-            }
-            None => new,
-        };
-        Ok((Folder { path: path.to_owned(), _lock: lock }, search))
+        let names = output.names_in("");
+        let numbered = names.iter().map(String::as_str).filter(|name| is_of_finding(name));
+        numbered.chain([STATE, excuses::PAGE]).try_for_each(|name| output.must_be_free(name))?;
+        Ok(Folder(output))
+    }
+
+    /// Returns the folder's search, which is `new` unless the same search was begun there before.
+    pub fn search(&self, new: Search) -> Result<Search, Error> {
+        let path = self.0.path();
+        match Folder::holds_search(path).then(|| stored(path)).transpose()? {
+            Some(old) if (&old.inputs, old.seed, old.part) == (&new.inputs, new.seed, new.part) => Ok(old),
+            Some(_) => Err(Error::Usage(format!(
+                "{} contains a merged search, or one with another system, program, description, build, --crashes, --seed or \
+                 --partition\n  help: name another folder with --out",
+                path.display()
+            ))),
+            None => Ok(new),
+        }
     }
 
     pub fn save(&self, search: &Search) -> Result<(), Error> {
         if !search.coverage.excuses.is_empty() {
-            write(self.path.join(excuses::PAGE), &search.coverage.excuses.page(&search.name))?;
+            self.0.write(excuses::PAGE, Content::Text(&search.coverage.excuses.page(&search.name)))?;
         }
-        write(self.path.join(STATE), &serde_json::to_string(search).expect("a search is JSON"))
+        Ok(self.0.write(STATE, Content::Exact(&serde_json::to_vec(search).expect("a search is JSON")))?)
     }
 
     /// Writes the files of a finding, and returns the text of its capsule.
@@ -135,12 +132,14 @@ impl Folder {
         let job = Job { loaded, seeds: vec![plan.seed], own_seeds: true, backend };
         let line = line_from(&job, plan.seed, &ran.outcome, ran.measurement.clone());
         let capsule = Capsule::of(&scenario, plan.seed, &ran.outcome, &line).to_json_with(&ran.outcome);
-        write(file(&self.path, at, "capsule"), &capsule)?;
-        write(file(&self.path, at, "json"), &terse(&scenario))?;
         let [page, watched] =
-            page::of(finding, &scenario, ran, &replay(&self.path, at, finding), &timeline(at));
-        write(file(&self.path, at, "html"), &page)?;
-        write(self.path.join(timeline(at)), &watched)?;
+            page::of(finding, &scenario, ran, &replay(self.0.path(), at, finding), &timeline(at));
+        self.0.write_all(&[
+            (&name(at, "capsule"), Content::Exact(capsule.as_bytes())),
+            (&name(at, "json"), Content::Exact(terse(&scenario).as_bytes())),
+            (&name(at, "html"), Content::Text(&page)),
+            (&timeline(at), Content::Text(&watched)),
+        ])?;
         self.save(search).map(|()| capsule)
     }
 
@@ -151,7 +150,8 @@ impl Folder {
         merged.part = None;
         merged.findings = Vec::new();
         merged.inputs = format!("merged {}", merged.inputs);
-        let (folder, _) = Folder::open(out, merged.clone())?;
+        let folder = Folder::lock(out)?;
+        folder.search(merged.clone())?;
         for (_, part) in &parts[1..] {
             add_counts(&mut merged, part);
         }
@@ -167,7 +167,7 @@ impl Folder {
         });
         for (path, (from, finding)) in all {
             if !merged.findings.iter().any(|known| known.explains(&finding.rule, &finding.plan, u64::MAX)) {
-                copy_finding(finding, (path, from), (out, merged.findings.len()))?;
+                copy_finding(finding, (path, from), (&folder.0, merged.findings.len()))?;
                 merged.findings.push(finding.clone());
             }
         }
@@ -194,18 +194,18 @@ fn add_counts(merged: &mut Search, part: &Search) {
 fn copy_finding(
     finding: &Finding,
     (path, from): (&Path, usize),
-    (out, to): (&Path, usize),
+    (out, to): (&OutputFolder, usize),
 ) -> Result<(), Error> {
     for ending in ["capsule", "json"] {
-        write(file(out, to, ending), &read(&file(path, from, ending))?)?;
+        out.write(&name(to, ending), Content::Exact(read(&file(path, from, ending))?.as_bytes()))?;
     }
     let old = replay(path, from, finding);
-    let new = replay(out, to, finding);
+    let new = replay(out.path(), to, finding);
     let page = page::with_replay(&read(&file(path, from, "html"))?, &new);
-    write(file(out, to, "html"), &page::with_timeline(&page, &timeline(from), &timeline(to)))?;
+    out.write(&name(to, "html"), Content::Text(&page::with_timeline(&page, &timeline(from), &timeline(to))))?;
     // Earlier releases wrote no timeline.
     if let Ok(watched) = read(&path.join(timeline(from))) {
-        write(out.join(timeline(to)), &watched.replace(&escape(&old), &escape(&new)))?;
+        out.write(&timeline(to), Content::Text(&watched.replace(&escape(&old), &escape(&new))))?;
     }
     Ok(())
 }

@@ -1,12 +1,17 @@
 //! Implements `firedrill report`, which regenerates the reports of a stored campaign.
 
 use crate::backends::Backend;
-use crate::campaign::{ENGINE, Job, Plan, Runs, open_runs, read_plan, unfinished, warnings};
+use crate::campaign::{
+    ENGINE, Job, Plan, REPORTS, Runs, adopt_unlisted, open_runs, read_plan, unfinished, warnings,
+};
 use crate::cli::support::conclude::print_runs;
 use crate::cli::support::format::{Format, show};
 use crate::cli::support::keep::{capsule_name, shelf};
+use crate::cli::support::outputs::{file_name, must_be_free};
 use crate::cli::support::seed_choice::Choice;
 use crate::cli::{Exit, Failure};
+use crate::files::{Content, FolderError, Kind, LIST, OutputFolder};
+use crate::gallery::RUNS;
 use crate::scenario::load_recorded;
 use clap::ValueEnum;
 use firedrill_checkers::CompactSort;
@@ -74,6 +79,15 @@ impl Form {
         }
     }
 
+    fn kind(self) -> Kind {
+        match self {
+            Form::Jsonl => Kind::Runs,
+            Form::Html => Kind::Page,
+            Form::Trace => Kind::Trace,
+            Form::Human | Form::Json | Form::Junit | Form::Markdown | Form::Hgrm => Kind::Report,
+        }
+    }
+
     fn write(self, campaign: &Campaign, out: &mut dyn Write) -> std::io::Result<()> {
         match self {
             Form::Human => Format::Human.write(campaign, out),
@@ -89,10 +103,16 @@ impl Form {
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
-    if let Some(path) = &args.output {
-        crate::cli::support::outputs::must_not_be_an_input("--output", path)?;
-    }
     let form = args.form();
+    if let Some(path) = &args.output {
+        must_be_free("--output", path, form.kind())?;
+        if form == Form::Jsonl && path.ends_with(RUNS) && path.with_file_name("campaign.json").exists() {
+            return Err(Failure::Usage(format!(
+                "--output would overwrite {}, which is a part of a test run\n  help: name a new file after --output",
+                path.display()
+            )));
+        }
+    }
     let folder = if args.path.is_dir() { args.path.clone() } else { folder_of(&args.path)? };
     let Stored { jobs, mut runs, mut campaign } = stored_campaign(&folder)?;
     if crate::campaign::read_plan(&folder).is_ok_and(|plan| plan.engine != crate::campaign::ENGINE) {
@@ -113,16 +133,23 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         form => form.write(&campaign, out),
     };
     match &args.output {
-        Some(folder) if form == Form::Hgrm && is_folder(folder) => histograms(&campaign, folder)?,
-        Some(folder) if form == Form::Html && is_folder(folder) => {
-            for (page, text) in firedrill_reports::html::pages(&campaign) {
-                crate::cli::write_below(folder, &page, text.as_bytes())?;
-            }
-            let (name, rules) = firedrill_reports::html::STYLE_SHEET;
-            crate::cli::write_below(folder, name, rules.as_bytes())?;
+        Some(folder) if form == Form::Hgrm && is_folder(folder) => {
+            write_into(folder, &histograms(&campaign)?)?
         }
-        Some(path) => crate::files::replace(path, write)
+        Some(folder) if form == Form::Html && is_folder(folder) => {
+            let mut files = firedrill_reports::html::pages(&campaign);
+            let (name, rules) = firedrill_reports::html::STYLE_SHEET;
+            files.push((name.to_owned(), rules.to_owned()));
+            write_into(folder, &files)?;
+        }
+        // The lines of runs were masked when they were stored.
+        Some(path) if form == Form::Jsonl => crate::files::replace_with(path, write)
             .map_err(|source| Failure::Unwritable { path: path.clone(), source })?,
+        Some(path) => {
+            let mut bytes = Vec::new();
+            write(&mut bytes)?;
+            write_file(path, String::from_utf8_lossy(&bytes).into_owned())?;
+        }
         None if form == Form::Human => show(Format::Human, args.full, &campaign, || None)?,
         None => write(&mut std::io::stdout().lock())?,
     }
@@ -133,15 +160,41 @@ fn is_folder(path: &Path) -> bool {
     path.is_dir() || path.to_string_lossy().ends_with('/')
 }
 
-/// One file per scenario, as plotters want them.
-fn histograms(campaign: &Campaign, folder: &Path) -> Result<(), Failure> {
+/// Returns one file for each scenario, as plotters want them.
+fn histograms(campaign: &Campaign) -> Result<Vec<(String, String)>, Failure> {
+    let mut files = Vec::new();
     for scenario in &campaign.scenarios {
         let mut bytes = Vec::new();
         firedrill_reports::hgrm::write_scenario(scenario, &mut bytes)?;
-        let name = format!("{}.hgrm", crate::cli::support::outputs::file_name(&scenario.summary.name));
-        crate::cli::write_below(folder, &name, &bytes)?;
+        let name = format!("{}.hgrm", file_name(&scenario.summary.name));
+        files.push((name, String::from_utf8_lossy(&bytes).into_owned()));
     }
-    Ok(())
+    Ok(files)
+}
+
+/// In an output folder, the file goes into the folder's list. Otherwise the next command there would take it for the user's.
+fn write_file(path: &Path, text: String) -> Result<(), Failure> {
+    let is_in_output_folder = path.with_file_name(LIST).exists();
+    match (path.parent(), path.file_name().and_then(|name| name.to_str())) {
+        (Some(folder), Some(name)) if is_in_output_folder && REPORTS.contains(&name) => {
+            write_into(folder, &[(name.to_owned(), text)])
+        }
+        _ => crate::cli::write(path, Content::Text(&text)),
+    }
+}
+
+/// Writes files with these names and texts into the folder of `--output`.
+fn write_into(path: &Path, files: &[(String, String)]) -> Result<(), Failure> {
+    let written = || -> Result<(), FolderError> {
+        let folder = OutputFolder::open(path)?;
+        adopt_unlisted(&folder);
+        // Earlier releases kept no list.
+        let is_unlisted = |name: &&String| !folder.is_listed(name) && Kind::of(&path.join(name)).is_some();
+        files.iter().map(|(name, _)| name).filter(is_unlisted).for_each(|name| folder.adopt(name));
+        files.iter().try_for_each(|(name, _)| folder.must_be_free(name))?;
+        files.iter().try_for_each(|(name, text)| folder.write(name, Content::Text(text)))
+    };
+    written().map_err(|error| Failure::Folder(error, "--output"))
 }
 
 /// A file of a campaign's folder stands for the folder.
@@ -241,7 +294,7 @@ pub(super) fn add_recorded_runs(campaign: &mut Campaign, folder: &Path) {
 
 /// The recorded runs of a scenario without their records; a broken file is left out.
 fn outlines(folder: &Path, scenario: &str) -> Vec<StoredRun> {
-    let prefix = format!("{}-", crate::cli::support::outputs::file_name(scenario));
+    let prefix = format!("{}-", file_name(scenario));
     let Ok(entries) = std::fs::read_dir(folder.join("records")) else { return Vec::new() };
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.compact_sort();

@@ -10,6 +10,7 @@ use crate::cli::{Cli, Exit, Failure};
 use crate::explore::changes::{Stated, changes};
 use crate::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
 use crate::explore::{Lab, Promise, terse};
+use crate::files::Content;
 use crate::scenario::Scenario;
 use firedrill_checkers::record::{FaultKind, FaultRecord, NodeClass, Records};
 use firedrill_reports::result::Seed;
@@ -48,7 +49,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    failing_run::must_be_writable(&args.out)?;
+    outputs::must_have_room(&args.out, &[])?;
     let asked = signals::listen();
     stopped::search(asked, args.format == Form::Json, || search(cli, args, asked))
 }
@@ -59,7 +60,8 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
     let failing =
         failing_run::failing(cli, (&lab, &args.real), &args.name, args.seed, args.seeds.chosen()?.as_ref())?;
-    let Failing { loaded, seed, ran, .. } = &failing;
+    let Failing { loaded, seed, ran, stem, .. } = &failing;
+    outputs::must_have_room(&args.out, &names_of(stem).each_ref().map(String::as_str))?;
     let promise = promise_of(&lab, &loaded.scenario, *seed, ran)
         .map_err(|why| Failure::Usage(format!("{}, seed {seed}: {why}", loaded.scenario.name)))?;
     progress.ahead(RUNS.0 + RUNS.1 * loaded.scenario.faults.len() as u64);
@@ -78,6 +80,11 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     Ok(asked.exit().unwrap_or_else(|| Exit::Verdict(promise.class().code())))
 }
 
+/// Returns the names of the scenario file, the reproducer and the page.
+fn names_of(stem: &str) -> [String; 3] {
+    ["json", "capsule", "html"].map(|ending| format!("{stem}.min.{ending}"))
+}
+
 /// What is written, and where.
 struct Files<'a> {
     args: &'a Args,
@@ -91,9 +98,7 @@ impl Files<'_> {
         let scenario = file_of(smallest, &loaded.scenario.name, *seed, self.promise);
         let scenario = &scenario;
         let after = stopped::replayed(lab, scenario, *seed);
-        let file = format!("{stem}.min.json");
-        let capsule = format!("{stem}.min.capsule");
-        let page = format!("{stem}.min.html");
+        let [file, capsule, page] = names_of(stem);
         let violations = violations(scenario, &after.records, &after.measurement);
         let story = firedrill_reports::story::story_within(
             TIMELINE_MAX,
@@ -125,7 +130,12 @@ impl Files<'_> {
         };
         let text = terse(scenario);
         let html = report.to_html();
-        outputs::write_result(&self.args.out, &[(&file, &text), (&capsule, &after.capsule), (&page, &html)])?;
+        let files = [
+            (file.as_str(), Content::Exact(text.as_bytes())),
+            (&capsule, Content::Exact(after.capsule.as_bytes())),
+            (&page, Content::Text(&html)),
+        ];
+        outputs::write_result(&self.args.out, &files)?;
         Ok(report)
     }
 }

@@ -10,6 +10,7 @@ use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{failing_run, outputs, select, signals, stdout, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::{Call, Points, Values, race, set, tested, untested};
+use crate::files::Content;
 use crate::scenario::{Loaded, Scenario, Seeds};
 use crate::units::Bytes;
 use clap::ValueEnum;
@@ -18,6 +19,11 @@ use firedrill_import::HelmOptions;
 use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
 use firedrill_reports::text::{count, plural, shell_word};
 use std::path::{Path, PathBuf};
+
+/// The files in the folder of `--out`.
+const JSON: &str = "sweep.json";
+const PICTURE: &str = "sweep.svg";
+const PAGE: &str = "sweep.html";
 
 /// Arguments of `sweep`.
 #[derive(Debug, clap::Args)]
@@ -99,7 +105,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     args.confirm.check(&loaded)?;
     if let Some(folder) = &args.out {
-        failing_run::must_be_writable(folder)?;
+        outputs::must_have_room(folder, &[JSON, PICTURE, PAGE])?;
         stdout::outlive_the_reader();
     }
     select::warn_if_incomplete(&loaded);
@@ -231,9 +237,12 @@ fn keep(folder: &Path, args: &Args, call: &Call, sweep: &Sweep) -> Result<(), Fa
     let json = to_json(sweep)?;
     let picture = picture_file(sweep);
     let page = page(sweep, &about);
-    outputs::write_result(folder, &[("sweep.json", &json), ("sweep.svg", &picture), ("sweep.html", &page)])?;
+    outputs::write_result(
+        folder,
+        &[(JSON, Content::Text(&json)), (PICTURE, Content::Text(&picture)), (PAGE, Content::Text(&page))],
+    )?;
     if args.format == Format::Human {
-        println!("page    {}", folder.join("sweep.html").display());
+        println!("page    {}", folder.join(PAGE).display());
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use crate::cli::{Cli, Exit, Failure};
 use crate::explore::Lab;
 use crate::explore::shrink::promise_of;
 use crate::explore::turning::{self, Question};
+use crate::files::Content;
 use crate::scenario::{Scenario, Seeds};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
@@ -53,7 +54,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    args.out.iter().try_for_each(|folder| failing_run::must_be_writable(folder))?;
+    args.out.iter().try_for_each(|folder| outputs::must_have_room(folder, &[]))?;
     let asked = signals::listen();
     stopped::search(asked, args.format == Form::Json, || search(cli, args, asked))
 }
@@ -64,6 +65,8 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
     let failing = failing_run::failing(cli, (&lab, &args.real), &args.name, args.seed, args.seeds.as_ref())?;
     let Failing { loaded, seed, ran, stem, .. } = &failing;
+    let name = format!("{stem}.why.html");
+    args.out.iter().try_for_each(|folder| outputs::must_have_room(folder, &[&name]))?;
     let scenario = &loaded.scenario;
     let promise = promise_of(&lab, scenario, *seed, ran)
         .map_err(|why| Failure::Usage(format!("{}, seed {seed}: {why}", scenario.name)))?;
@@ -103,10 +106,9 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     report.runs = lab.runs();
     report.partial = lab.is_interrupted();
     drop(progress);
-    let name = format!("{stem}.why.html");
     let page = args.out.as_ref().map(|folder| folder.join(&name));
     if let Some(folder) = &args.out {
-        outputs::write_result(folder, &[(&name, &report.to_html())])?;
+        outputs::write_result(folder, &[(&name, Content::Text(&report.to_html()))])?;
     }
     match args.format {
         Form::Human => {

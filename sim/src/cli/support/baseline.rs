@@ -7,7 +7,7 @@ use super::{progress, signals};
 use crate::backends::activity;
 use crate::campaign::{Job, Runs, checked_replay, judge, line_of, spread};
 use crate::cli::Failure;
-use crate::files::replace;
+use crate::files::replace_with;
 use crate::scenario::decode;
 use firedrill_import::detection_of_run;
 use firedrill_reports::compare::{Change, Comparison, Gate, compare_with_more};
@@ -73,7 +73,7 @@ pub(crate) fn save(
         return Ok(());
     }
     let detection_ms = detection_of(jobs);
-    let written = replace(path, |out| {
+    let written = replace_with(path, |out| {
         let mut write = |line: io::Result<RunLine>| {
             let line = RunLine { cpu_seconds: None, detection_ms, ..line? };
             if new.contains(&line.seed.0) { Ok(()) } else { write_line(&line, out) }

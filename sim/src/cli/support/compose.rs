@@ -1,10 +1,12 @@
 //! Lets commands take the files of a deployment in the place of scenarios.
 
+use super::drills_folder::DrillsFolder;
 use super::images::ImageArgs;
 use super::real::{BackendArgs, check_host};
 use crate::backends::host::{Trouble, in_file};
 use crate::backends::{Backend, binary};
 use crate::cli::Failure;
+use crate::files::{FolderError, TemporaryFolder};
 use crate::scenario::Span;
 use crate::units::Bytes;
 use firedrill_import::{ByteRate, ChartVersion, Error, Options, Renderer, Report, ServerVersion};
@@ -14,7 +16,6 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
-use tempfile::TempDir;
 
 /// The folder of the generated drills, below that of the results.
 pub(crate) const DRILLS: &str = "drills";
@@ -128,7 +129,10 @@ impl From<Error> for Failure {
         match error {
             Error::Missing(message) => Failure::Missing(message),
             Error::Usage(message) => Failure::Usage(message),
-            Error::Unwritable { path, source } => Failure::Unwritable { path, source },
+            Error::Unwritable { path, source } if path == std::env::temp_dir() => {
+                Failure::Unwritable { path, source }
+            }
+            Error::Unwritable { path, source } => FolderError::Io { path, source }.into(),
             other => Failure::BadInput(other.to_string()),
         }
     }
@@ -155,14 +159,13 @@ pub(crate) struct Drills {
     pub(crate) names: Vec<String>,
     /// The paths of the drills whose seeds a hint has set.
     pub(crate) with_given_seeds: Vec<PathBuf>,
-    temporary: Option<TempDir>,
+    folder: Option<DrillsFolder>,
 }
 
 impl Drills {
-    /// Returns the names, and keeps the files of temporary drills, because the output has commands that name them.
-    pub(crate) fn keep_files(self) -> Vec<String> {
-        drop(self.temporary.map(TempDir::keep));
-        self.names
+    /// Keeps the files of the drills, because the command will not be refused any more, and its output has commands that name them.
+    pub(crate) fn keep_files(&mut self) {
+        self.folder.iter_mut().for_each(DrillsFolder::keep);
     }
 }
 
@@ -208,21 +211,28 @@ impl ComposeArgs {
     ) -> Result<Drills, Failure> {
         let Some(first_file) = self.first_file(names) else {
             let names = self.choose_among_written_scenarios(names)?;
-            return Ok(Drills { names, with_given_seeds: Vec::new(), temporary: None });
+            return Ok(Drills { names, with_given_seeds: Vec::new(), folder: None });
         };
         must_be_one_deployment(first_file, names)?;
-        let (folder, temporary) = folder_for_drills(results)?;
+        let (folder, mut guard) = folder_for_drills(results)?;
         let report = match self.write_drills(names, real, &folder) {
             Ok(report) => report,
             // The user has not chosen the temporary folder, so its error is a trouble of the host.
-            Err(Failure::Unwritable { path, source }) if temporary.is_some() => {
+            Err(
+                Failure::Unwritable { path, source } | Failure::Folder(FolderError::Io { path, source }, _),
+            ) if results.is_none() => {
                 return Err(in_file(&path)(source).into());
             }
             Err(other) => return Err(other),
         };
+        guard.lock()?;
         super::details::tell(&report);
         let with_given_seeds = report.files_with_given_seeds().iter().map(|file| folder.join(file)).collect();
-        Ok(Drills { names: self.chosen_drills(&folder, Some(&report))?, with_given_seeds, temporary })
+        Ok(Drills {
+            names: self.chosen_drills(&folder, Some(&report))?,
+            with_given_seeds,
+            folder: Some(guard),
+        })
     }
 
     /// Reads the files of a deployment, and writes its drills into `folder`. With real programs, this starts the deployment
@@ -323,14 +333,14 @@ impl ComposeArgs {
     }
 }
 
-/// Returns the folder for the drills of a deployment. Without a folder for results it is temporary, and comes with its guard.
-fn folder_for_drills(results: Option<&Path>) -> Result<(PathBuf, Option<TempDir>), Failure> {
-    if let Some(results) = results {
-        return Ok((results.join(DRILLS), None));
+/// Returns the folder for the drills of a deployment, with its guard. Without a folder for results it is temporary.
+fn folder_for_drills(results: Option<&Path>) -> Result<(PathBuf, DrillsFolder), Failure> {
+    if let Some(path) = results.map(|results| results.join(DRILLS)) {
+        return DrillsFolder::at(&path).map(|guard| (path, guard));
     }
-    let temporary = TempDir::with_prefix("firedrill-drills-")
+    let temporary = TemporaryFolder::new("drills")
         .map_err(|error| Trouble::of_unusable(&std::env::temp_dir(), &error).report())?;
-    Ok((temporary.path().to_owned(), Some(temporary)))
+    Ok((temporary.path().to_owned(), DrillsFolder::Temporary(Some(temporary))))
 }
 
 /// Refuses scenarios beside the files of a deployment, and a first file that does not exist.

@@ -5,8 +5,9 @@ use super::format::{Format, show_up_to_verdict};
 use super::keep::{RunArchive, shelf};
 use super::{last_line, signals};
 use crate::backends::Backend;
-use crate::campaign::{COVER, Job, Keep, MadeRuns, REPORTS, Runs, Store, checked_replay, replay_command};
+use crate::campaign::{COVER, Job, Keep, REPORTS, Runs, Store, checked_replay, replay_command};
 use crate::cli::Failure;
+use crate::files::Content;
 use firedrill_checkers::CompactSort;
 use firedrill_reports::Report;
 use firedrill_reports::json::write_line;
@@ -114,7 +115,7 @@ fn fill_folder(
     campaign: &Campaign,
     store: &Store,
 ) -> Result<String, Failure> {
-    let made = MadeRuns::of(store.folder());
+    let made = store.made_runs();
     let seeds = (0..jobs.len()).map(|job| runs.seeds(job)).collect();
     let archive = RunArchive { store, made: &made, seeds, keep: outputs.keep, parts: outputs.parts };
     // The shelf lets the reports read the records of a run from the folder when they draw it.
@@ -122,7 +123,7 @@ fn fill_folder(
     write_reports(&archive, jobs, with_records, outputs.threads)?;
     // A campaign that is resumed still needs the stored runs.
     if !campaign.partial {
-        made.clear();
+        store.remove_made_runs()?;
     }
     Ok(list_files(store, campaign, outputs.resume))
 }
@@ -210,11 +211,14 @@ pub(crate) fn heading(engine: &str, campaign: &Campaign) -> Vec<String> {
 pub(crate) fn write_campaign(store: &Store, campaign: &Campaign) -> Result<(), Failure> {
     use firedrill_reports::{annotations, html, human, json, junit, markdown, text};
     for (page, text) in html::pages(campaign) {
-        store.write(&page, text.as_bytes())?;
+        store.write(&page, Content::Text(&text))?;
     }
     let (style_sheet, rules) = html::STYLE_SHEET;
-    store.write(style_sheet, rules.as_bytes())?;
-    store.write(COVER, &serde_json::to_vec_pretty(&campaign.cover).expect("a cover is JSON"))?;
+    store.write(style_sheet, Content::Text(rules))?;
+    store.write(
+        COVER,
+        Content::Text(&serde_json::to_string_pretty(&campaign.cover).expect("a cover is JSON")),
+    )?;
     let reports: [(&str, &dyn Report); REPORTS.len() - 1] = [
         ("summary.json", &json::Json),
         ("report.md", &markdown::Markdown),
@@ -226,7 +230,7 @@ pub(crate) fn write_campaign(store: &Store, campaign: &Campaign) -> Result<(), F
     for (name, report) in reports {
         let mut bytes = Vec::new();
         report.write(campaign, &mut bytes)?;
-        store.write(name, &bytes)?;
+        store.write(name, Content::Text(&String::from_utf8_lossy(&bytes)))?;
     }
     Ok(())
 }

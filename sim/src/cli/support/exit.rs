@@ -2,8 +2,10 @@
 
 use crate::backends::Unsupported;
 use crate::campaign::{CapsuleError, StoreError};
+use crate::files::FolderError;
 use crate::scenario::{LoadError, SeedsError};
 use firedrill_calibration::measured::ReadError;
+use std::io::ErrorKind;
 
 /// Every exit code with its short name and its meaning, for the help and the manual.
 pub(crate) const CODES: [(u8, &str, &str); 18] = [
@@ -113,6 +115,9 @@ pub enum Failure {
     /// A campaign's folder.
     #[error("{0}")]
     Store(#[from] StoreError),
+    /// An output folder, and the option that names it.
+    #[error("{}", .0.message(.1))]
+    Folder(FolderError, &'static str),
     #[error("{0}")]
     Capsule(#[from] CapsuleError),
     #[error("{0}")]
@@ -137,13 +142,26 @@ pub enum Failure {
     #[error("{0}")]
     Usage(String),
     /// A file that the user named cannot be written.
-    #[error("cannot write {}: {source}\n  help: name a file in a folder that exists and has free space", path.display())]
+    #[error("cannot write {}: {source}\n  help: {}", path.display(), help_to_write(source))]
     Unwritable { path: std::path::PathBuf, source: std::io::Error },
     /// A node could not begin: its port or its folder cannot be used.
     #[error("{0}")]
     Node(std::io::Error),
     #[error("cannot write: {0}")]
     Io(#[source] std::io::Error),
+}
+
+fn help_to_write(error: &std::io::Error) -> &'static str {
+    match error.kind() {
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => "make the file or its folder writable",
+        _ => "name a file in a folder that exists and has free space",
+    }
+}
+
+impl From<FolderError> for Failure {
+    fn from(error: FolderError) -> Failure {
+        Failure::Folder(error, "--out")
+    }
 }
 
 impl From<firedrill_bench::Error> for Failure {
@@ -194,12 +212,14 @@ impl Failure {
             Failure::Scenario(LoadError::Bad(_)) | Failure::Capsule(_) | Failure::BadInput(_) => {
                 Exit::BadInput
             }
-            Failure::Io(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Exit::NoReader,
-            Failure::Store(StoreError::Io { .. })
+            Failure::Io(error) if error.kind() == ErrorKind::BrokenPipe => Exit::NoReader,
+            Failure::Store(StoreError::Folder(FolderError::Io { .. }))
+            | Failure::Folder(FolderError::Io { .. }, _)
             | Failure::Io(_)
             | Failure::Node(_)
             | Failure::Unwritable { .. } => Exit::Io,
-            Failure::Store(StoreError::Other { .. } | StoreError::InUse { .. })
+            Failure::Store(StoreError::Other { .. } | StoreError::Folder(_))
+            | Failure::Folder(..)
             | Failure::Seeds(_)
             | Failure::Usage(_) => Exit::Usage,
             Failure::Nothing(_) | Failure::AllSkipped | Failure::TooFewRuns => Exit::Nothing,

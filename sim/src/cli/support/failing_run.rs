@@ -54,14 +54,6 @@ impl Progress {
     }
 }
 
-/// Check before a long search that its result can be written: else all of it would be lost.
-pub(crate) fn must_be_writable(folder: &Path) -> Result<(), Failure> {
-    let unwritable = |source| Failure::Unwritable { path: folder.to_owned(), source };
-    std::fs::create_dir_all(folder).map_err(unwritable)?;
-    let attempt = folder.join(format!(".firedrill-{}", std::process::id()));
-    std::fs::write(&attempt, b"").and_then(|()| std::fs::remove_file(&attempt)).map_err(unwritable)
-}
-
 /// `random:0` and empty files have the form of seeds, but there is nothing to run.
 pub(crate) fn some_seeds(seeds: &[u64]) -> Result<(), Failure> {
     match seeds {

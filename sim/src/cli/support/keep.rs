@@ -9,6 +9,7 @@ use crate::campaign::{
     pack_run, record_of, runs_to_keep, unpack_run, whole_run,
 };
 use crate::cli::Failure;
+use crate::files::Content;
 use crate::run::{Detail, Outcome, measure};
 use firedrill_checkers::record::{Fact, NodeIndex, Records};
 use firedrill_reports::lanes::node_name;
@@ -167,7 +168,7 @@ impl RunArchive<'_> {
             let Some(bytes) = self.replay_and_pack(job, seed, why, &name, result)? else { continue };
             let mut no_room = no_room.lock().expect(NOT_POISONED);
             if no_room.is_none() {
-                *no_room = self.store.write(&name, &bytes).err();
+                *no_room = self.store.write(&name, Content::Exact(&bytes)).err();
             }
         }
         Ok(())
@@ -237,7 +238,7 @@ impl RunArchive<'_> {
         }
         for (node, log) in logs {
             let name = format!("{scenario}-{}-{}", run.seed, node_name(&run.records, node));
-            self.store.write(&format!("{LOGS}/{}.start.log", file_name(&name)), log.as_bytes())?;
+            self.store.write(&format!("{LOGS}/{}.start.log", file_name(&name)), Content::Text(&log))?;
         }
         Ok(())
     }
@@ -258,7 +259,7 @@ impl RunArchive<'_> {
             if let Some(capsule) = self.read_earlier(&name)
                 && RunDigest::of_failure(failure).is_some()
             {
-                self.store.write(&name, &capsule)?;
+                self.store.write(&name, Content::Exact(&capsule))?;
                 failure.capsule = Some(name);
                 continue;
             }
@@ -268,7 +269,7 @@ impl RunArchive<'_> {
             }
             let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
             let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json_with(&outcome);
-            self.store.write(&name, capsule.as_bytes())?;
+            self.store.write(&name, Content::Exact(capsule.as_bytes()))?;
             super::outputs::warn_of_passwords(&capsule);
             failure.capsule = Some(name);
             failure.replay = checked_replay(job, &line);

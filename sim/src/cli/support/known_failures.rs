@@ -2,10 +2,11 @@
 //! seeds run first, and new failures are added to the folder. A capsule that is not run is reported on stderr.
 
 use super::outputs::file_name;
-use super::outputs::{beginning, numbered};
+use super::outputs::numbered;
 use super::select::present_name;
 use crate::campaign::{Capsule, Job, MadeRuns, Task, line_from, whole_run};
 use crate::cli::Failure;
+use crate::files::{Content, Kind};
 use crate::run::{Detail, measure};
 use crate::scenario::Scenario;
 use firedrill_checkers::CompactSort;
@@ -42,7 +43,7 @@ impl Known {
         }
         let mut since = BTreeMap::new();
         for file in files {
-            if !is_file && !beginning(&file).contains("\"capsule\":") && is_something_else(&file) {
+            if !is_file && Kind::of(&file) != Some(Kind::Capsule) && is_something_else(&file) {
                 continue;
             }
             let capsule = Capsule::read(&file)?;
@@ -57,6 +58,12 @@ impl Known {
             }
         }
         Ok(Known { folder: (!is_file).then(|| path.to_owned()), since })
+    }
+
+    /// Adds no failure to the capsules of a campaign's own folder, which gets them under the same names anyway.
+    pub(crate) fn leave_to_results(&mut self, results: &Path) {
+        let absolute = |path: &Path| std::path::absolute(path).ok();
+        self.folder.take_if(|folder| absolute(folder) == absolute(&results.join("capsules")));
     }
 
     /// The seeds of these failures are run too: with the scenario as it is now, which may have been corrected.
@@ -118,10 +125,10 @@ fn keep(folder: &Path, job: &Job, seed: Seed, now: &str, made: &MadeRuns) -> Res
     let text = Capsule { first_seen: Some(now.to_owned()), ..capsule }.to_json_with(&outcome);
     let usual = folder.join(format!("{}-{seed}.json", file_name(&scenario.name)));
     let mut names = std::iter::once(usual.clone()).chain((1..).map(|number| numbered(&usual, number)));
-    let path = names.find(|path| !path.exists()).unwrap_or_default();
+    let path = names.find(|path| path.symlink_metadata().is_err()).unwrap_or_default();
     let unwritable = |source| Failure::Unwritable { path: path.clone(), source };
     std::fs::create_dir_all(folder).map_err(unwritable)?;
-    crate::files::replace(&path, |out| out.write_all(text.as_bytes())).map_err(unwritable)?;
+    crate::files::replace(&path, Content::Exact(text.as_bytes())).map_err(unwritable)?;
     super::outputs::warn_of_passwords(&text);
     Ok(())
 }

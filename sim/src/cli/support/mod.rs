@@ -14,6 +14,7 @@ pub(super) mod confirm;
 pub(super) mod cover;
 pub(super) mod cross_check;
 pub(super) mod details;
+pub(super) mod drills_folder;
 pub(super) mod exit;
 pub(super) mod failing_run;
 pub(super) mod fit_to_programs;

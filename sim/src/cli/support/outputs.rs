@@ -1,101 +1,94 @@
 //! Checks the output paths of commands, so that no command overwrites a file that the user may still want.
 
-use crate::cli::{Failure, write};
+use crate::cli::Failure;
+use crate::files::{Content, FolderError, Kind, OutputFolder, State, is_device, must_be_replaceable};
 use std::collections::BTreeSet;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-/// What a file is that the user names with a flag.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Kind {
-    Baseline,
-    Capsule,
-    Records,
-    Trace,
-    Page,
-    Picture,
-}
-
-/// The first bytes of a file as text, without white space, and without the marks and zero bytes of UTF-16.
-pub(crate) fn beginning(path: &Path) -> String {
-    let mut bytes = Vec::new();
-    // A file that cannot be read has no beginning, and whoever opens it next reports the reason.
-    let _ = std::fs::File::open(path).and_then(|file| file.take(512).read_to_end(&mut bytes));
-    bytes.into_iter().filter(u8::is_ascii_graphic).map(char::from).collect()
-}
+pub(crate) use crate::campaign::stem_of as file_name;
 
 /// Refuses a path that holds something else than an earlier file of this kind, such as the scenario in
-/// `run --save-baseline a.json b.json`.
+/// `run --save-baseline a.json b.json`, and one that cannot be written.
 pub(crate) fn must_be_free(flag: &str, path: &Path, kind: Kind) -> Result<(), Failure> {
-    let begins = if path.is_file() && !path.starts_with("/dev") { beginning(path) } else { String::new() };
-    let (name, is_same_kind) = match kind {
-        Kind::Baseline => {
-            ("baseline", begins.starts_with("{\"run\":") || begins.starts_with("{\"scenario\":\""))
-        }
-        Kind::Capsule => ("reproducer", begins.contains("\"capsule\":")),
-        Kind::Records => ("record of a run", crate::campaign::holds_records(path)),
-        Kind::Trace => ("trace", begins.contains("\"traceEvents\"")),
-        Kind::Picture => ("picture", begins.starts_with("<svg")),
-        Kind::Page => ("page", begins.to_ascii_lowercase().starts_with("<!doctypehtml")),
-    };
-    // A damaged baseline may begin with anything. Histories have the same ending, but are JSON.
-    let is_damaged = matches!(kind, Kind::Baseline)
-        && path.extension().is_some_and(|ending| ending == "jsonl")
-        && !begins.starts_with(['{', '[']);
-    if begins.is_empty() || is_same_kind || is_damaged {
+    if !path.is_file() || is_device(path) {
         return Ok(());
     }
+    // The report of a test run without failures can be an empty list.
+    let is_empty = path.metadata().is_ok_and(|file| file.len() < 4)
+        && std::fs::read(path).is_ok_and(|bytes| matches!(bytes.trim_ascii(), b"" | b"[]"));
+    if is_empty || Kind::of(path) == Some(kind) {
+        return must_be_replaceable(path)
+            .map_err(|source| Failure::Unwritable { path: path.to_owned(), source });
+    }
+    let name = match kind {
+        Kind::Runs => "baseline",
+        Kind::Capsule => "reproducer",
+        Kind::Records => "record of a run",
+        Kind::Trace => "trace",
+        Kind::Picture => "picture",
+        Kind::Page => "page",
+        Kind::StyleSheet | Kind::Report => "report",
+    };
     Err(Failure::Usage(format!(
-        "{flag} would overwrite {}, which is not a {name}\n  help: name a new file after {flag}, or remove this one",
+        "{flag} would overwrite {}, which is not a {name} of Firedrill\n  help: name a new file after {flag}, or remove this one",
         path.display()
     )))
 }
 
-/// Refuses a path that holds a scenario, a capsule or a part of a stored campaign, for outputs that have no fixed form.
-pub(crate) fn must_not_be_an_input(flag: &str, path: &Path) -> Result<(), Failure> {
-    let is_input = path.is_file()
-        && !path.starts_with("/dev")
-        && (crate::scenario::load(path).is_ok()
-            || beginning(path).contains("\"capsule\":")
-            || crate::campaign::holds_records(path)
-            || (path.with_file_name("campaign.json").is_file()
-                && ["campaign.json", "seeds.json", "cover.json", "runs.jsonl"]
-                    .iter()
-                    .any(|name| path.ends_with(name))));
-    match is_input {
-        true => Err(Failure::Usage(format!(
-            "{flag} would overwrite {}, which is not a report\n  help: name a new file after {flag}",
-            path.display()
-        ))),
-        false => Ok(()),
+/// Checks, before a long search, that [`write_result`] can write files of these names.
+pub(crate) fn must_have_room(folder: &Path, names: &[&str]) -> Result<(), FolderError> {
+    open_for_result(folder, names).map(drop)
+}
+
+/// The folder is often the working folder, which several searches share. So each locks it only briefly, and waits for its turn.
+fn open_for_result(path: &Path, names: &[&str]) -> Result<OutputFolder, FolderError> {
+    let folder = match OutputFolder::open(path) {
+        Err(FolderError::InUse { .. }) => {
+            eprintln!("note: waiting for another command that is writing to {}", path.display());
+            OutputFolder::wait_for(path)?
+        }
+        opened => opened?,
+    };
+    for name in names {
+        // Earlier releases kept no list. Their files of JSON lie beside a page.
+        let file = path.join(name);
+        let has_page = name.ends_with(".json") && Kind::of(&file.with_extension("html")) == Some(Kind::Page);
+        if !folder.is_listed(name) && (has_page || Kind::of(&file).is_some()) {
+            folder.adopt(name);
+        }
+        if folder.state(name) == State::Foreign {
+            folder.must_be_free(name)?;
+        }
     }
+    Ok(folder)
 }
 
 /// Writes the files of one result into a folder. If the folder has a different result under these names, its files are first
 /// renamed with a number, as from `worst.capsule` to `worst.1.capsule`, so that the usual names always hold the newest result.
-pub(crate) fn write_result(folder: &Path, files: &[(&str, &str)]) -> Result<(), Failure> {
-    let unwritable = |path: &Path, source| Failure::Unwritable { path: path.to_owned(), source };
-    std::fs::create_dir_all(folder).map_err(|source| unwritable(folder, source))?;
-    let differs = |(name, text): &(&str, &str)| {
-        std::fs::read(folder.join(name)).is_ok_and(|old| old != text.as_bytes())
+pub(crate) fn write_result(path: &Path, files: &[(&str, Content<'_>)]) -> Result<(), FolderError> {
+    let names = Vec::from_iter(files.iter().map(|(name, _)| *name));
+    let folder = open_for_result(path, &names)?;
+    let differs = |(name, content): &(&str, Content<'_>)| {
+        folder.state(name) == State::Edited
+            || std::fs::read(path.join(name)).is_ok_and(|old| old != *content.bytes())
     };
     if files.iter().any(differs) {
-        let earlier: Vec<PathBuf> =
-            files.iter().map(|(name, _)| folder.join(name)).filter(|path| path.is_file()).collect();
+        let aside = |name: &str, number: u32| numbered(Path::new(name), number).display().to_string();
         let is_free =
-            |number: &u32| files.iter().all(|(name, _)| !numbered(&folder.join(name), *number).exists());
+            |number: &u32| names.iter().all(|name| folder.state(&aside(name, *number)) == State::Free);
         let number = (1..=u32::MAX).find(is_free).unwrap_or(u32::MAX);
         let mut kept = Vec::new();
-        for path in earlier {
-            let aside = numbered(&path, number);
-            std::fs::rename(&path, &aside).map_err(|source| unwritable(&aside, source))?;
-            kept.push(aside.display().to_string());
+        for name in names.iter().filter(|name| folder.state(name) != State::Free) {
+            folder.rename(name, &aside(name, number))?;
+            kept.push(path.join(aside(name, number)).display().to_string());
         }
         eprintln!("note: the earlier result is kept as {}", kept.join(", "));
     }
-    files.iter().try_for_each(|(name, text)| write(&folder.join(name), text.as_bytes()))?;
-    files.iter().filter(|(name, _)| name.ends_with(".capsule")).for_each(|(_, text)| warn_of_passwords(text));
+    folder.write_all(files)?;
+    for (_, capsule) in files.iter().filter(|(name, _)| name.ends_with(".capsule")) {
+        warn_of_passwords(&String::from_utf8_lossy(&capsule.bytes()));
+    }
     Ok(())
 }
 
@@ -133,9 +126,4 @@ pub(crate) fn warn_of_stored_passwords(jobs: &[crate::campaign::Job]) {
 /// The path with a number before its ending.
 pub(crate) fn numbered(path: &Path, number: u32) -> PathBuf {
     path.with_extension(format!("{number}.{}", path.extension().unwrap_or_default().to_string_lossy()))
-}
-
-/// Converts a scenario's name into a file name.
-pub(crate) fn file_name(scenario: &str) -> String {
-    firedrill_reports::text::file_stem(scenario.replace('/', "-"))
 }

@@ -2,6 +2,7 @@
 //! unchanged.
 
 use crate::cli::{Failure, write};
+use crate::files::Content;
 use std::path::Path;
 
 /// The place of a table: `<!-- NAME -->` and `<!-- end of NAME -->`, each on a line of its own.
@@ -19,7 +20,7 @@ impl Place<'_> {
                 page.display()
             ))
         })?;
-        write(page, fresh.as_bytes())
+        write(page, Content::Exact(fresh.as_bytes()))
     }
 
     fn lines(&self) -> (String, String) {

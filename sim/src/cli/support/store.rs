@@ -2,13 +2,20 @@
 
 use crate::campaign::{Job, Plan, Runs, Store};
 use crate::cli::Failure;
+use crate::files::OutputFolder;
 use std::path::Path;
+use std::sync::Arc;
 
-/// Opens the output folder and returns it with the results that it already has.
-pub(crate) fn open(folder: &Path, plan: &Plan, jobs: &[Job], resume: bool) -> Result<(Store, Runs), Failure> {
+/// Begins the campaign in its locked folder, and returns it with the results that it already has.
+pub(crate) fn open(
+    folder: &Arc<OutputFolder>,
+    plan: &Plan,
+    jobs: &[Job],
+    resume: bool,
+) -> Result<(Store, Runs), Failure> {
     let (store, runs) = open_quietly(folder, plan, jobs, resume)?;
     if let Some(difference) = &store.replaced {
-        let folder = folder.display();
+        let folder = folder.path().display();
         eprintln!(
             "{folder} contains another test run ({difference}): this one replaces it when it is complete"
         );
@@ -18,12 +25,12 @@ pub(crate) fn open(folder: &Path, plan: &Plan, jobs: &[Job], resume: bool) -> Re
 
 /// Opens the folder without a note about the results that it replaces.
 pub(crate) fn open_quietly(
-    folder: &Path,
+    folder: &Arc<OutputFolder>,
     plan: &Plan,
     jobs: &[Job],
     resume: bool,
 ) -> Result<(Store, Runs), Failure> {
-    let (store, mut runs) = Store::open(folder, plan, jobs, resume)?;
+    let (store, mut runs) = Store::open(folder.clone(), plan, jobs, resume)?;
     must_be_own(store.folder(), jobs, &mut runs)?;
     Ok((store, runs))
 }

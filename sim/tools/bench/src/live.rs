@@ -1,6 +1,7 @@
 //! Starts a node as a separate process on real sockets, so that benchmarks can measure it.
 
 use firedrill_engine::backends::tcp::Network;
+use firedrill_engine::files::TemporaryFolder;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4, TcpStream};
 use std::process::{Child, Command, Stdio};
@@ -10,7 +11,7 @@ use std::time::Duration;
 pub(super) struct Node {
     child: Child,
     address: SocketAddrV4,
-    _data: tempfile::TempDir,
+    _data: TemporaryFolder,
     _network: Network,
 }
 
@@ -21,7 +22,7 @@ impl Node {
         let network = Network::take()?;
         let [a, b] = network.bytes();
         let host = Ipv4Addr::new(a, b, 0, 0);
-        let data = tempfile::tempdir()?;
+        let data = TemporaryFolder::new("bench")?;
         let arguments = arguments.iter().map(|word| match *word {
             "N" => b.to_string(),
             word => word.replace("HOST", &host.to_string()),

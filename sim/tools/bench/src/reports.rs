@@ -5,6 +5,7 @@ use super::figure::{Bar, Table};
 use super::{Bench, Error};
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Job, Part, Plan, Store, line_of};
+use firedrill_engine::files::TemporaryFolder;
 use firedrill_reports::Report;
 use firedrill_reports::html::Html;
 use firedrill_reports::result::{RunLine, Seed};
@@ -26,7 +27,7 @@ const SCENARIO: &str = "sentinel/primary-crash";
 
 pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Result<(), Error> {
     table.heading("reports")?;
-    let temporary = tempfile::tempdir()?;
+    let temporary = TemporaryFolder::new("bench")?;
     let folder = temporary.path().join("bench");
     let measured = store_runs(bench, &folder).and_then(|()| make_report(bench, &folder));
     std::fs::remove_dir_all(&folder)?;
@@ -50,7 +51,7 @@ fn merge_many(bench: &Bench<'_>, folder: &Path) -> Result<(f64, f64), Error> {
     for (at, path) in parts.iter().enumerate() {
         let part = Part { number: at + 1, of: PARTS };
         let own = part.take(&all);
-        let (_claim, mut runs) = Store::open(path, &Plan::of(&all, Some(part)), &own, false)?;
+        let (_claim, mut runs) = Store::open(Store::lock(path)?, &Plan::of(&all, Some(part)), &own, false)?;
         for seed in &own[0].seeds {
             runs.append(0, &varied(&made[*seed as usize % made.len()], *seed))?;
         }
@@ -108,7 +109,7 @@ fn store_runs(bench: &Bench<'_>, folder: &std::path::Path) -> Result<(), Error> 
     let job = Job { loaded, seeds: (1..=RUNS).collect(), own_seeds: false, backend: Backend::Kernel };
     let made: Vec<RunLine> = (1..=10).map(|seed| line_of(&job, seed)).collect();
     let jobs = std::slice::from_ref(&job);
-    let (_claim, mut runs) = Store::open(folder, &Plan::of(jobs, None), jobs, false)?;
+    let (_claim, mut runs) = Store::open(Store::lock(folder)?, &Plan::of(jobs, None), jobs, false)?;
     for seed in 1..=RUNS {
         runs.append(0, &RunLine { seed: Seed(seed), ..made[seed as usize % made.len()].clone() })?;
     }

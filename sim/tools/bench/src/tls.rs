@@ -3,6 +3,7 @@
 
 use super::figure::{Bar, Table, median};
 use super::{Bench, Error};
+use firedrill_engine::files::TemporaryFolder;
 use firedrill_engine::run::{Detail, measure as judge, run};
 use firedrill_engine::scenario::{Scenario, Tls as Encrypted};
 use firedrill_node::certificates::{Authority, Validity, put_identity, put_trust};
@@ -26,7 +27,7 @@ const RUNS: u64 = 16;
 
 pub(super) fn measure<W: Write>(bench: &Bench<'_>, table: &mut Table<W>) -> Result<(), Error> {
     table.heading("TLS 1.3 with certificates on both sides, both ends on this machine")?;
-    let temporary = tempfile::tempdir()?;
+    let temporary = TemporaryFolder::new("bench")?;
     let folder = temporary.path().join("bench");
     let authority = Authority::new("bench")?;
     put_identity(&folder, &authority.identity(HOST, Validity::starting(NOW, Duration::from_secs(3_600)))?)?;

@@ -5,6 +5,7 @@ use super::certificates::{Credentials, Signer};
 use crate::world::{CertificateChange, CertificateHarm, FaultId, HostIndex};
 use firedrill_contract::{Ipv4Addr, WallTime};
 use firedrill_driver::certificates::{Authority, Validity, put_identity, put_trust};
+use firedrill_files::TemporaryFolder;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use std::time::Duration;
 const SOMEBODY_ELSE: Ipv4Addr = Ipv4Addr::new(127, 255, 255, 254);
 
 pub struct Registry {
-    folder: PathBuf,
+    folder: TemporaryFolder,
     first: Authority,
     second: Authority,
     hosts: Vec<(Ipv4Addr, Credentials)>,
@@ -21,10 +22,10 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Good certificates for these hosts, from now on, in folders under this one.
-    pub fn new(folder: PathBuf, hosts: Vec<Ipv4Addr>, now: WallTime, valid: Duration) -> io::Result<Self> {
+    /// Good certificates for these hosts, from now on, in a temporary folder.
+    pub fn new(hosts: Vec<Ipv4Addr>, now: WallTime, valid: Duration) -> io::Result<Self> {
         let registry = Registry {
-            folder,
+            folder: TemporaryFolder::new("certificates")?,
             first: Authority::new("first authority of the drill")?,
             second: Authority::new("second authority of the drill")?,
             hosts: hosts.into_iter().map(|ip| (ip, Credentials::default())).collect(),
@@ -34,13 +35,8 @@ impl Registry {
         Ok(registry)
     }
 
-    /// The same in a temporary folder of its own.
-    pub fn temporary(hosts: Vec<Ipv4Addr>, now: WallTime, valid: Duration) -> io::Result<Self> {
-        Registry::new(tempfile::TempDir::with_prefix("firedrill-certificates-")?.keep(), hosts, now, valid)
-    }
-
     pub fn folder(&self, host: HostIndex) -> PathBuf {
-        self.folder.join(host.0.to_string())
+        self.folder.path().join(host.0.to_string())
     }
 
     pub fn change(&mut self, fault: FaultId, host: HostIndex, change: CertificateChange) -> io::Result<()> {
@@ -72,12 +68,5 @@ impl Registry {
         let trusted: Vec<&Authority> =
             credentials.trusts.iter().map(|signer| self.authority(*signer)).collect();
         put_trust(&folder, &trusted)
-    }
-}
-
-impl Drop for Registry {
-    fn drop(&mut self) {
-        // Files that are left behind do no harm.
-        let _ = std::fs::remove_dir_all(&self.folder);
     }
 }

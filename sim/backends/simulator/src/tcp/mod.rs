@@ -36,6 +36,7 @@ use firedrill_contract::{Ipv4Addr, Orchestration, SocketAddrV4, System};
 use firedrill_driver::driver::Wire;
 use firedrill_driver::host::machine_clock;
 use firedrill_driver::tls::Tls;
+use firedrill_files::TemporaryFolder;
 use home::{ChildEvent, Home};
 use lifecycle::Process;
 use part::Part;
@@ -43,7 +44,7 @@ use relays::Relays;
 use servers::relays_of;
 use std::io;
 use std::net::TcpListener;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 use wire::{Line, Order, monotonic};
@@ -95,12 +96,11 @@ impl Network {
 fn certify<S: System>(
     layout: &Layout<S>,
     settings: &Settings,
-    folder: &Path,
     parts: &mut [Part],
 ) -> io::Result<Option<Registry>> {
     let Some(valid) = settings.certificates else { return Ok(None) };
     let ips = layout.hosts.iter().map(|host| host.ip).collect();
-    let registry = Registry::new(folder.join("tls"), ips, machine_clock().wall(), valid)?;
+    let registry = Registry::new(ips, machine_clock().wall(), valid)?;
     for part in parts {
         part.tls = Some(Tls::new(&registry.folder(part.host()))?);
     }
@@ -127,7 +127,7 @@ pub struct Tcp<S: System> {
     program: PathBuf,
     arguments: Vec<String>,
     _network: Network,
-    folder: tempfile::TempDir,
+    folder: TemporaryFolder,
     faults: Vec<(FaultId, Action)>,
     lost: Vec<HostIndex>,
     /// Effects that children told, by fault and process; a process that ended keeps its last word.
@@ -151,10 +151,10 @@ impl<S: System> Tcp<S> {
         child: Child,
     ) -> io::Result<Self> {
         let [a, b] = child.network.bytes();
-        let folder = tempfile::TempDir::with_prefix("firedrill-tcp-")?;
+        let folder = TemporaryFolder::new("tcp")?;
         let hosts = (0..layout.hosts.len() as u16).map(HostIndex);
         let mut parts: Vec<Part> = hosts.map(|host| Part::new(&layout, settings, host, None)).collect();
-        let registry = certify(&layout, settings, folder.path(), &mut parts)?;
+        let registry = certify(&layout, settings, &mut parts)?;
         // The last machine is a client's: it sees all links and never loses power.
         let relays = parts.last().and_then(|part| relays_of(&layout, part.gate()));
         let counts = Counts::new(&layout);

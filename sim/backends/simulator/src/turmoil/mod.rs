@@ -283,7 +283,7 @@ pub fn idle(seconds: u64) {
 /// Certificates for all machines.
 fn certify<S: System>(layout: &Layout<S>, valid: Duration, places: &mut [Place]) -> Registry {
     let ips = layout.hosts.iter().map(|host| host.ip).collect();
-    let registry = Registry::temporary(ips, WallTime(EPOCH_MICROS), valid);
+    let registry = Registry::new(ips, WallTime(EPOCH_MICROS), valid);
     let registry = registry.expect("the folder for temporary files takes certificates");
     for (at, place) in places.iter_mut().enumerate() {
         place.tls = Some(Tls::new(&registry.folder(HostIndex(at as u16))).expect("just made"));

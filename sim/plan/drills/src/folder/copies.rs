@@ -8,9 +8,7 @@ use std::path::Path;
 
 /// Writes a file that only its owner can read.
 pub(crate) fn write_privately(path: &Path, text: &str) -> std::io::Result<()> {
-    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
-    std::io::Write::write_all(&mut file, text.as_bytes())?;
-    Ok(file.persist(path).map(drop)?)
+    firedrill_files::replace(path, firedrill_files::Content::Private(text.as_bytes()))
 }
 
 impl Changes {
@@ -18,11 +16,10 @@ impl Changes {
     pub fn add_piped(&mut self, folder: &Path, files: &Copies, is_update: bool) -> Result<(), Error> {
         for (name, fresh) in files {
             let path = folder.join(name);
-            let backup = format!("{name}.bak");
             self.copies.push(name.clone());
             match read_text(&path)? {
                 Some(old) if old == *fresh => continue,
-                Some(old) if is_update => self.write.push((backup.clone(), old)),
+                Some(old) if is_update => drop(self.back_up(folder, name, old)),
                 Some(_) => {
                     return Err(Error::Usage(format!(
                         "{} exists already\n  help: name another folder with --out",
@@ -32,7 +29,7 @@ impl Changes {
                 None => {}
             }
             self.write.push((name.clone(), fresh.clone()));
-            self.private.extend([name.clone(), backup]);
+            self.private.push(name.clone());
         }
         Ok(())
     }
@@ -58,10 +55,10 @@ impl Changes {
                     continue;
                 }
                 Some(old) if base != Some(&old) => {
+                    let backup = self.back_up(folder, name, old);
                     self.notes.push(format!(
-                        "the changed files replace {name}, and your version is kept as {name}.bak"
+                        "the changed files replace {name}, and your version is kept as {backup}"
                     ));
-                    self.write.push((format!("{name}.bak"), old));
                 }
                 _ => {}
             }

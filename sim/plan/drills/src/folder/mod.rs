@@ -3,9 +3,12 @@
 mod copies;
 pub(crate) mod helm;
 mod merge;
+mod ownership;
 pub(crate) mod record;
 
 pub(crate) use copies::write_privately;
+pub(crate) use ownership::must_be_usable;
+pub use ownership::open_folder;
 
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::Error;
@@ -15,7 +18,7 @@ use firedrill_terms::CompactSort;
 use merge::Merge;
 use record::{RECORD, Record};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The keys of a scenario, in the order in which they are written.
 const KEYS: [&str; 9] =
@@ -38,6 +41,8 @@ pub(crate) type Copies = [(String, String)];
 pub(crate) struct Changes {
     write: Vec<(String, String)>,
     remove: Vec<String>,
+    /// The name of each file that is replaced although the user may want it, with the name and the text of its backup.
+    backups: Vec<(String, String, String)>,
     /// The files that only their owner may read.
     private: Vec<String>,
     /// The names of the deployment and the scenarios that the folder has afterwards.
@@ -101,7 +106,7 @@ impl Changes {
                         .push(format!("{name} is your own scenario, so the generated one is left out"));
                     continue;
                 }
-                Some(present) => changes.update_file(name, base, present, fresh, replaced_metrics),
+                Some(present) => changes.update_file((folder, name), base, present, fresh, replaced_metrics),
             };
             merged.push((name.clone(), value));
         }
@@ -119,7 +124,7 @@ impl Changes {
     /// generated, which a folder without a record lacks.
     fn update_file(
         &mut self,
-        name: &str,
+        (folder, name): (&Path, &str),
         base: Option<&Value>,
         (old_text, edited): (String, Value),
         fresh: &Value,
@@ -127,12 +132,14 @@ impl Changes {
     ) -> Value {
         let has_record = base.is_some();
         let base = base.cloned().unwrap_or_else(|| guessed_base(name, &edited, fresh));
-        let value = self.merge(name, [&base, &edited, fresh], replaced_metrics);
+        let (value, replaces_edits) = self.merge(name, [&base, &edited, fresh], replaced_metrics);
         if value != edited {
             if !has_record {
-                self.notes
-                    .push(format!("the folder has no {RECORD}, so the old {name} is kept as {name}.bak"));
-                self.write.push((format!("{name}.bak"), old_text));
+                let backup = self.back_up(folder, name, old_text);
+                self.notes.push(format!("the folder has no {RECORD}, so the old {name} is kept as {backup}"));
+            } else if replaces_edits {
+                let backup = self.back_up(folder, name, old_text);
+                self.notes.push(format!("your version of {name} is kept as {backup}"));
             }
             self.write.push((name.to_owned(), text(name, &value)));
         }
@@ -158,8 +165,13 @@ impl Changes {
 
     /// Merges the fresh content of a file with the user's edits, and notes which edits were kept or replaced. In a
     /// conflict, the fresh value wins in the deployment's file, and the user's in a drill, except for
-    /// `replaced_metrics`.
-    fn merge(&mut self, name: &str, [base, edited, fresh]: [&Value; 3], replaced_metrics: &[&str]) -> Value {
+    /// `replaced_metrics`. Returns the result, and whether it lacks an edit.
+    fn merge(
+        &mut self,
+        name: &str,
+        [base, edited, fresh]: [&Value; 3],
+        replaced_metrics: &[&str],
+    ) -> (Value, bool) {
         // The configuration files are the truth about the deployment, but the scenarios belong to the user.
         let prefers_fresh = name == DEPLOYMENT;
         let mut merge = Merge { prefers_fresh, replaced_metrics, kept: Vec::new(), replaced: Vec::new() };
@@ -173,7 +185,7 @@ impl Changes {
                 merge.replaced.join(", ")
             ));
         }
-        value
+        (value, !merge.replaced.is_empty())
     }
 
     /// Returns the names of the files whose text changes.
@@ -183,44 +195,6 @@ impl Changes {
             .map(|(name, _)| name.clone())
             .filter(|name| self.names.contains(name) || self.copies.contains(name))
             .collect()
-    }
-
-    /// Writes the files and the record, and then removes the obsolete files. All are first written under temporary
-    /// names, so a full disk changes none of them. A failure while they are renamed can leave some replaced.
-    pub fn apply(&self, folder: &Path, record: Record) -> Result<(), Error> {
-        let unwritable = |path: &Path| {
-            let path = path.to_owned();
-            move |source| Error::Unwritable { path, source }
-        };
-        std::fs::create_dir_all(folder).map_err(unwritable(folder))?;
-        for parent in self.copies.iter().filter_map(|name| Path::new(name).parent()) {
-            std::fs::create_dir_all(folder.join(parent)).map_err(unwritable(&folder.join(parent)))?;
-        }
-        let record = (RECORD.to_owned(), record.into_text());
-        let all = || self.write.iter().chain([&record]);
-        let staged = |name: &str| -> PathBuf { folder.join(format!("{name}.new")) };
-        let written = all().try_for_each(|(name, text)| {
-            if self.private.contains(name) {
-                write_privately(&staged(name), text)
-            } else {
-                std::fs::write(staged(name), text)
-            }
-            .map_err(unwritable(&folder.join(name)))
-        });
-        let placed = written.and_then(|()| {
-            all().try_for_each(|(name, _)| {
-                std::fs::rename(staged(name), folder.join(name)).map_err(unwritable(&folder.join(name)))
-            })
-        });
-        if placed.is_err() {
-            // The first error is the one to report, and some of these files were never created.
-            all().for_each(|(name, _)| drop(std::fs::remove_file(staged(name))));
-        }
-        placed?;
-        self.remove
-            .iter()
-            .map(|name| folder.join(name))
-            .try_for_each(|path| std::fs::remove_file(&path).map_err(unwritable(&path)))
     }
 }
 

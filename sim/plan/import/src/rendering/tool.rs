@@ -50,7 +50,7 @@ impl Tool {
     pub fn output(self, arguments: &[impl AsRef<OsStr>], input: &Path, root: &Path) -> Result<String, Error> {
         let program = self.find(input)?;
         let unusable = |why| Error::Missing(format!("cannot run {}: {why}", program.path()));
-        let empty = tempfile::tempdir().map_err(unusable)?;
+        let empty = firedrill_files::TemporaryFolder::new("render").map_err(unusable)?;
         let mut command = Command::new(program.path());
         let names = std::env::vars_os().map(|(name, _)| name);
         for name in

@@ -3,10 +3,10 @@
 use crate::find::is_output;
 use firedrill_checkers::CompactSort;
 use firedrill_compose::settings::{FILE_NAME, RESULTS};
+use firedrill_files::TemporaryFolder;
 use firedrill_input::Error;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use tempfile::TempDir;
 
 /// This depth also ends a cycle of links.
 const DEPTH_MAX: usize = 16;
@@ -36,12 +36,12 @@ pub(super) fn files_below(folder: &Path, is_ignored: &dyn Fn(&Path) -> bool) -> 
 }
 
 /// A temporary folder that has each file below its absolute path.
-pub(super) struct Copies(TempDir);
+pub(super) struct Copies(TemporaryFolder);
 
 impl Copies {
     pub fn of(files: &[PathBuf], changes: &Changes) -> Result<Copies, Error> {
         let unwritable = |source| Error::Unwritable { path: std::env::temp_dir(), source };
-        let copies = Copies(TempDir::with_prefix("firedrill-render-").map_err(unwritable)?);
+        let copies = Copies(TemporaryFolder::new("render").map_err(unwritable)?);
         let write = |path: &Path, bytes: &[u8]| {
             let copy = copies.path_of(path);
             std::fs::create_dir_all(copy.parent().unwrap_or(&copy))?;

@@ -3,11 +3,13 @@
 
 use super::line::{run_with_line, scenario_hash};
 use super::records::{unpack, unpack_records};
+use super::store::{Place, stem_of};
 use super::{Job, PACKED, pack};
+use crate::files::{Content, FolderError, OutputFolder};
 use crate::run::{Detail, Outcome};
 use crate::trace::TraceHash;
 use firedrill_reports::result::RunLine;
-use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fs, io};
 
 /// The name of the subfolder for these runs in a campaign's folder.
@@ -16,16 +18,11 @@ pub(super) const MADE: &str = "made";
 /// A run that can be replayed is stored only below this limit. A campaign with more runs hardly notices a few replays.
 const FILES_MAX: usize = 1_000;
 
-/// The subfolder in which a campaign stores runs that cannot be repeated.
-#[derive(Clone, Debug)]
-pub struct MadeRuns(PathBuf);
+/// The subfolder in which a campaign stores runs that cannot be repeated. A campaign without a folder stores none.
+#[derive(Clone, Default)]
+pub struct MadeRuns(pub(super) Option<(Arc<OutputFolder>, Place)>);
 
 impl MadeRuns {
-    /// Returns the stored runs of the campaign in this folder.
-    pub fn of(campaign: &Path) -> MadeRuns {
-        MadeRuns(campaign.join(MADE))
-    }
-
     /// Executes a run, stores its records, and returns its result line.
     pub fn line_of(&self, job: &Job, seed: u64) -> RunLine {
         let scenario = &job.loaded.scenario;
@@ -42,15 +39,24 @@ impl MadeRuns {
         line
     }
 
-    fn store(&self, job: &Job, seed: u64, outcome: &Outcome) -> io::Result<()> {
-        fs::create_dir_all(&self.0)?;
-        if job.backend.repeats() && fs::read_dir(&self.0)?.count() >= FILES_MAX {
+    fn store(&self, job: &Job, seed: u64, outcome: &Outcome) -> Result<(), FolderError> {
+        let Some((folder, place)) = &self.0 else { return Ok(()) };
+        if job.backend.repeats() && folder.names_in(&place.of(MADE)).len() >= FILES_MAX {
             return Ok(());
         }
-        let path = self.path(job, seed);
-        fs::write(&path, pack(&outcome.records, PACKED)).inspect_err(|_| drop(fs::remove_file(&path)))?;
         let TraceHash { digest, events, checkpoints } = &outcome.trace;
-        fs::write(self.trace_path(job, seed), pack(&(digest, events, checkpoints), PACKED))
+        folder.write_all(&[
+            (&place.of(&records_name(job, seed)), Content::Exact(&pack(&outcome.records, PACKED))),
+            (
+                &place.of(&trace_name(job, seed)),
+                Content::Exact(&pack(&(digest, events, checkpoints), PACKED)),
+            ),
+        ])
+    }
+
+    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
+        let (folder, place) = self.0.as_ref().ok_or(io::ErrorKind::NotFound)?;
+        fs::read(folder.path().join(place.of(name)))
     }
 
     /// Whether the run is stored with its digest, so that it need not be replayed.
@@ -59,12 +65,8 @@ impl MadeRuns {
     }
 
     fn trace(&self, job: &Job, seed: u64) -> Option<TraceHash> {
-        let (digest, events, checkpoints) = unpack(&fs::read(self.trace_path(job, seed)).ok()?).ok()?;
+        let (digest, events, checkpoints) = unpack(&self.read(&trace_name(job, seed)).ok()?).ok()?;
         Some(TraceHash { digest, events, checkpoints })
-    }
-
-    fn trace_path(&self, job: &Job, seed: u64) -> PathBuf {
-        self.0.join(format!("{}-{seed}.trace{PACKED}", scenario_hash(&job.loaded.scenario)))
     }
 
     /// Loads a run that was stored here.
@@ -72,9 +74,9 @@ impl MadeRuns {
     /// # Errors
     /// Fails if the run was not stored or cannot be read.
     pub fn outcome(&self, job: &Job, seed: u64) -> io::Result<Outcome> {
-        let path = self.path(job, seed);
-        let lost = |why: &str| io::Error::other(format!("the records in {} are gone: {why}", path.display()));
-        let bytes = fs::read(&path).map_err(|error| lost(&error.to_string()))?;
+        let name = records_name(job, seed);
+        let lost = |why: &str| io::Error::other(format!("the records in {name} are gone: {why}"));
+        let bytes = self.read(&name).map_err(|error| lost(&error.to_string()))?;
         let records = unpack_records(&bytes).map_err(|error| lost(&error.to_string()))?;
         Ok(Outcome {
             records,
@@ -83,18 +85,12 @@ impl MadeRuns {
             starved: None,
         })
     }
+}
 
-    /// Removes the stored runs, once those worth keeping have been copied. Other files in the folder are left alone.
-    pub fn clear(&self) {
-        let files = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|file| file.path());
-        for path in files.filter(|path| path.to_string_lossy().ends_with(PACKED)) {
-            let _ = fs::remove_file(path);
-        }
-        // The folder may be missing or may contain other files, and neither is an error.
-        let _ = fs::remove_dir(&self.0);
-    }
+fn records_name(job: &Job, seed: u64) -> String {
+    format!("{MADE}/{}-{seed}{PACKED}", stem_of(&job.loaded.scenario.name))
+}
 
-    fn path(&self, job: &Job, seed: u64) -> PathBuf {
-        self.0.join(format!("{}-{seed}{PACKED}", job.loaded.scenario.name.replace('/', "-")))
-    }
+fn trace_name(job: &Job, seed: u64) -> String {
+    format!("{MADE}/{}-{seed}.trace{PACKED}", scenario_hash(&job.loaded.scenario))
 }

@@ -32,13 +32,14 @@ pub use line::{can_end_at_violation, line_from, line_of, line_until_broken, line
 pub use made::MadeRuns;
 pub use order::breadth_first;
 pub use plan::{Part, Plan, PlannedJob};
-pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline, unpack_run};
+pub use records::{PACKED, pack, pack_run, unpack, unpack_outline, unpack_run};
 pub use run_digest::{Circumstance, RunDigest, checked_replay};
 pub use runs::{Lines, Runs};
 pub use setup::Setup;
 pub use start_views::StartViews;
 pub use store::{
-    COVER, REPORTS, SEED_CHOICE, Store, StoreError, open_runs, read_plan, read_results, unfinished,
+    COVER, PATCH, REPORTS, ROLLOUT_PATCH, ROLLOUT_SCRIPT, SEED_CHOICE, Store, StoreError, adopt_unlisted,
+    open_runs, read_plan, read_results, stem_of, unfinished,
 };
 pub use twin::{twins, unprovoked, unprovoked_on};
 pub use verdict::{judge, judge_each};

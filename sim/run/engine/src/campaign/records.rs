@@ -1,52 +1,24 @@
 //! Reads and writes the full records of a run as JSON, compressed if the file name ends in `.gz`. A run of one minute
 //! is a few megabytes of JSON. gzip reduces that to a tenth, and common tools such as `zcat` can read it.
 
+use crate::files::{Content, GZIP_MAGIC, RECORDS_BEGINNING, begin_records};
 use firedrill_checkers::record::Records;
 use firedrill_reports::json;
 use firedrill_reports::result::StoredRun;
-use flate2::Compression;
 use flate2::read::GzDecoder;
-use flate2::write::GzEncoder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Cow;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
-use std::path::Path;
+use std::io::{self, Read};
 
 /// The file name suffix of compressed records.
 pub const PACKED: &str = ".json.gz";
-
-/// The first bytes of a compressed file.
-const MAGIC: [u8; 2] = [0x1f, 0x8b];
-
-/// The fastest level is used, because the best level saves only a sixth more and takes five times as long.
-const LEVEL: Compression = Compression::fast();
-
-/// Returns whether a file contains a recorded run. Pipes are not inspected, because reading would consume their data.
-pub fn holds_records(path: &Path) -> bool {
-    path.is_file() && File::open(path).is_ok_and(|file| begin_records(BufReader::new(file)))
-}
-
-/// Returns whether the input, compressed or not, begins like a recorded run. No other file of ours and no line of a
-/// history begins that way.
-fn begin_records(mut file: impl BufRead) -> bool {
-    let begins = |file: &mut dyn Read| {
-        let mut first = [0; BEGINNING.len()];
-        // Recorded runs of the first release begin with the seed.
-        file.read_exact(&mut first).is_ok() && (first == *BEGINNING || first.starts_with(b"{\"seed\":\""))
-    };
-    let is_packed = file.fill_buf().is_ok_and(|bytes| bytes.starts_with(&MAGIC));
-    if is_packed { begins(&mut GzDecoder::new(file)) } else { begins(&mut file) }
-}
 
 /// Serializes a recorded run as `{"recorded_run":1,"seed":..}`, compressed if `name` ends in `.gz`.
 pub fn pack_run(run: &StoredRun, name: &str) -> Vec<u8> {
     pack(&Versioned { recorded_run: VERSION, run }, name)
 }
 
-/// How a recorded run begins.
-const BEGINNING: &[u8] = b"{\"recorded_run\":";
 const VERSION: u32 = 1;
 
 #[derive(Serialize)]
@@ -56,15 +28,11 @@ struct Versioned<'a> {
     run: &'a StoredRun,
 }
 
-/// Serializes a value, compressed if `name` ends in `.gz`. Equal runs give equal bytes, because the gzip header has no
-/// timestamp.
+/// Serializes a value with its secrets masked, compressed if `name` ends in `.gz`. Equal runs give equal bytes.
 pub fn pack<T: Serialize>(run: &T, name: &str) -> Vec<u8> {
-    let json = serde_json::to_vec(run).expect("records are JSON");
-    if !name.ends_with(".gz") {
-        return json;
-    }
-    let mut encoder = GzEncoder::new(Vec::new(), LEVEL);
-    encoder.write_all(&json).and_then(|()| encoder.finish()).expect("memory takes what is written")
+    let json = serde_json::to_string(run).expect("records are JSON");
+    let content = if name.ends_with(".gz") { Content::Packed(&json) } else { Content::Text(&json) };
+    content.bytes().into_owned()
 }
 
 /// Parses a recorded run.
@@ -77,7 +45,8 @@ pub fn unpack_run(bytes: &[u8]) -> io::Result<StoredRun> {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "not the records of a run"));
     }
     let json = unpacked(bytes)?;
-    let digits = json.strip_prefix(BEGINNING).map(|rest| rest.split(|byte| !byte.is_ascii_digit()).next());
+    let digits =
+        json.strip_prefix(RECORDS_BEGINNING).map(|rest| rest.split(|byte| !byte.is_ascii_digit()).next());
     let version = digits.flatten().and_then(|digits| std::str::from_utf8(digits).ok()?.parse().ok());
     if version.is_some_and(|version: u32| version > VERSION) {
         let why = format!("a recorded run of a newer version than {VERSION}: use a newer firedrill");
@@ -111,7 +80,7 @@ pub fn unpack<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
 }
 
 fn unpacked(bytes: &[u8]) -> io::Result<Cow<'_, [u8]>> {
-    if !bytes.starts_with(&MAGIC) {
+    if !bytes.starts_with(&GZIP_MAGIC) {
         return Ok(Cow::Borrowed(bytes));
     }
     let mut json = Vec::new();
@@ -129,7 +98,7 @@ mod tests {
         let run = StoredRun { seed: Seed(u64::MAX), why: "worst recovery".into(), ..StoredRun::default() };
         let plain = pack_run(&run, "r.json");
         let packed = pack_run(&run, "r.json.gz");
-        assert!(plain.starts_with(b"{") && packed.starts_with(&MAGIC));
+        assert!(plain.starts_with(b"{") && packed.starts_with(&GZIP_MAGIC));
         assert_eq!(unpack_run(&plain).expect("whole"), run);
         assert_eq!(unpack_run(&packed).expect("whole"), run);
         assert_eq!(packed, pack_run(&run, "r.json.gz"), "no clock in it");

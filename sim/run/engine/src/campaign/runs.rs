@@ -3,11 +3,12 @@
 
 use super::line::scenario_hash;
 use super::{Job, Task, cores, judge_each};
+use crate::files::Content;
 use firedrill_reports::json::{self, check_version, write_line};
 use firedrill_reports::result::{RunLine, ScenarioSummary, Seed};
 use serde::Deserialize;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Cursor, Read, Seek, SeekFrom, Write};
 use std::path::Path;
@@ -66,10 +67,20 @@ impl Runs {
         Runs::on(Box::new(Cursor::new(Vec::new())))
     }
 
-    /// Creates an empty results file.
-    pub(super) fn create(path: &Path) -> io::Result<Runs> {
-        let file = File::options().read(true).write(true).create(true).truncate(true).open(path)?;
-        Ok(Runs::on(Box::new(file)))
+    /// Stores the results in an empty file.
+    pub(super) fn in_file(file: File) -> Runs {
+        Runs::on(Box::new(file))
+    }
+
+    /// Returns the seeds of each scenario in a results file, as far as it can be read.
+    pub(super) fn seeds_in(path: &Path) -> BTreeMap<String, BTreeSet<u64>> {
+        let mut seeds = BTreeMap::<_, BTreeSet<_>>::new();
+        let Ok(file) = File::open(path) else { return seeds };
+        let lines = BufReader::new(file).split(b'\n').map_while(Result::ok);
+        for key in lines.filter_map(|text| Key::of(&text).ok()) {
+            seeds.entry(key.scenario).or_default().insert(key.seed.0);
+        }
+        seeds
     }
 
     fn on(medium: Box<dyn Medium>) -> Runs {
@@ -126,6 +137,8 @@ impl Runs {
     pub fn append(&mut self, job: usize, line: &RunLine) -> io::Result<()> {
         let mut text = Vec::with_capacity(4_096);
         write_line(&RunLine { cpu_seconds: None, ..line.clone() }, &mut text)?;
+        let text = String::from_utf8(text).expect("JSON is UTF-8");
+        let text = Content::Text(&text).bytes();
         self.medium.seek(SeekFrom::Start(self.end))?;
         self.medium.write_all(&text)?;
         let job = job as u32;
@@ -320,9 +333,9 @@ impl Runs {
         Ok(())
     }
 
-    /// Copies the runs to a new file, in their current order.
-    pub(super) fn copy_to(&mut self, path: &Path) -> io::Result<Runs> {
-        let mut copy = Runs::create(path)?;
+    /// Copies the runs to an empty file, in their current order.
+    pub(super) fn copy_to(&mut self, file: File) -> io::Result<Runs> {
+        let mut copy = Runs::in_file(file);
         let mut out = BufWriter::with_capacity(BUFFER, &mut copy.medium);
         let mut text = Text::of(&mut self.medium);
         for place in &self.places {

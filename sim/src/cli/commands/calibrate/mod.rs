@@ -167,7 +167,9 @@ fn chosen<'a>(
 fn saved(args: &Args, loaded: Loaded) -> Result<Loaded, Failure> {
     if let Some(folder) = &args.save {
         let name = format!("{}.json", crate::cli::support::outputs::file_name(&loaded.path));
-        crate::cli::support::outputs::write_result(folder, &[(&name, &loaded.text)])?;
+        let file = (name.as_str(), crate::files::Content::Exact(loaded.text.as_bytes()));
+        crate::cli::support::outputs::write_result(folder, &[file])
+            .map_err(|error| Failure::Folder(error, "--save"))?;
     }
     Ok(loaded)
 }

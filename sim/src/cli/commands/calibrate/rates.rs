@@ -59,12 +59,12 @@ fn measurement(line: &str) -> Option<(&str, u64, f64)> {
 fn run(product: &Product, script: &str, size: Bytes) -> Result<String, Failure> {
     // The shell gets Ctrl-C too, and ends its servers. This process must then still remove their data.
     let _signals = crate::cli::support::signals::listen();
-    let folder = tempfile::TempDir::with_prefix("firedrill-rates-")?;
+    let folder = crate::files::TemporaryFolder::new("rates")?;
     let mut shell = Command::new("bash");
     shell
         .arg("-c")
         .arg([include_str!("rates.sh"), script].concat())
-        .current_dir(&folder)
+        .current_dir(folder.path())
         .stdin(Stdio::null());
     // A variable such as PGHOST would lead a client to the user's real database.
     shell
@@ -76,7 +76,7 @@ fn run(product: &Product, script: &str, size: Bytes) -> Result<String, Failure> 
         shell.env(format!("PORT{number}"), listener?.local_addr()?.port().to_string());
     }
     if rustix::process::geteuid().is_root() {
-        std::os::unix::fs::chown(&folder, Some(NOBODY), Some(NOBODY))?;
+        std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
         shell.uid(NOBODY).gid(NOBODY);
     }
     let output = shell.output()?;

@@ -15,6 +15,7 @@ use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{baseline, failing_run, outputs, select, signals, stdout, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::{cut_short, find, set_text};
+use crate::files::Content;
 use crate::scenario::{Loaded, Seeds};
 use firedrill_checkers::CompactSort;
 use firedrill_reports::compare::{Gate, PartsAt, Sides, compare_gated, figure, page, parts_at};
@@ -56,6 +57,10 @@ pub(crate) struct Args {
     compose: ComposeArgs,
 }
 
+/// The files in the folder of `--out`.
+const JSON: &str = "compare.json";
+const PAGE: &str = "compare.html";
+
 const EXAMPLES: &str = "Examples:
   firedrill compare sentinel/primary-frozen --a down_after=5s --b down_after=1s
   firedrill compare sentinel/primary-crash --a backend=kernel --b run=redis-server
@@ -70,7 +75,7 @@ Exit codes: 0 B is better, equal or a trade-off; 7 B is worse (see --gate); 6 in
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let (a, b, notes) = sides(cli, args)?;
     if let Some(folder) = &args.out {
-        failing_run::must_be_writable(folder)?;
+        outputs::must_have_room(folder, &[JSON, PAGE])?;
         stdout::outlive_the_reader();
     }
     let asked = signals::listen();
@@ -121,9 +126,9 @@ fn to_json(sides: &Sides) -> Result<String, Failure> {
 
 fn keep(folder: &Path, args: &Args, sides: &Sides) -> Result<(), Failure> {
     let page = page(sides, &[format!("Build {ENGINE}")]);
-    outputs::write_result(folder, &[("compare.json", &to_json(sides)?), ("compare.html", &page)])?;
+    outputs::write_result(folder, &[(JSON, Content::Text(&to_json(sides)?)), (PAGE, Content::Text(&page))])?;
     if args.format == Format::Human {
-        println!("page  {}", folder.join("compare.html").display());
+        println!("page  {}", folder.join(PAGE).display());
     }
     Ok(())
 }

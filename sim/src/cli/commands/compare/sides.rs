@@ -204,7 +204,7 @@ impl Side {
                 // The other program finds a scenario outside of its folder by its file alone.
                 let file = scenarios.iter().find(|name| Path::new(name).is_file() && scenarios.len() == 1);
                 let scenario = file.map_or(scenario, String::as_str);
-                let temporary = tempfile::tempdir().ok()?;
+                let temporary = crate::files::TemporaryFolder::new("compare").ok()?;
                 let records = temporary.path().join("records.json");
                 let mut command = program(path, folder);
                 command

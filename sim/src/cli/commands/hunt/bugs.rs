@@ -62,7 +62,9 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
     let began = Instant::now();
     let backend = args.real.for_search()?;
     let (strategy, usual_time) = args.bugs.strategy(backend)?;
-    let mut loaded = system(cli, args)?;
+    let folder = Folder::lock(&args.out)?;
+    let mut drills = drills(args)?;
+    let mut loaded = system(cli, &drills.names)?;
     // Only the text as it was written shows whether the user has chosen the default disk mode.
     let written = loaded.text.clone();
     args.real.prepare(&mut loaded)?;
@@ -75,7 +77,8 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
         activity::leave_if_stopped();
         let mut new = Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, strategy);
         new.is_unproven |= is_unproven;
-        let (folder, mut search) = Folder::open(&args.out, new)?;
+        let mut search = folder.search(new)?;
+        drills.keep_files();
         introduce(&subject, &search, loaded.scenario.system.runs_containers());
         let time = args.r#for.or(args.runs.is_none().then_some(usual_time)).map(|time| time.0);
         if let Some(time) = time {
@@ -117,8 +120,8 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
     })
 }
 
-/// Finds the one system that the command line names.
-fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
+/// Writes the drills, if the command line names the files of a deployment.
+fn drills(args: &super::Args) -> Result<compose::Drills, Failure> {
     if let Some(name) =
         args.names.iter().find(|name| args.bugs.partition.is_some() && compose::is_deployment_file(name))
     {
@@ -135,14 +138,17 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
             printable(&file.to_string_lossy())
         );
     }
-    let names =
-        args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))?.keep_files();
+    args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))
+}
+
+/// Finds the one system that these names stand for.
+fn system(cli: &Cli, names: &[String]) -> Result<Loaded, Failure> {
     let several = || {
         Failure::Usage(format!(
             "--bugs searches one system at a time\n  help: name one scenario, or one {DEPLOYMENT}"
         ))
     };
-    let [name] = &names[..] else { return Err(several()) };
+    let [name] = names else { return Err(several()) };
     let place = if Path::new(name).exists() { name.into() } else { cli.scenarios.join(name) };
     if let Some(file) = [place.join(DEPLOYMENT), place].iter().find(|file| gallery::is_file(file)) {
         return Ok(firedrill_search::load(file)?);
@@ -153,7 +159,7 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
             name,
         )?);
     }
-    let [path] = &select::paths(cli, &names)?[..] else { return Err(several()) };
+    let [path] = &select::paths(cli, names)?[..] else { return Err(several()) };
     Ok(firedrill_search::load(path)?)
 }
 

@@ -15,6 +15,7 @@ use crate::cli::{Cli, Exit, Failure};
 use crate::explore::changes::{Stated, changes, fault_in_words};
 use crate::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
 use crate::explore::{Lab, Promise, terse_faults};
+use crate::files::Content;
 use crate::scenario::{Scenario, Seeds, Span};
 use firedrill_reports::confirmation::Confirmation;
 use firedrill_reports::hunt as report;
@@ -23,6 +24,11 @@ use firedrill_reports::text::{plural, shell_word};
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
+
+const WORST_CAPSULE: &str = "worst.capsule";
+const WORST_PAGE: &str = "worst.html";
+/// The worst run on the real program.
+const REAL_CAPSULE: &str = "real.capsule";
 
 /// Seeds that a hunt runs with, unless others are named.
 const SEEDS: &str = "1..1000";
@@ -81,9 +87,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if args.bugs.bugs || args.bugs.crashes {
         return bugs::main(cli, args);
     }
-    let names =
-        args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))?.keep_files();
-    let mut loaded = select::scenarios(cli, &names)?;
+    outputs::must_have_room(&args.out, &[WORST_CAPSULE, WORST_PAGE, REAL_CAPSULE])?;
+    let mut drills = args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))?;
+    let mut loaded = select::scenarios(cli, &drills.names)?;
     let seeds = args.seeds.list(select::entropy())?;
     failing_run::some_seeds(&seeds)?;
     loaded.iter_mut().try_for_each(|loaded| args.real.prepare(loaded))?;
@@ -94,7 +100,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let is_unproven = select::warn_if_incomplete(&loaded) | select::warn_if_shortened(&loaded);
     let scenarios: Vec<(Scenario, Vec<u64>)> =
         loaded.iter().map(|loaded| (loaded.scenario.clone(), seeds.clone())).collect();
-    failing_run::must_be_writable(&args.out)?;
+    drills.keep_files();
     let time = args.r#for.or(args.runs.is_none().then_some(TIME));
     let began = Instant::now();
     let time_over =
@@ -187,7 +193,7 @@ impl Kept<'_> {
         let exit = broken.first().map_or(holds, |promise| Exit::Verdict(promise.class().code()));
         let scenario = kept(found, original, &measurement, args.worst);
         let replayed = stopped::replayed(lab, &scenario, found.seed);
-        let capsule = args.out.join("worst.capsule");
+        let capsule = args.out.join(WORST_CAPSULE);
         let before = hunt.made(lab, &Found { scenario: (*original).clone(), ..(*found).clone() });
         let faults = &replayed.records.journal.faults;
         let fault = |fault: &firedrill_checkers::record::FaultRecord| {
@@ -225,7 +231,11 @@ impl Kept<'_> {
             confirmation: None,
         };
         report.confirmation = self.confirm(lab, &scenario, &report)?;
-        let files = [("worst.capsule", replayed.capsule.as_str()), ("worst.html", &report.to_html())];
+        let page = report.to_html();
+        let files = [
+            (WORST_CAPSULE, Content::Exact(replayed.capsule.as_bytes())),
+            (WORST_PAGE, Content::Text(&page)),
+        ];
         outputs::write_result(&args.out, &files)?;
         Ok((report, exit))
     }
@@ -247,10 +257,9 @@ impl Kept<'_> {
             Some((activity::unless_stopped(replay)?.capsule, job))
         };
         if let Some((text, job)) = worst.and_then(replay) {
-            let name = "real.capsule";
             let scenario = &job.loaded.scenario;
-            outputs::write_result(&self.args.out, &[(name, &text)])?;
-            let capsule = shell_word(&self.args.out.join(name).to_string_lossy());
+            outputs::write_result(&self.args.out, &[(REAL_CAPSULE, Content::Exact(text.as_bytes()))])?;
+            let capsule = shell_word(&self.args.out.join(REAL_CAPSULE).to_string_lossy());
             confirmation.details.push(format!(
                 "replay it with firedrill replay {capsule}{}",
                 backend_flags(Backend::Binary, scenario)

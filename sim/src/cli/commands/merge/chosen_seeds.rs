@@ -5,8 +5,7 @@
 
 use super::Stored;
 use crate::campaign::{
-    ENGINE, Interrupt, Job, MadeRuns, Plan, Progress, Runs, Store, Task, breadth_first, execute_by_start,
-    open_runs,
+    ENGINE, Interrupt, Job, Plan, Progress, Runs, Store, Task, breadth_first, execute_by_start, open_runs,
 };
 use crate::cli::Failure;
 use crate::cli::support::progress::{self, ProgressBar};
@@ -67,7 +66,7 @@ pub(super) fn run_missing(
         "note: the options of `merge` need {count} that the parts lack; with --runs 3, the parts make all"
     ));
     breadth_first(jobs, &mut tasks, &|_| None);
-    let made_runs = MadeRuns::of(store.folder());
+    let made_runs = store.made_runs();
     let run = |job: &Job, seed: u64| made_runs.line_of(job, seed);
     let mut collector = Collector { runs, bar: ProgressBar::new(tasks.len() as f64) };
     execute_by_start(jobs, &tasks, 0, threads, &Interrupt::new(false), &run, &mut collector)

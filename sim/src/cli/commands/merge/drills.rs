@@ -4,8 +4,12 @@ use super::Stored;
 use crate::campaign::Plan;
 use crate::cli::Failure;
 use crate::cli::support::compose::DRILLS;
+use crate::files::{Content, FolderError, LIST, OutputFolder};
+use firedrill_drills::open_folder;
 use firedrill_import::detection_of_run;
 use firedrill_reports::result::cover::Cover;
+use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::{fs, io};
 
@@ -32,38 +36,62 @@ impl Stored {
     }
 }
 
-/// Refuses to replace drills that no run has written.
-pub(super) fn must_be_free(part: &Stored, results: &Path) -> Result<(), Failure> {
-    let path = results.join(DRILLS);
-    match part.own_drills().is_some() && path.exists() && detection_of_run(&path).is_none() {
-        true => Err(Failure::Usage(format!(
-            "the drills of the parts would replace {}\n  help: name another folder with --out",
-            path.display()
-        ))),
-        false => Ok(()),
+/// The drills of the first part, and their place in the merged folder. With them, that folder is enough to replay a failure.
+pub(super) struct Copy {
+    to: OutputFolder,
+    /// The bytes of each file, and whether only its owner may read them.
+    files: BTreeMap<String, (Vec<u8>, bool)>,
+}
+
+impl Copy {
+    /// Returns `None` if the part has written no drills. It refuses to replace anything but the drills of an earlier run.
+    pub(super) fn prepare(part: &Stored, results: &Path) -> Result<Option<Copy>, Failure> {
+        if part.own_drills().is_none() {
+            return Ok(None);
+        }
+        let to = open_folder(&results.join(DRILLS))?;
+        if !to.listed().is_empty() && detection_of_run(to.path()).is_none() {
+            return Err(Failure::Usage(format!(
+                "the drills of the parts would replace {}\n  help: name another folder with --out",
+                to.path().display()
+            )));
+        }
+        let from = part.folder.join(DRILLS);
+        let mut files = BTreeMap::new();
+        read_below(&from, "", &mut files)
+            .map_err(|error| Failure::Missing(format!("cannot read {}: {error}", from.display())))?;
+        files.keys().try_for_each(|name| to.must_be_free(name))?;
+        Ok(Some(Copy { to, files }))
+    }
+
+    /// Writes the files, and lets the cover name their new folder.
+    pub(super) fn write(&self, parts: &[Stored], cover: &mut Cover) -> Result<(), FolderError> {
+        for folder in parts.iter().filter_map(Stored::own_drills) {
+            let old = format!(" {})", folder.display());
+            let new = format!(" {})", self.to.path().display());
+            cover.sources.iter_mut().for_each(|text| *text = text.replace(&old, &new));
+        }
+        for (name, (bytes, is_private)) in &self.files {
+            self.to.write(name, if *is_private { Content::Private(bytes) } else { Content::Exact(bytes) })?;
+        }
+        let earlier = self.to.listed();
+        earlier
+            .iter()
+            .filter(|name| !self.files.contains_key(*name))
+            .try_for_each(|name| self.to.remove(name))
     }
 }
 
-/// Copies the drills, so that the merged folder is enough to replay a failure.
-pub(super) fn copy(parts: &[Stored], results: &Path, cover: &mut Cover) -> Result<(), Failure> {
-    let path = results.join(DRILLS);
-    for folder in parts.iter().filter_map(Stored::own_drills) {
-        let old = format!(" {})", folder.display());
-        let new = format!(" {})", path.display());
-        cover.sources.iter_mut().for_each(|text| *text = text.replace(&old, &new));
-    }
-    let mut first = parts.iter().take(1).filter(|part| part.own_drills().is_some());
-    first
-        .try_for_each(|part| copy_folder(&part.folder.join(DRILLS), &path))
-        .map_err(|source| Failure::Unwritable { path, source })
-}
-
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    fs::read_dir(from)?.try_for_each(|entry| {
+fn read_below(folder: &Path, prefix: &str, files: &mut BTreeMap<String, (Vec<u8>, bool)>) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        let from = entry.path();
-        let to = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() { copy_folder(&from, &to) } else { fs::copy(from, to).map(drop) }
-    })
+        let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
+        if entry.file_type()?.is_dir() {
+            read_below(&entry.path(), &format!("{name}/"), files)?;
+        } else if name != LIST {
+            let is_private = entry.metadata()?.permissions().mode() & 0o077 == 0;
+            files.insert(name, (fs::read(entry.path())?, is_private));
+        }
+    }
+    Ok(())
 }

@@ -11,16 +11,18 @@ use crate::campaign::{
 use crate::cli::support::conclude::{Outputs, conclude, judge_campaign};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::format::Format;
-use crate::cli::support::outputs::{Kind, must_be_free};
+use crate::cli::support::outputs::must_be_free;
 use crate::cli::support::seed_choice::{Choice, Purpose};
 use crate::cli::support::{advise, baseline, cover, stdout};
 use crate::cli::{Exit, Failure};
+use crate::files::{Kind, OutputFolder};
 use firedrill_reports::compare::Gate;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
 use firedrill_search::Folder;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Arguments of `merge`.
 #[derive(Debug, clap::Args)]
@@ -75,6 +77,12 @@ struct Stored {
     plan: Plan,
 }
 
+/// The locked folder of `--out`. The drills come first, because a new folder that stays empty is removed with its lock.
+struct Out {
+    drills: Option<drills::Copy>,
+    results: Arc<OutputFolder>,
+}
+
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     match args.parts.iter().any(|part| Folder::holds_search(part)) {
         true => merge_searches(args),
@@ -100,7 +108,7 @@ fn merge_searches(args: &Args) -> Result<Exit, Failure> {
 
 fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     if let Some(path) = &args.save_baseline {
-        must_be_free("--save-baseline", path, Kind::Baseline)?;
+        must_be_free("--save-baseline", path, Kind::Runs)?;
         stdout::outlive_the_reader();
     }
     let stored = args.parts.iter().map(|folder| {
@@ -112,7 +120,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     });
     let parts = in_order(stored.collect::<Result<_, _>>()?)?;
     let plan = Plan { part: None, ..parts[0].plan_with_drills_in(&args.out) };
-    drills::must_be_free(&parts[0], &args.out)?;
+    let out = Out { results: Store::lock(&args.out)?, drills: drills::Copy::prepare(&parts[0], &args.out)? };
     let mut jobs = planned_jobs(&plan)?;
     let is_own = plan.engine == ENGINE;
     if is_own {
@@ -135,8 +143,8 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     };
     let purpose = Purpose { baseline: earlier.as_deref(), measures_advice: args.advise };
     let (store, mut all) = match chosen_seeds::of_parts(&parts, &plan)? {
-        Some(choice) => join_chosen(args, &parts, &plan, choice, purpose, &mut jobs, &mut cover)?,
-        None => join_planned(args, &parts, &plan, runs, &jobs, &mut cover)?,
+        Some(choice) => join_chosen((args, &out), &parts, &plan, choice, purpose, &mut jobs, &mut cover)?,
+        None => join_planned(&out, &parts, &plan, runs, &jobs, &mut cover)?,
     };
     let mut campaign = judge_campaign(&jobs, &mut all, Some(&store))?;
     let threads = args.threads();
@@ -179,24 +187,24 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
 
 /// Writes the plan, the runs and the drills of parts with fixed seeds into the folder of `--out`.
 fn join_planned(
-    args: &Args,
+    out: &Out,
     parts: &[Stored],
     plan: &Plan,
     mut runs: Vec<Runs>,
     jobs: &[Job],
     cover: &mut Cover,
 ) -> Result<(Store, Runs), Failure> {
-    let (mut store, mut all) = crate::cli::support::store::open(&args.out, plan, jobs, false)?;
+    let (mut store, mut all) = crate::cli::support::store::open(&out.results, plan, jobs, false)?;
     all.join(jobs, &mut runs).map_err(|error| store.explained(error))?;
     store.replace_earlier()?;
-    drills::copy(parts, &args.out, cover)?;
+    out.drills.iter().try_for_each(|drills| drills.write(parts, cover))?;
     Ok((store, all))
 }
 
 /// Works as [`join_planned`] for parts that have chosen seeds, and adds those to the jobs. It also makes the runs that a
 /// single machine would have added for the options of this command.
 fn join_chosen(
-    args: &Args,
+    (args, out): (&Args, &Out),
     parts: &[Stored],
     plan: &Plan,
     mut choice: Choice,
@@ -206,10 +214,10 @@ fn join_chosen(
 ) -> Result<(Store, Runs), Failure> {
     let needs_all_seeds = args.save_baseline.is_some();
     let plan = if needs_all_seeds { chosen_seeds::plan_all(&choice, plan, jobs)? } else { plan.clone() };
-    let (mut store, mut all) = crate::cli::support::store::open(&args.out, &plan, jobs, false)?;
+    let (mut store, mut all) = crate::cli::support::store::open(&out.results, &plan, jobs, false)?;
     chosen_seeds::join(parts, jobs, &mut all, &store)?;
     store.replace_earlier()?;
-    drills::copy(parts, &args.out, cover)?;
+    out.drills.iter().try_for_each(|drills| drills.write(parts, cover))?;
 
     if !needs_all_seeds {
         choice.add_to(jobs);

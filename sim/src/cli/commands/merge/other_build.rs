@@ -9,6 +9,7 @@ use crate::cli::support::cover;
 use crate::cli::support::format::Format;
 use crate::cli::support::keep::capsule_name;
 use crate::cli::support::outputs::{file_name, warn_of_passwords, warn_of_stored_passwords};
+use crate::files::Content;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
@@ -94,7 +95,7 @@ fn copy_runs(outputs: &Outputs<'_>, runs: &Runs, campaign: &Campaign, store: &St
     for (at, summary) in campaign.scenarios.iter().map(|result| &result.summary).enumerate() {
         for name in summary.failures.iter().map(|failure| capsule_name(&summary.name, failure.seed)) {
             if let Some(bytes) = find(&name) {
-                store.write(&name, &bytes)?;
+                store.write(&name, Content::Exact(&bytes))?;
                 warn_of_passwords(&String::from_utf8_lossy(&bytes));
             }
         }
@@ -104,7 +105,9 @@ fn copy_runs(outputs: &Outputs<'_>, runs: &Runs, campaign: &Campaign, store: &St
             let sample = format!("records/samples/{file}");
             let found = if why == SAMPLE { find(&drawn).or_else(|| find(&sample)) } else { find(&drawn) };
             match found {
-                Some(bytes) => store.write(if why == SAMPLE { &sample } else { &drawn }, &bytes)?,
+                Some(bytes) => {
+                    store.write(if why == SAMPLE { &sample } else { &drawn }, Content::Exact(&bytes))?
+                }
                 None => left_out += u64::from(why != SAMPLE),
             }
         }

@@ -9,10 +9,11 @@ use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
 use crate::cli::support::accept;
 use crate::cli::support::changes;
-use crate::cli::support::outputs::{Kind, must_be_free, warn_of_passwords};
+use crate::cli::support::outputs::{must_be_free, warn_of_passwords};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{compose, select, stdout};
 use crate::cli::{Cli, Exit, Failure, write};
+use crate::files::{Content, Kind};
 use crate::run::{Detail, measure};
 use crate::trace::TraceHash;
 use firedrill_checkers::expect;
@@ -103,7 +104,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if compose::is_deployment_file(&args.name) {
         return Err(compose::needs_drills(&args.name, "replay"));
     }
-    if crate::campaign::holds_records(path) {
+    if crate::files::holds_records(path) {
         let help = format!(
             "check them with `firedrill check {}`; to replay the run, give its reproducer, or the scenario with --seed",
             shell_word(&args.name)
@@ -288,7 +289,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     request.write_capture(&examined)?;
     if let Some(path) = &args.capsule {
         let capsule = Capsule::of(scenario, seed, &outcome, line).to_json_with(&outcome);
-        write(path, capsule.as_bytes())?;
+        write(path, Content::Exact(capsule.as_bytes()))?;
         warn_of_passwords(&capsule);
     }
     let stored = StoredRun {
@@ -334,7 +335,7 @@ fn not_linearizable(
         &spans(records),
         levels.as_ref(),
     );
-    write(path, page.as_bytes())
+    write(path, Content::Text(&page))
 }
 
 /// The epochs a data node announced, each until its next one, in a lane of their own.
@@ -392,15 +393,18 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let expectations = (&broken[..], &scenario.expect[..]);
         let page =
             firedrill_reports::watch::page_explained(name, story, &stored, expectations, cause.as_ref());
-        write(path, page.as_bytes())?;
+        write(path, Content::Text(&page))?;
         println!("trace viewer: {}", path.display());
     }
     if let Some(path) = &args.picture {
-        write(path, firedrill_reports::html::run_picture(&job.loaded.scenario.name, &stored).as_bytes())?;
+        write(
+            path,
+            Content::Text(&firedrill_reports::html::run_picture(&job.loaded.scenario.name, &stored)),
+        )?;
         println!("picture: {}", path.display());
     }
     if let Some(path) = &args.records {
-        write(path, &crate::campaign::pack_run(&stored, &path.to_string_lossy()))?;
+        write(path, Content::Exact(&crate::campaign::pack_run(&stored, &path.to_string_lossy())))?;
     }
     if let Some(path) = &args.trace {
         let mut bytes = Vec::new();
@@ -409,7 +413,7 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let result = ScenarioResult { summary, lines: vec![line.clone()], stored: vec![stored] };
         let campaign = Campaign { scenarios: vec![result], ..Campaign::default() };
         firedrill_reports::trace::Trace.write(&campaign, &mut bytes)?;
-        write(path, &bytes)?;
+        write(path, Content::Text(&String::from_utf8_lossy(&bytes)))?;
     }
     Ok(())
 }

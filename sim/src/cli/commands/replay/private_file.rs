@@ -1,13 +1,14 @@
 //! Writes the files that hold a run's secrets. Only their owner can read them, and a replay that fails leaves an earlier file as it was.
 
 use crate::cli::Failure;
+use crate::files::{Content, FolderError, OutputFolder, beginning};
 use std::fs::File;
 use std::io::{self, Read, Seek};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use tempfile::NamedTempFile;
 
-/// This file marks a folder that a later replay may replace.
+/// Earlier releases have marked the folder beside a core file with this file.
 const MARK: &str = ".firedrill-sysroot";
 
 #[derive(Clone, Copy)]
@@ -71,48 +72,59 @@ impl PrivateFile {
     }
 }
 
-/// Copies the files of a node into a new folder beside a core file, each at its path on the node. Returns that folder.
+/// Copies the files of a node into a folder beside a core file, each at its path on the node. Returns that folder.
 pub(super) fn write_sysroot(core: &Path, files: &[(PathBuf, Arc<File>)]) -> Result<PathBuf, Failure> {
     let mut name = core.as_os_str().to_owned();
     name.push(".sysroot");
     let root = PathBuf::from(name);
-    if root.symlink_metadata().is_ok() && !root.join(MARK).is_file() {
-        return Err(Failure::Usage(format!(
-            "--core would overwrite {}, which no replay has written\n  help: name another file after --core",
-            root.display()
-        )));
+    let refused = |error| Failure::Folder(error, "--core");
+    let folder = OutputFolder::open(&root).map_err(refused)?;
+    if folder.is_new() {
+        let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
+        std::fs::set_permissions(&root, private).map_err(|error| unwritable(&root, error))?;
     }
-    let write = || {
-        if root.exists() {
-            std::fs::remove_dir_all(&root)?;
+    let copies = Vec::from_iter(files.iter().map(|(path, file)| (name_below(path), path, file)));
+    for (name, ..) in &copies {
+        if root.join(MARK).is_file()
+            && !folder.is_listed(name)
+            && beginning(&root.join(name)).starts_with("ELF")
+        {
+            folder.adopt(name);
         }
-        let mut builder = std::fs::DirBuilder::new();
-        #[cfg(unix)]
-        std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-        builder.recursive(false).create(&root)?;
-        File::create(root.join(MARK))?;
-        files.iter().try_for_each(|(path, file)| copy_below(&root, path, file))
-    };
-    write().map_err(|error| unwritable(&root, error))?;
+        folder.must_be_free(name).map_err(refused)?;
+    }
+    folder.listed().iter().try_for_each(|name| folder.remove(name)).map_err(refused)?;
+    copies.iter().try_for_each(|(name, path, file)| copy(&folder, name, path, file)).map_err(refused)?;
     Ok(root)
 }
 
-/// A path such as `/opt/bin/../lib/libz.so` needs all its folders. It comes from the program's memory, and must not lead out of `root`.
-fn copy_below(root: &Path, path: &Path, mut file: &File) -> io::Result<()> {
+/// The path comes from the program's memory, and must not lead out of the folder.
+fn name_below(path: &Path) -> String {
     let mut inside = PathBuf::new();
     for component in path.components() {
-        std::fs::create_dir_all(root.join(&inside))?;
         match component {
             Component::Normal(name) => inside.push(name),
             Component::ParentDir => _ = inside.pop(),
             _ => {}
         }
     }
-    file.rewind()?;
-    let mut copy = File::create(root.join(inside))?;
-    io::copy(&mut file, &mut copy)?;
+    inside.to_string_lossy().into_owned()
+}
+
+fn copy(folder: &OutputFolder, name: &str, path: &Path, mut file: &File) -> Result<(), FolderError> {
+    let copy = folder.path().join(name);
+    let failed = |source| FolderError::Io { path: copy.clone(), source };
+    let mut bytes = Vec::new();
+    file.rewind().and_then(|()| file.read_to_end(&mut bytes)).map_err(failed)?;
+    folder.write(name, Content::Exact(&bytes))?;
+    // A path such as `/opt/bin/../lib/libz.so` needs all its folders.
+    for on_the_way in path.ancestors().skip(1).map(name_below) {
+        folder.must_allow_subfolder(&on_the_way)?;
+        std::fs::create_dir_all(folder.path().join(on_the_way)).map_err(failed)?;
+    }
     // A debugger warns of a program that is newer than its core file.
-    copy.set_modified(file.metadata()?.modified()?)
+    let modified = file.metadata().and_then(|about| about.modified()).map_err(failed)?;
+    File::open(&copy).and_then(|copy| copy.set_modified(modified)).map_err(failed)
 }
 
 #[cfg(test)]
@@ -128,5 +140,17 @@ mod tests {
             panic!("it was not written")
         };
         assert!(root.join("opt/bin/../lib/a.so").is_file() && root.join("b.so").is_file());
+    }
+
+    #[test]
+    fn the_next_replay_replaces_only_its_own_files_in_the_sysroot() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = Arc::new(tempfile::tempfile().unwrap());
+        let write = |path: &str| write_sysroot(&folder.path().join("core"), &[(path.into(), file.clone())]);
+        let root = write("/lib/old.so").unwrap();
+        std::fs::write(root.join("lib/old.debug"), "my symbols").unwrap();
+        write("/lib/new.so").unwrap();
+        assert!(root.join("lib/old.debug").exists() && !root.join("lib/old.so").exists());
+        assert!(write("/lib/old.debug").is_err() && root.join("lib/new.so").exists());
     }
 }

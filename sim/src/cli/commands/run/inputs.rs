@@ -4,6 +4,7 @@ use super::Args;
 use crate::campaign::Job;
 use crate::cli::Failure;
 use crate::cli::support::compose::{DRILLS, environment};
+use crate::files::{Content, OutputFolder};
 use crate::systems::SystemConfig;
 use firedrill_compose::default_files::COMPOSE_FILE;
 use firedrill_compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file};
@@ -116,13 +117,12 @@ pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
     one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
 
-/// Creates the usual folder of results, and keeps it out of Git.
-pub(super) fn create_ignored_folder(args: &Args) -> Result<(), Failure> {
-    let folder = Path::new(RESULTS);
-    if args.out.as_deref() != Some(folder) || folder.exists() {
-        return Ok(());
+/// Keeps the usual folder of results out of Git, if this command has created it.
+pub(super) fn ignore_in_git(args: &Args, folder: &OutputFolder) -> Result<(), Failure> {
+    if args.is_test && folder.path() == Path::new(RESULTS) && folder.is_new() {
+        folder.write(".gitignore", Content::Text("*\n"))?;
     }
-    crate::cli::write_below(folder, ".gitignore", b"*\n")
+    Ok(())
 }
 
 /// Prints one line if the command tests something else than the user probably means: the gallery beside a deployment, or

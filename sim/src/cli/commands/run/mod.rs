@@ -12,7 +12,7 @@ mod publish;
 
 use crate::campaign::{Job, Keep, MadeRuns, Part, Runs, StartViews, Store, cores};
 use crate::cli::support::budget::Budget;
-use crate::cli::support::compose::ComposeArgs;
+use crate::cli::support::compose::{ComposeArgs, Drills};
 use crate::cli::support::format::Format;
 use crate::cli::support::known_failures::Known;
 use crate::cli::support::real::BackendArgs;
@@ -25,7 +25,7 @@ use firedrill_reports::compare::Gate;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::result::cover::Cover;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// Arguments of `run`.
 #[derive(Clone, Debug, clap::Args)]
@@ -138,9 +138,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 
 /// Does the same as [`main`], with the defaults of `firedrill test`.
 pub(crate) fn test(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    let args = args.with_defaults_of_test()?;
-    inputs::create_ignored_folder(&args)?;
-    main(cli, &args)
+    main(cli, &args.with_defaults_of_test()?)
 }
 
 /// Turns an option of `run` into that of `test`, which always has a folder for its results.
@@ -173,6 +171,8 @@ struct Session<'a> {
     choice: Option<(Choice, StartViews)>,
     /// The folder of `--out`.
     store: Option<Store>,
+    /// The drills that the command has written, which stay locked until it ends.
+    _drills: Drills,
     /// The description of the deployment and the command, with which the report begins.
     cover: Cover,
     /// The stored runs of `--baseline`.
@@ -186,7 +186,7 @@ struct Session<'a> {
 impl Session<'_> {
     /// Returns the storage for the full records of runs that are impossible or expensive to repeat.
     fn made_runs(&self) -> MadeRuns {
-        MadeRuns::of(self.store.as_ref().map_or(Path::new("."), Store::folder))
+        self.store.as_ref().map(Store::made_runs).unwrap_or_default()
     }
 
     /// Returns the seeds that `--for` adds. They differ from call to call, so baselines leave them out.

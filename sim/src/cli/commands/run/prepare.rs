@@ -2,15 +2,17 @@
 
 use super::{Args, Session, accept_remaining, inputs};
 use crate::backends::Backend;
-use crate::campaign::{Job, Part, Plan, Runs, StartViews};
+use crate::campaign::{Job, Part, Plan, Runs, StartViews, Store};
 use crate::cli::support::budget::Budget;
+use crate::cli::support::compose::Drills;
 use crate::cli::support::known_failures::Known;
-use crate::cli::support::outputs::{Kind, must_be_free};
+use crate::cli::support::outputs::must_be_free;
 use crate::cli::support::seed_choice::{self, Choice, FIRST_SEED};
 use crate::cli::support::{
     accept, advise, baseline, changes, compose, cover, fit_to_programs, select, stdout, store,
 };
 use crate::cli::{Cli, Failure};
+use crate::files::Kind;
 use crate::scenario::Seeds;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::result::cover::Cover;
@@ -18,25 +20,30 @@ use firedrill_reports::text::{plural, shell_word};
 use std::path::{Path, PathBuf};
 
 impl<'a> Session<'a> {
-    /// Does everything that comes before the first run: it writes the drills of a deployment, loads the jobs, and opens
-    /// the folder of `--out`. A wrong argument or file therefore fails here, and costs no runs.
+    /// Does everything that comes before the first run: it locks the folder of `--out`, writes the drills of a
+    /// deployment, loads the jobs, and begins the campaign. A wrong argument or file therefore fails here, and costs no runs.
     pub(super) fn prepare(cli: &Cli, args: &'a Args) -> Result<Self, Failure> {
         if let Some(path) = &args.save_baseline {
-            must_be_free("--save-baseline", path, Kind::Baseline)?;
+            must_be_free("--save-baseline", path, Kind::Runs)?;
             stdout::outlive_the_reader();
         }
         accept_remaining::must_be_possible(args)?;
         let seeds = args.seeds.chosen()?;
         let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
+        let output = args.out.as_deref().map(Store::lock).transpose()?;
+        output.iter().try_for_each(|folder| inputs::ignore_in_git(args, folder))?;
 
         // A pipe shows what it holds only before it is read.
         let chooses_seeds = chooses_seeds(args);
-        let (mut all_jobs, with_given_seeds) =
+        let (mut all_jobs, mut drills) =
             write_drills_and_load_jobs(cli, args, seeds.as_ref(), baseline.as_deref().unwrap_or_default())?;
-        let first_seeds =
-            if chooses_seeds { keep_first_seeds(&mut all_jobs, &with_given_seeds) } else { Vec::new() };
+        let first_seeds = if chooses_seeds {
+            keep_first_seeds(&mut all_jobs, &drills.with_given_seeds)
+        } else {
+            Vec::new()
+        };
         if args.accept_remaining.is_some() {
-            accept_remaining::add_seeds(&mut all_jobs, &with_given_seeds);
+            accept_remaining::add_seeds(&mut all_jobs, &drills.with_given_seeds);
         }
         if args.advise {
             advise::announce(&all_jobs);
@@ -57,7 +64,7 @@ impl<'a> Session<'a> {
         };
         cover::set_seeds(cover.provenance.get_or_insert_default(), &plan);
 
-        let (store, runs) = match &args.out {
+        let (store, runs) = match &output {
             Some(folder) => {
                 // `test` is repeated after each change, so replacing its results is no news.
                 let open = if args.is_test { store::open_quietly } else { store::open };
@@ -71,6 +78,7 @@ impl<'a> Session<'a> {
             None => Choice::of(&plan)?,
         };
         let choice = choice.zip(starts);
+        drills.keep_files();
         Ok(Session {
             args,
             jobs,
@@ -78,6 +86,7 @@ impl<'a> Session<'a> {
             runs_missing: 0,
             choice,
             store,
+            _drills: drills,
             cover,
             baseline,
             known_failures,
@@ -108,13 +117,13 @@ fn keep_first_seeds(jobs: &mut [Job], with_given_seeds: &[PathBuf]) -> Vec<usize
 
 /// Returns the jobs that the command line names. The files of a deployment stand for its standard drills, which are
 /// written here; with real programs, that boots the deployment once. A job that its backend cannot run is an error if
-/// it needs that backend, and is skipped otherwise. The paths are those of the drills whose seeds a hint has set.
+/// it needs that backend, and is skipped otherwise.
 fn write_drills_and_load_jobs(
     cli: &Cli,
     args: &Args,
     seeds: Option<&Seeds>,
     baseline: &[RunLine],
-) -> Result<(Vec<Job>, Vec<PathBuf>), Failure> {
+) -> Result<(Vec<Job>, Drills), Failure> {
     let names_deployment = args.compose.first_file(&args.names).is_some();
     if names_deployment && args.partition.is_some() && args.names.iter().any(|name| compose::is_pipe(name)) {
         let what = "all parts of a test run must read the same files, so they cannot read a pipe\n  help: save it in a file, and give that";
@@ -123,13 +132,11 @@ fn write_drills_and_load_jobs(
 
     let options = args.compose.with_fault_lengths_of(baseline);
     let drills = options.discover_and_write_drills(&args.names, &args.real, args.out.as_deref())?;
-    let with_given_seeds = drills.with_given_seeds.clone();
-    let scenario_names = drills.keep_files();
     let backend = args.real.backend();
     let mut jobs = match args.partition {
         // A campaign in parts may have too many seeds to list, so `plan_part` lists only those of this part.
-        Some(_) => select::jobs_without_seeds(cli, &scenario_names, seeds.is_none(), backend)?,
-        None => select::jobs(cli, &scenario_names, seeds, backend)?,
+        Some(_) => select::jobs_without_seeds(cli, &drills.names, seeds.is_none(), backend)?,
+        None => select::jobs(cli, &drills.names, seeds, backend)?,
     };
 
     if !names_deployment {
@@ -148,7 +155,7 @@ fn write_drills_and_load_jobs(
     }
     let jobs = select::skip_or_refuse_unsupported(jobs)?;
     inputs::note_unread_files(args, &jobs);
-    Ok((jobs, with_given_seeds))
+    Ok((jobs, drills))
 }
 
 /// Filters the scenarios when the command names none. The backend `binary` keeps the systems that accept a server
@@ -184,7 +191,8 @@ fn describe_command(cover: &mut Cover, args: &Args, jobs: &[Job]) -> Result<(), 
 /// Reads the failures of `--known`, and adds their seeds to the jobs. A finding of a search becomes a further job.
 fn add_known_failures(args: &Args, jobs: &mut Vec<Job>) -> Result<Option<Known>, Failure> {
     let Some(path) = &args.known else { return Ok(None) };
-    let known = Known::read(path, jobs, &args.real)?;
+    let mut known = Known::read(path, jobs, &args.real)?;
+    args.out.iter().for_each(|results| known.leave_to_results(results));
     known.add_to(jobs);
     Ok(Some(known))
 }

@@ -3,6 +3,7 @@
 use super::{Candidate, sources};
 use crate::campaign::Job;
 use crate::cli::support::compose::environment;
+use crate::files::TemporaryFolder;
 use crate::gallery::{BUILT_IN, DEPLOYMENT};
 use crate::systems::SystemConfig;
 use crate::systems::servers::Advisor;
@@ -18,7 +19,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
-use tempfile::TempDir;
 
 /// The reason why no drill can run with changed copies of the files.
 #[derive(Debug, thiserror::Error)]
@@ -261,8 +261,8 @@ impl Files {
     }
 
     /// Copies the files into a temporary folder, and returns the same jobs for those copies.
-    pub fn jobs(&self, jobs: &[Job]) -> Result<(TempDir, Vec<Job>), CopyError> {
-        let root = TempDir::with_prefix("firedrill-advice-").map_err(CopyError::NoFolder)?;
+    pub fn jobs(&self, jobs: &[Job]) -> Result<(TemporaryFolder, Vec<Job>), CopyError> {
+        let root = TemporaryFolder::new("advice").map_err(CopyError::NoFolder)?;
         let moved = |path: &Path| root.path().join(path.strip_prefix("/").unwrap_or(path));
         let mut room = COPY_MAX;
         for path in self.needed.iter().filter(|path| path.exists()) {

@@ -13,6 +13,7 @@ pub(crate) use rule::Purpose;
 use crate::backends::Backend;
 use crate::campaign::{Job, Plan, Runs, SEED_CHOICE, Store, StoreError};
 use crate::cli::Failure;
+use crate::files::Content;
 use crate::scenario::{Scenario, load_recorded};
 use firedrill_checkers::expect::{Aggregation, parse};
 use firedrill_reports::result::Seed;
@@ -93,7 +94,10 @@ impl Choice {
     }
 
     pub(crate) fn store(&self, store: &Store) -> Result<(), StoreError> {
-        store.write(SEED_CHOICE, &serde_json::to_vec_pretty(&self.chosen).expect("a choice is JSON"))
+        store.write(
+            SEED_CHOICE,
+            Content::Text(&serde_json::to_string_pretty(&self.chosen).expect("a choice is JSON")),
+        )
     }
 
     /// Returns the optional seeds of a job. In a campaign in parts, they belong to the part with the drill's first seed.
@@ -223,7 +227,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let mut jobs = [drill("a", &json!({}))];
         let plan = Plan::of(&jobs, None);
-        let (store, _) = Store::open(folder.path(), &plan, &jobs, false).unwrap();
+        let (store, _) = Store::open(Store::lock(folder.path()).unwrap(), &plan, &jobs, false).unwrap();
         let stored = || Choice::stored(&plan, folder.path()).unwrap().expect("seeds are open");
         let mut choice = stored();
         assert!(!choice.chosen.is_complete);

@@ -9,6 +9,7 @@ use crate::figure::{Bar, Table};
 use crate::programs::children_seconds;
 use catch::Drill;
 use firedrill_checkers::CompactSort;
+use firedrill_engine::files::TemporaryFolder;
 use firedrill_reports::text::printable;
 use pairs::{Defect, Deployment};
 use program::{Half, Program, Stop};
@@ -52,7 +53,7 @@ pub(super) fn measure(
 ) -> Result<(), Error> {
     let deployments = selected(options)?;
     let program = Program::new(other, options)?;
-    let temporary = tempfile::tempdir()?;
+    let temporary = TemporaryFolder::new("bench")?;
     let root = std::path::absolute(options.keep.as_deref().unwrap_or(temporary.path()))?;
     let began = children_seconds()?;
     let mut batches: BTreeMap<&str, Vec<bool>> = BTreeMap::new();

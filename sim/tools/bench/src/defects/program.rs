@@ -79,7 +79,10 @@ impl Half<'_> {
     /// Writes the files and their drills, and returns the names of the drills.
     pub(super) fn write_drills(&self, files: &Files) -> Result<Vec<String>, Stop> {
         if self.folder.exists() {
-            fs::remove_dir_all(&self.folder)?;
+            // With `--keep`, the user may have added files to it.
+            let mut names =
+                (1..=u32::MAX).map(|number| PathBuf::from(format!("{}.{number}", self.folder.display())));
+            fs::rename(&self.folder, names.find(|path| !path.exists()).unwrap_or_default())?;
         }
         self.deployment.write(files, &self.folder.join("files"))?;
         let mut new = self.command("new");

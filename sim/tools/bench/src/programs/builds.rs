@@ -2,6 +2,7 @@
 
 use crate::Error;
 use crate::figure::{Bar, Table};
+use firedrill_engine::files::TemporaryFolder;
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
@@ -28,7 +29,7 @@ pub(crate) fn children_seconds() -> Result<f64, Error> {
 
 /// The CPU seconds of `run`, in an empty folder so that each build takes its own gallery.
 pub(super) fn seconds_of(program: &Path, scenario: &str, seeds: &str) -> Result<f64, Error> {
-    let folder = tempfile::tempdir()?;
+    let folder = TemporaryFolder::new("bench")?;
     let before = children_seconds()?;
     let arguments = ["run", scenario, "--backend", "binary", "--seeds", seeds];
     let failed = |why: String| {
@@ -38,7 +39,7 @@ pub(super) fn seconds_of(program: &Path, scenario: &str, seeds: &str) -> Result<
         if program.components().count() > 1 { std::path::absolute(program)? } else { program.to_owned() };
     let output = Command::new(found)
         .args(arguments)
-        .current_dir(&folder)
+        .current_dir(folder.path())
         .output()
         .map_err(|it| failed(it.to_string()))?;
     // A drill that misses a target has still made all its runs. One that is inconclusive may not have.

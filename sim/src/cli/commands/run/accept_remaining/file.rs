@@ -2,6 +2,7 @@
 
 use super::yaml::{self, scalar};
 use crate::cli::Failure;
+use crate::files::{Content, must_be_replaceable};
 use crate::scenario::risks::{Risk, Risks, Settings};
 use firedrill_compose::settings::is_settings_file;
 use firedrill_reports::text::printable;
@@ -62,12 +63,17 @@ impl SettingsFile {
             let entries = with_entries("", &Risks::new(), risks).unwrap_or_default();
             let lines = String::from_iter(entries.lines().map(|line| format!("\n    {}", printable(line))));
             return Err(Failure::BadInput(format!(
-                "cannot record the risks in {} without changing its other contents, for example through an anchor\n  \
+                "cannot record the risks in {} without changing its other contents{}\n  \
                  help: write these entries into it yourself:{lines}",
-                self.path.display()
+                self.path.display(),
+                yaml::obstacle(&self.text).map(|it| format!(", because it has {it}")).unwrap_or_default()
             )));
         };
-        crate::files::replace(&self.path, |out| out.write_all(&bytes))
+        crate::cli::write(&self.path, Content::Exact(&bytes))
+    }
+
+    pub(super) fn must_be_writable(&self) -> Result<(), Failure> {
+        must_be_replaceable(&self.path)
             .map_err(|source| Failure::Unwritable { path: self.path.clone(), source })
     }
 
@@ -198,6 +204,25 @@ mod tests {
         for text in deployments.into_iter().chain(["accept: [a]", "- a", "a: [b"]) {
             std::fs::write(&path, text).unwrap();
             assert!(matches!(SettingsFile::read(&path), Err(Failure::BadInput(_))), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_refusal_names_its_cause() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join(FILE_NAME);
+        let risks = serde_json::from_value(json!({"lag": lag()})).unwrap();
+        for (text, cause) in [
+            ("accept:\n  lag: &a {reason: a, cause: b}\n  other: *a\n", "because it has an alias"),
+            ("accept:\n  frozen:\n    reason: |+\n      slow\n\nrto: 1s\n", "because it has a block"),
+            (
+                "accept:\r  frozen:\r    reason: slow\rrto: 1s\r",
+                "because it has lines that end with a carriage",
+            ),
+        ] {
+            std::fs::write(&path, text).unwrap();
+            let message = SettingsFile::read(&path).unwrap().write(&risks).unwrap_err().to_string();
+            assert!(message.contains(cause), "{message}");
         }
     }
 

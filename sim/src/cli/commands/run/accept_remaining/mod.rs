@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 /// probability of 97 %, where three seeds have 58 %.
 const SEEDS_OF_CHANCE: RangeInclusive<u64> = 1..=12;
 
-/// Refuses an empty reason, and a file that is invalid or lies elsewhere, before any run is spent.
+/// Refuses an empty reason, and a file that is invalid, read-only or elsewhere, before any run is spent.
 pub(super) fn must_be_possible(args: &Args) -> Result<(), Failure> {
     let Some(reason) = &args.accept_remaining else { return Ok(()) };
     if reason.trim().is_empty() {
@@ -42,7 +42,7 @@ pub(super) fn must_be_possible(args: &Args) -> Result<(), Failure> {
             printable(&other.display().to_string())
         )));
     }
-    SettingsFile::read(Path::new(FILE_NAME)).map(drop)
+    SettingsFile::read(Path::new(FILE_NAME))?.must_be_writable()
 }
 
 /// Gives further seeds to the drills of real programs that are short races or power losses, unless the user has chosen

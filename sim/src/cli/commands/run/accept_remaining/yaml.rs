@@ -33,6 +33,20 @@ pub(super) fn line_end(text: &str) -> &'static str {
     if text.contains("\r\n") { "\r\n" } else { "\n" }
 }
 
+/// Describes the form in a text that keeps an edit from changing only its own value, if it has a known one.
+pub(super) fn obstacle(text: &str) -> Option<&'static str> {
+    // An edit would end its lines differently, and miscount the others.
+    if text.replace("\r\n", "").contains('\r') {
+        return Some("lines that end with a carriage return alone");
+    }
+    let top = parse(text)?;
+    if top.has(&|shape| matches!(shape, Shape::Scalar(value, TScalarStyle::Literal | TScalarStyle::Folded) if value.ends_with("\n\n"))) {
+        Some("a block with `|+` or `>+`, whose value includes the empty lines after it")
+    } else {
+        top.has(&|shape| matches!(shape, Shape::Alias)).then_some("an alias of an anchor")
+    }
+}
+
 /// Gives the key at the end of `path` a value of one line, and adds the keys that are missing. The text must be empty
 /// or end with a line end.
 pub(super) fn set(text: &str, path: &[&str], value: &str) -> Option<String> {
@@ -129,6 +143,14 @@ impl Node {
         let Shape::Map(fields, _) = &self.shape else { return None };
         let is_named = |pair: &&[Node]| matches!(&pair[0].shape, Shape::Scalar(key, _) if key == name);
         fields.chunks_exact(2).rfind(is_named).map(|pair| (&pair[0], &pair[1]))
+    }
+
+    /// Whether this node or one below it has such a shape.
+    fn has(&self, is_wanted: &dyn Fn(&Shape) -> bool) -> bool {
+        match &self.shape {
+            Shape::List(nodes) | Shape::Map(nodes, _) => nodes.iter().any(|node| node.has(is_wanted)),
+            leaf => is_wanted(leaf),
+        }
     }
 
     /// Whether it is null, or `{}` as the value of a key.

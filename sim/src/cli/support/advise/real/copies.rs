@@ -10,13 +10,13 @@ use super::search::{Change, Lab, Reversal, START_WORK};
 use crate::backends::binary;
 use crate::campaign::{Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::ProgressBar;
+use crate::files::TemporaryFolder;
 use firedrill_reports::result::ScenarioResult;
 use firedrill_servers::edit::Located;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
-use tempfile::TempDir;
 
 /// The copies of this many versions are kept, because another finding may try the same change.
 const KEPT_MAX: usize = 8;
@@ -36,7 +36,7 @@ pub(super) struct Copies<'a> {
 #[derive(Default)]
 struct Version {
     /// The folder of the copies, which is deleted when it is dropped, and the drills that were written for them.
-    written: Option<(TempDir, Vec<Job>)>,
+    written: Option<(TemporaryFolder, Vec<Job>)>,
     /// The starts that its runs have made.
     starts: BTreeSet<u64>,
     results: BTreeMap<usize, ScenarioResult>,
@@ -139,7 +139,7 @@ impl<'a> Copies<'a> {
     }
 
     /// Copies the files and discovers the deployment. The first run continues from the start of that discovery.
-    fn write(&self, made: &[Change]) -> Result<(TempDir, Vec<Job>), String> {
+    fn write(&self, made: &[Change]) -> Result<(TemporaryFolder, Vec<Job>), String> {
         let files = self.files(made).ok_or("the files have no place for it")?;
         let jobs = self.drills.jobs.clone();
         binary::keeping_discovery(move || files.jobs(&jobs)).map_err(|error| first_sentence(&error))
