@@ -38,11 +38,12 @@ fn the_last_line_has_the_exit_code_of_a_file_that_cannot_be_written() {
     let folder = Folder::new("screen-exit");
     folder.scenario("a", &json!({"seeds": "1"}));
     folder.run("run a.json --out out", 0);
-    std::fs::remove_file(folder.0.join("out/report.md")).expect("it was written");
-    folder.write("out/report.md/in-the-way", "");
     for options in ["--out out --resume", "--save-baseline /proc/baseline.jsonl"] {
         let log = std::fs::File::create(folder.0.join("log")).expect("there is room");
-        let mut command = folder.command(&format!("run a.json {options}"));
+        // The limit leaves room for the log, but not for the report.
+        let mut command = std::process::Command::new("sh");
+        command.args(["-c", &format!("ulimit -f 20; exec \"$0\" run a.json {options}")]);
+        command.arg(env!("CARGO_BIN_EXE_firedrill")).current_dir(&folder.0);
         let status = command.stdout(log.try_clone().expect("it is open")).stderr(log).status();
         assert_eq!(status.expect("the program is built").code(), Some(74), "{options}");
         let printed = folder.read("log");

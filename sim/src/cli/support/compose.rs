@@ -340,7 +340,8 @@ fn folder_for_drills(results: Option<&Path>) -> Result<(PathBuf, DrillsFolder), 
     }
     let temporary = TemporaryFolder::new("drills")
         .map_err(|error| Trouble::of_unusable(&std::env::temp_dir(), &error).report())?;
-    Ok((temporary.path().to_owned(), DrillsFolder::Temporary(Some(temporary))))
+    // The temporary folder has a lock of its own, so the importer needs a subfolder to lock.
+    Ok((temporary.path().join(DRILLS), DrillsFolder::Temporary(Some(temporary))))
 }
 
 /// Refuses scenarios beside the files of a deployment, and a first file that does not exist.
