@@ -231,7 +231,7 @@ fn a_new_campaign_replaces_the_one_in_its_folder_and_says_so() {
     let told = program(&again).output().expect("the program is built").stderr;
     assert!(!String::from_utf8_lossy(&told).contains("another test run"), "the same one is no other");
     std::fs::write(folder.join("campaign.json"), r#"{"name": "spring sale"}"#).expect("there is room");
-    ends(&again, 66, &["contains no test run"]);
+    ends(&again, 2, &["campaign.json, which was edited"]);
 }
 
 #[test]

@@ -195,7 +195,7 @@ fn an_update_overwrites_no_backup_and_no_draft_of_the_user() {
     let own = ["out/deployment.json.new", "out/import.lock.new", "out/deployment.json.bak"];
     own.iter().for_each(|name| project.write(name, "mine"));
     let edited = std::fs::read_to_string(project.folder.join("out/deployment.json")).unwrap();
-    let edited = edited.replace("\"5s\"", "\"7s\"");
+    let edited = edited.replace("5000ms", "7000ms");
     project.write("out/deployment.json", &edited);
     project.write("sentinel.conf", SENTINEL.replace("5000", "3000"));
     import(&update(&project)).unwrap();
