@@ -6,6 +6,7 @@
 
 pub mod compose;
 mod containers;
+pub mod derived_times;
 mod discovery;
 #[doc(hidden)]
 pub mod error;

@@ -62,7 +62,7 @@ pub fn draft(
     let out = without_links(&inputs.out);
     set_paths(&mut discovered.config, &|path| seen_from(&out, path));
     let hints = format!("{}: x-firedrill", project.hints_place);
-    let mut deployment = Draft::of_containers(ledger, discovered.into(), &hints)?;
+    let mut deployment = Draft::of_containers(ledger, discovered.into(), &hints, project.settings.as_ref())?;
     add_findings_of_parser(&project, &request, &mut deployment);
     Ok(deployment)
 }

@@ -2,19 +2,44 @@
 
 use crate::draft::Draft;
 use crate::profile::{Profile, millis};
+use crate::read_profile::{InvalidProfile, derived_time_error};
+use firedrill_compose::settings::Settings;
 use firedrill_deployments::error::DiscoveryError;
 use firedrill_deployments::topology::FirstStart;
 use firedrill_input::{Error, Ledger};
 use serde_json::{Value, json};
 
+const WRITES_PASSWORD: &str = "this would write a password into the drills";
+const READ_A_VARIABLE: &str =
+    "let the command read a variable of its container, as in `$PASSWORD`, or `$$PASSWORD` in a Compose file";
+
 impl Draft {
     /// Drafts the deployment that a first start has shown.
     ///
     /// # Errors
-    /// The hint `drills` is invalid. The error begins with `hints`, which says where the user has written it.
+    /// The servers' timeouts do not fit the drills, or the hint `drills` is invalid. `hints` is its place in the deployment's own
+    /// files, and `settings` may have it too.
     #[doc(hidden)]
-    pub fn of_containers(ledger: &Ledger, start: FirstStart, hints: &str) -> Result<Draft, Error> {
+    pub fn of_containers(
+        ledger: &Ledger,
+        start: FirstStart,
+        hints: &str,
+        settings: Option<&Settings>,
+    ) -> Result<Draft, Error> {
         start.topology.members.iter().for_each(|it| ledger.secrets().keep_name(&it.name));
+        if let Err(InvalidProfile::Time { field, time }) = Profile::of_fields(start.profile.clone())
+            && let Some(causes) = start.derived_times.get(field)
+        {
+            return Err(derived_time_error(field, time, causes));
+        }
+        // A mistake in `firedrill.yaml` must not be reported as one of the deployment's files.
+        if let Some(settings) = settings
+            && let Some(drills) = settings.fields.get("drills")
+            && let Ok(profile) = Profile::of_fields(drills.clone())
+            && has_password(ledger, &profile)
+        {
+            return Err(settings.error(&["drills"], WRITES_PASSWORD, READ_A_VARIABLE));
+        }
         let profile = checked_profile(ledger, &start.profile, hints)?;
         Ok(Draft {
             summary: start.summary,
@@ -67,6 +92,14 @@ fn checked_profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profi
     }
     let profile =
         Profile::of_fields(fields.clone()).map_err(|why| refusal(&why.to_string(), crate::profile::HELP))?;
+    if has_password(ledger, &profile) {
+        return Err(refusal(WRITES_PASSWORD, READ_A_VARIABLE));
+    }
+    Ok(profile)
+}
+
+/// Whether a known password is in the parts of a profile that go into the drills.
+fn has_password(ledger: &Ledger, profile: &Profile) -> bool {
     let written = json!([
         profile.switchover,
         profile.rejoin,
@@ -80,9 +113,5 @@ fn checked_profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profi
     ]);
     let mut hidden = written.clone();
     ledger.secrets().hide_in_file(&mut hidden);
-    if hidden != written {
-        let help = "let the command read a variable of its container, as in `$PASSWORD`, or `$$PASSWORD` in a Compose file";
-        return Err(refusal("this would write a password into the drills", help));
-    }
-    Ok(profile)
+    hidden != written
 }

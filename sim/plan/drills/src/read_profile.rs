@@ -3,9 +3,11 @@
 use crate::catalog::{is_reserved, is_standard};
 
 use crate::profile::{HELP, Profile};
+use firedrill_checkers::text::listed;
+use firedrill_deployments::derived_times::settings_behind;
 use firedrill_input::{Error, Ledger, Place, yaml};
-use firedrill_scenario::SteadyState;
 use firedrill_scenario::risks::{InvalidRisk, Risk};
+use firedrill_scenario::{Span, SteadyState};
 use firedrill_servers::{Catalog, Product};
 use serde_json::{Map, Value};
 use std::path::Path;
@@ -20,8 +22,8 @@ pub enum InvalidProfile {
     /// A field is unknown or has the wrong form. The text is that of the parser.
     #[error("{0}")]
     Field(String),
-    #[error("this time must be between 1ms and 1h")]
-    Time,
+    #[error("`{field}` must be between 1ms and 1h")]
+    Time { field: &'static str, time: Span },
     #[error("`watch` must be between 30s and 6h, or 0s for no comparison")]
     Watch,
     #[error("`expect` needs a `watch` above 0s")]
@@ -79,6 +81,11 @@ impl Profile {
                 .map_err(|why| Error::BadInput(format!("{}: {name}: {why}\n  help: {HELP}", part.place)))?;
         }
         Profile::of_fields(fields.into()).map_err(|why| {
+            if let InvalidProfile::Time { field, time } = why
+                && let Some(settings) = settings_behind(product, field).filter(|all| !all.is_empty())
+            {
+                return derived_time_error(field, time, &settings);
+            }
             Place::of(&product.folder.join(firedrill_gallery::PRODUCT)).error(&why.to_string(), HELP)
         })
     }
@@ -110,23 +117,29 @@ impl Profile {
 
     /// Fails if one of these times is shorter than 1 ms or longer than [`TIME_MAX`].
     fn check_times(&self) -> Result<(), InvalidProfile> {
-        let required = [
-            self.detection,
-            self.recovery,
-            self.pause,
-            self.rejoins,
-            self.settles,
-            self.round,
-            self.unsynced,
-            self.failover_takes,
-            self.away_for,
-            self.old_answer_for,
-            self.idle_timeout,
-            self.application_within,
+        let times = [
+            ("detection", Some(self.detection)),
+            ("recovery", Some(self.recovery)),
+            ("pause", Some(self.pause)),
+            ("rejoins", Some(self.rejoins)),
+            ("settles", Some(self.settles)),
+            ("round", Some(self.round)),
+            ("unsynced", Some(self.unsynced)),
+            ("failover_takes", Some(self.failover_takes)),
+            ("away_for", Some(self.away_for)),
+            ("old_answer_for", Some(self.old_answer_for)),
+            ("idle_timeout", Some(self.idle_timeout)),
+            ("application_within", Some(self.application_within)),
+            ("whole_within", self.whole_within),
+            ("lag", self.lag),
         ];
-        let mut times = required.into_iter().chain(self.whole_within).chain(self.lag);
         let allowed = Duration::from_millis(1)..=TIME_MAX;
-        if times.all(|time| allowed.contains(&time.0)) { Ok(()) } else { Err(InvalidProfile::Time) }
+        for (field, time) in times {
+            if let Some(time) = time.filter(|time| !allowed.contains(&time.0)) {
+                return Err(InvalidProfile::Time { field, time });
+            }
+        }
+        Ok(())
     }
 
     fn check_steady_state(&self) -> Result<(), InvalidProfile> {
@@ -162,6 +175,16 @@ impl Profile {
             None => Ok(()),
         }
     }
+}
+
+/// Returns the error for a time that the user has not written, and that follows from these settings of the servers.
+pub(crate) fn derived_time_error(field: &str, time: Span, settings: &[String]) -> Error {
+    let names = Vec::from_iter(settings.iter().map(|name| format!("`{name}`")));
+    let cause = if names.is_empty() { "settings".to_owned() } else { listed(&names) };
+    Error::BadInput(format!(
+        "with your servers' {cause}, the drills would need {time} for `{field}`, but their times must be between 1ms and 1h\n  \
+         help: change your servers' {cause}"
+    ))
 }
 
 /// Reads the user's folders of servers beside a file, and finds their mistakes before any container starts.

@@ -29,6 +29,8 @@ pub struct DiscoveredProject {
     pub not_simulated: Vec<String>,
     /// The fields of a `server.yaml` that fit the standard drills to the project.
     pub profile: Value,
+    #[serde(default)]
+    pub derived_times: crate::derived_times::DerivedTimes,
     /// The grace period of the primary's service, and whether that service has a restart policy.
     pub stop_grace: Span,
     pub restarts: bool,
@@ -106,6 +108,7 @@ impl DiscoveredProject {
             left_out: Vec::new(),
             not_simulated: Vec::new(),
             profile: summary::profile(subject, formation, software),
+            derived_times: summary::derived_times(subject, formation),
             stop_grace: stop_grace(&primary.service),
             restarts: primary.service.restart != Restart::No,
             alike: plan.alike(&config.containers),

@@ -439,6 +439,10 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
     profile
 }
 
+pub(crate) fn derived_times(subject: &Subject, formation: &Formation) -> crate::derived_times::DerivedTimes {
+    crate::derived_times::of(&formation.timing, &subject.catalog, &subject.hints.drills)
+}
+
 /// A field of the setting `drills` replaces that of the servers. Only `consistency` is merged, so that a demand keeps the promises.
 fn add_hinted_fields(profile: &mut Value, hinted: &Map<String, Value>) {
     for (field, value) in hinted {

@@ -31,6 +31,8 @@ pub struct DiscoveredCluster {
     pub left_out: Vec<String>,
     /// The fields of a `server.yaml` that fit the standard drills to the servers.
     pub profile: Value,
+    #[serde(default)]
+    pub derived_times: crate::derived_times::DerivedTimes,
     pub pods: PodFacts,
     /// The data nodes, arbiters and proxies, in groups whose members differ only in their names.
     pub alike: Vec<Vec<String>>,
@@ -168,6 +170,7 @@ impl DiscoveredCluster {
             .concat(),
             left_out: Vec::new(),
             profile: summary::profile(subject, formation, software),
+            derived_times: summary::derived_times(subject, formation),
             pods: pod_facts(cluster, &nodes, formation.primary),
             alike: alike(cluster, &nodes),
             quorums: summary::quorums(subject, formation),

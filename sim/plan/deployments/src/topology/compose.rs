@@ -61,6 +61,7 @@ impl From<DiscoveredProject> for FirstStart {
             left_out: discovered.left_out,
             not_simulated: discovered.not_simulated,
             profile: discovered.profile,
+            derived_times: discovered.derived_times,
             quorums: discovered.quorums,
         }
     }

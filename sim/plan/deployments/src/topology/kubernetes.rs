@@ -54,6 +54,7 @@ impl From<DiscoveredCluster> for FirstStart {
             left_out: discovered.left_out,
             not_simulated: discovered.config.omissions,
             profile: discovered.profile,
+            derived_times: discovered.derived_times,
             quorums: discovered.quorums,
         }
     }

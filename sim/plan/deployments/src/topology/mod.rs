@@ -114,6 +114,7 @@ pub struct FirstStart {
     pub not_simulated: Vec<String>,
     /// The fields of a `server.yaml` that fit the standard drills to the servers.
     pub profile: serde_json::Value,
+    pub derived_times: crate::derived_times::DerivedTimes,
     /// The name of each group with a quorum, with the number of its members and the number that it needs.
     pub quorums: Vec<(String, usize, usize)>,
 }

@@ -58,7 +58,7 @@ fn record_discovery(path: &Path) {
 fn draft(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
     let case: Case = read(&request.from[0]);
     let start = case.compose.map(FirstStart::from).or(case.kubernetes.map(FirstStart::from));
-    Draft::of_containers(ledger, start.expect("the case has a discovery"), "hints")
+    Draft::of_containers(ledger, start.expect("the case has a discovery"), "hints", None)
 }
 
 /// Returns the report of a case, followed by its drills as they are written.
@@ -179,4 +179,23 @@ fn a_fault_can_name_the_primary_of_pods_only_if_their_discovery_found_one() {
             firedrill_scenario::load_text(&scenario.to_string(), name).err().map(|error| error.to_string());
         assert_eq!(error.is_none(), is_valid, "{error:?}");
     }
+}
+
+#[test]
+fn an_unfit_time_is_blamed_on_the_setting_that_the_user_has_written() {
+    let error = |derived: Value| {
+        let mut case: Value = read(&Path::new(FOLDER).join("compose-sentinel.json"));
+        case["compose"]["profile"]["recovery"] = json!("2h");
+        case["compose"]["derived_times"] = derived;
+        let start = FirstStart::from(Case::deserialize(case).unwrap().compose.unwrap());
+        Draft::of_containers(&Ledger::default(), start, "hints", None).err().unwrap().to_string()
+    };
+    let derived = error(json!({ "recovery": ["down-after-milliseconds"] }));
+    assert!(derived.contains("`down-after-milliseconds`") && !derived.contains("hints"), "{derived}");
+    assert!(error(json!({})).starts_with("hints.drills: `recovery` must be between"));
+
+    let patroni = firedrill_servers::Catalog::built_in().by_id("patroni").unwrap();
+    let fields = patroni.drills_with(&json!({ "ttl": 7200 })).unwrap();
+    let of_programs = firedrill_drills::Profile::of_product(patroni, fields).err().unwrap().to_string();
+    assert!(of_programs.contains("`ttl`") && !of_programs.contains("product.yaml"), "{of_programs}");
 }

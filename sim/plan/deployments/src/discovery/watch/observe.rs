@@ -64,8 +64,7 @@ pub(crate) fn follow_hints(subject: &Subject, deployment: &mut Deployment) -> Re
         Ok(())
     };
     subject.instances.iter().zip(deployment.programs.values_mut()).try_for_each(|(instance, program)| {
-        follow(instance, program)
-            .map_err(|mistake| format!("{}: x-firedrill: {mistake}", instance.hints_place))
+        follow(instance, program).map_err(|mistake| format!("{}: {mistake}", instance.hints_place))
     })
 }
 

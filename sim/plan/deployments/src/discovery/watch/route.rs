@@ -60,7 +60,11 @@ pub(crate) fn add_clients(
     let data = subject.nodes.iter().filter(|node| node.role == NodeRole::Data);
     let servers = data.filter_map(|node| Some(format!("{}:{}", node.name, node.port?))).collect();
     let setting = ClientSetting { servers, ..ClientSetting::default() };
-    let placed = |mistake| format!("{}: {}.client: {mistake}", subject.hints_place, subject.wording().key());
+    let placed = |mistake| match subject.hints.settings.as_ref().filter(|it| it.fields.contains_key("client"))
+    {
+        Some(settings) => format!("{}: client: {mistake}", settings.place_of(&["client"])),
+        None => format!("{}: {}.client: {mistake}", subject.hints_place, subject.wording().key()),
+    };
     match &described_client(subject, tested_product(subject))? {
         Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
         Some(program) => {
