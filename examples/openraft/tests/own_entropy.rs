@@ -2,9 +2,13 @@
 
 use firedrill::own::{Client, Drill, Env, Failure, Op, Outcome, Role};
 use std::hash::{BuildHasher, RandomState};
-use std::{cell::Cell, io, thread, time::Duration};
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::{cell::Cell, io, time::Duration};
 
-thread_local!(static NEXT: Cell<u8> = const { Cell::new(0) });
+/// Each run has a new thread, whose random numbers begin with this one.
+static FIRST: AtomicU8 = AtomicU8::new(0);
+
+thread_local!(static NEXT: Cell<u8> = Cell::new(FIRST.load(Ordering::Relaxed)));
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut u8, length: usize, _flags: u32) -> isize {
@@ -29,19 +33,16 @@ impl Client for Nobody {
     }
 }
 
-/// The digest of a run on a thread whose random numbers begin with this one.
+/// The digest of a run whose random numbers begin with this one.
 fn run(first: u8) -> String {
-    let run = move || {
-        NEXT.set(first);
-        let text = r#"{
-          "version": 1, "name": "entropy", "story": "A server that draws a random number.",
-          "system": { "own": { "servers": ["one"] } },
-          "workload": { "append": { "clients": 1, "rate": "1/s", "op_timeout": "1s" } },
-          "duration": "10s", "expect": ["linearizable"], "seeds": "1"
-        }"#;
-        Drill::text(text, "entropy", serve, |_| Nobody).run("1").scenarios[0].lines[0].trace_hash.clone()
-    };
-    thread::spawn(run).join().expect("it runs")
+    FIRST.store(first, Ordering::Relaxed);
+    let text = r#"{
+      "version": 1, "name": "entropy", "story": "A server that draws a random number.",
+      "system": { "own": { "servers": ["one"] } },
+      "workload": { "append": { "clients": 1, "rate": "1/s", "op_timeout": "1s" } },
+      "duration": "10s", "expect": ["linearizable"], "seeds": "1"
+    }"#;
+    Drill::text(text, "entropy", serve, |_| Nobody).run("1").scenarios[0].lines[0].trace_hash.clone()
 }
 
 #[test]

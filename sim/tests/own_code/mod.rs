@@ -8,6 +8,8 @@ mod dials;
 mod first;
 mod machines;
 mod processes;
+#[cfg(target_os = "linux")]
+mod real_network;
 mod seeds;
 #[path = "../../examples/toy_primary_backup/server.rs"]
 mod server;

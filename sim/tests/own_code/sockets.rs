@@ -108,8 +108,10 @@ fn a_request_in_two_writes_is_delayed_unless_nagles_algorithm_is_off() {
 
 #[test]
 fn what_is_not_simulated_is_refused_by_name() {
-    let notes = notes(CRASH, |_, note| async move {
-        let real = std::net::TcpListener::bind("127.0.0.1:0")?;
+    let real = std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let real = &*Box::leak(Box::new(real));
+    let notes = notes(CRASH, move |_, note| async move {
+        let real = real.try_clone()?;
         note(net::TcpListener::from_std(real).expect_err("it is real").to_string());
         let socket = net::TcpSocket::new_v4()?;
         note(socket.set_reuseport(true).expect_err("it is missing").to_string());

@@ -26,7 +26,8 @@
 //! ```
 //!
 //! Each process has its own machine and tokio runtime. Its tasks end when it is killed and do not run while it is
-//! paused. A panic in any task ends the process and fails the drill.
+//! paused. A panic in any task ends the process and fails the drill. On Linux, a use of the real network is refused and
+//! fails the drill too.
 //!
 //! Your code must follow four rules: get the time from `tokio::time`, begin `tokio::select!` with `biased;`, start no
 //! threads, and keep durable state in [`Env::files`] or [`Env::keep`]. [`Drill::hold`] runs some seeds twice and shows
@@ -48,7 +49,7 @@ use crate::systems::{SIMULATED, SystemConfig};
 use crate::testing;
 use crate::world::World;
 use firedrill_reports::result::{Campaign, RunLine};
-use firedrill_worlds::own::{Begin, Make, OwnWorld, Program, ended, operations, system};
+use firedrill_worlds::own::{Begin, Make, OwnWorld, Program, ended, isolation, operations, system};
 use std::future::Future;
 use std::io;
 use std::path::Path;
@@ -143,7 +144,7 @@ impl Drill {
     /// [`firedrill_reports`].
     ///
     /// # Panics
-    /// Panics if `seeds` cannot be parsed, or if the code under test panics.
+    /// Panics if `seeds` cannot be parsed, or if the code under test panics or tries to use the real network.
     pub fn run(&self, seeds: &str) -> Campaign {
         let job = self.job(testing::seeds(seeds));
         let lines: Vec<RunLine> = job.seeds.iter().map(|seed| self.line(&job, *seed)).collect();
@@ -200,7 +201,19 @@ impl Drill {
     }
 
     fn one(&self, seed: u64, events: bool) -> Run {
-        system::seeded(seed, || self.run_here(seed, events))
+        let run = isolation::isolated(|| {
+            system::seed_thread(seed);
+            self.run_here(seed, events)
+        });
+        run.unwrap_or_else(|attempts| {
+            let attempts = String::from_iter(attempts.iter().map(|attempt| format!("\n  {attempt}")));
+            panic!(
+                "seed {seed}: your code tried to use the real network, and Firedrill refused:{attempts}\n\
+                 Give it the sockets of firedrill::own::net, by one of the ways in `firedrill manual own-servers`.\n\
+                 repeat it with {}",
+                testing::replay_command(seed)
+            )
+        })
     }
 
     fn run_here(&self, seed: u64, events: bool) -> Run {

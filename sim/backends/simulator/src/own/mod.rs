@@ -8,6 +8,7 @@ mod disk;
 mod env;
 mod fabric;
 pub mod fs;
+pub mod isolation;
 mod messages;
 pub mod net;
 mod panics;

@@ -22,9 +22,7 @@ pub use libc::*;
     not(target_feature = "crt-static")
 )))]
 mod libc {
-    pub fn seeded<T>(_seed: u64, run: impl FnOnce() -> T) -> T {
-        run()
-    }
+    pub fn seed_thread(_seed: u64) {}
 
     pub fn replaced() -> bool {
         false
@@ -48,34 +46,10 @@ mod libc {
         static WAS_ASKED: Cell<bool> = const { Cell::new(false) };
     }
 
-    /// What one thread lends to another while it waits for it.
-    struct Lent<T>(T);
-
-    // SAFETY: the lender is blocked until the borrower has ended, so that only one of them uses it at a time.
-    unsafe impl<T> Send for Lent<T> {}
-
-    impl<T> Lent<T> {
-        fn take(self) -> T {
-            self.0
-        }
-    }
-
-    /// Run on a thread of its own, for which all random numbers are new: threads keep the keys of `HashMap` and the state
-    /// of `rand::rng`. A program with a `getrandom` of its own may have seeded the present thread, so it stays there.
-    pub fn seeded<T>(seed: u64, run: impl FnOnce() -> T) -> T {
-        if replaced() {
-            return run();
-        }
-        let name = std::thread::current().name().unwrap_or("drill").to_owned();
-        let run = Lent(run);
-        let ended = std::thread::scope(|scope| {
-            let body = move || {
-                STATE.set(Some(seed));
-                Lent(run.take()())
-            };
-            std::thread::Builder::new().name(name).spawn_scoped(scope, body).expect("a thread").join()
-        });
-        ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)).take()
+    /// Lets the random numbers of this thread follow a seed. The thread must be new, because threads keep the keys of `HashMap`
+    /// and the state of `rand::rng`.
+    pub fn seed_thread(seed: u64) {
+        STATE.set(Some(seed));
     }
 
     /// Whether the program has another `getrandom` than ours, because it defines one itself.
