@@ -194,3 +194,33 @@ fn two_uses_of_the_action_share_the_build_but_no_baseline_and_no_artefact() {
     assert_eq!(equal(&first, &again), [true, true, false, true], "{first:?}");
     assert_eq!(equal(&first, &other), [true, false, false, false], "{other:?}");
 }
+
+#[test]
+fn the_build_of_the_action_is_named_by_the_sources_of_the_program_wherever_they_lie() {
+    let repository = fresh("action-in-a-subfolder");
+    std::fs::create_dir_all(&repository).expect("there is room");
+    assert!(shell("git init --quiet .", &repository, &[]).status.success());
+    let build = |folder: &str, changed: &str| {
+        let action = repository.join(folder);
+        for file in ["Cargo.lock", "sim/src/main.rs", "docs/manual/ci.md", "docs/bugs.md", "sim/tests/a.rs"] {
+            let path = action.join(file);
+            std::fs::create_dir_all(path.parent().expect("it is in a folder")).expect("there is room");
+            std::fs::write(path, if file == changed { "new" } else { "old" }).expect("there is room");
+        }
+        let environment =
+            [("GITHUB_ACTION_PATH", text(&action)), ("GITHUB_JOB", "drills"), ("USE", "drills")];
+        let output = shell(&format!("{CI}/github-names.sh"), &repository, &environment);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).lines().next().expect("it names the build").to_owned()
+    };
+    let at_the_top = build("", "");
+    for (changed, is_same) in [
+        ("", true),
+        ("docs/bugs.md", true),
+        ("sim/tests/a.rs", true),
+        ("sim/src/main.rs", false),
+        ("docs/manual/ci.md", false),
+    ] {
+        assert_eq!(build("tools/fire drill", changed) == at_the_top, is_same, "{changed}");
+    }
+}
