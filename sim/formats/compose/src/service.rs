@@ -214,6 +214,11 @@ fn health_check(at: Cursor<'_>) -> Result<HealthCheck, Error> {
     if flag(at.get("disable"), false)? {
         test = vec!["NONE".to_owned()];
     }
+    // Compose checks this before it knows the image, so the image's start period does not count.
+    if duration(at.get("start_interval"))?.is_some() && duration(at.get("start_period"))?.is_none() {
+        let help = "add `start_period`, or remove this key";
+        return Err(at.get("start_interval").error("Compose refuses this without `start_period`", help));
+    }
     let span = |key: &str| duration(at.get(key)).map(|span| span.filter(|span| !span.is_zero()));
     Ok(HealthCheck {
         test: Some(test).filter(|test| !test.is_empty()),

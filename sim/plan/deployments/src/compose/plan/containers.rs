@@ -8,6 +8,16 @@ use firedrill_binary::{
 use firedrill_compose::{self as compose, NetworkMode};
 use std::collections::BTreeMap;
 
+/// Joins the entry point and the command as Docker does (`merge` in moby's `daemon/commit.go`). A service's own entry point discards the
+/// image's command, unless it is an empty list. An empty command counts as none.
+fn command_line(service: &compose::Service, image: &firedrill_images::Config) -> Vec<String> {
+    let has_own_entry_point = service.entrypoint.as_ref().is_some_and(|words| !words.is_empty());
+    let inherited = if has_own_entry_point { &[] } else { &image.command[..] };
+    let arguments = service.command.as_deref().filter(|words| !words.is_empty()).unwrap_or(inherited);
+    let entry_point = service.entrypoint.as_deref().unwrap_or(&image.entrypoint);
+    [if entry_point == [""] { &[] } else { entry_point }, arguments].concat()
+}
+
 impl Instance {
     /// A command as `docker exec` would run it.
     pub(in crate::compose) fn command(&self, words: Vec<String>) -> Command {
@@ -17,15 +27,10 @@ impl Instance {
         Command { environment, ..Command::new(words) }
     }
 
-    /// Joins the entry point and the command as Docker does: a service's own entry point discards the image's command.
-    /// It fails if nothing remains.
+    /// Returns the container's first process. It fails if neither the service nor its image gives one.
     pub(super) fn main_command(&self) -> Result<Command, String> {
         let service = &self.service;
-        let image = &self.image.config;
-        let inherited = if service.entrypoint.is_some() { &[] } else { &image.command[..] };
-        let arguments = service.command.as_deref().filter(|words| !words.is_empty()).unwrap_or(inherited);
-        let entry_point = service.entrypoint.as_deref().unwrap_or(&image.entrypoint);
-        let words = [if entry_point == [""] { &[] } else { entry_point }, arguments].concat();
+        let words = command_line(service, &self.image.config);
         match words.is_empty() {
             true => Err(format!(
                 "{}: neither `{}` nor its image has a command: add `command`",
@@ -204,5 +209,31 @@ impl Plan {
             }
             _ => instance.service.networks.iter().map(names).collect(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn empty_entry_points_and_commands_mean_what_they_mean_to_docker() {
+        let mut image = firedrill_images::Config::default();
+        image.entrypoint = vec!["enter".to_owned()];
+        image.command = vec!["serve".to_owned()];
+        let line = |entrypoint: Option<&[&str]>, command: Option<&[&str]>| {
+            let owned = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
+            let mut service = compose::Service::default();
+            service.entrypoint = entrypoint.map(owned);
+            service.command = command.map(owned);
+            command_line(&service, &image).join(" ")
+        };
+        assert_eq!(line(None, Some(&[])), "enter serve");
+        // Compose reads `entrypoint: ""` as an empty list too.
+        assert_eq!(line(Some(&[]), None), "serve");
+        assert_eq!(line(Some(&[]), Some(&[])), "serve");
+        assert_eq!(line(Some(&[]), Some(&["own"])), "own");
+        assert_eq!(line(Some(&[""]), None), "");
+        assert_eq!(line(Some(&["sh"]), None), "sh");
     }
 }
