@@ -2,11 +2,12 @@
 
 use super::environment::expand;
 use super::grpc;
+use super::http::Get;
 use crate::object::Object;
 use crate::tls::Tls;
 use crate::{is_due, view};
 use firedrill_binary::orchestration::{Handle, Runtime};
-use firedrill_clients::http::wire::{self, HTTP_1_1, head_of};
+use firedrill_clients::http::wire::head_of;
 use serde_json::Value;
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -57,21 +58,10 @@ pub(super) struct Handler {
 enum Action {
     Command(Handle),
     /// With HTTPS, it has its session and the decrypted reply.
-    Request(Handle, Option<(Tls, Vec<u8>)>),
+    Request(Handle, Get, Option<(Tls, Vec<u8>)>),
     Grpc(Handle),
     Connection(Handle),
     Sleep(Duration),
-}
-
-fn http_request(get: view::Target<'_>, to: SocketAddrV4) -> Vec<u8> {
-    let given = get.headers().map(|header| (header.name(), header.value()));
-    let host = to.to_string();
-    let usual =
-        [("Host", &*host), ("User-Agent", "kube-probe/1.34"), ("Accept", "*/*"), ("Connection", "close")];
-    let usual =
-        usual.into_iter().filter(|(name, _)| given.clone().all(|(own, _)| !own.eq_ignore_ascii_case(name)));
-    let path = format!("/{}", get.path().trim_start_matches('/'));
-    wire::request("GET", &path, HTTP_1_1, &Vec::from_iter(usual.chain(given.clone())), "")
 }
 
 impl Action {
@@ -91,13 +81,7 @@ impl Action {
         let to = SocketAddrV4::new(place.address, container.port_of(target));
         let mut send = |bytes| place.runtime.send(place.kubelet, to, bytes);
         match target.scheme() {
-            "HTTP" => Action::Request(send(http_request(target, to)), None),
-            "HTTPS" => {
-                let handle = send(Vec::new());
-                let mut tls = Tls::new(handle, false);
-                tls.send(place.runtime, &http_request(target, to));
-                Action::Request(handle, Some((tls, Vec::new())))
-            }
+            "HTTP" | "HTTPS" => Action::request(place, Get::new(target, to)),
             _ if action.grpc().is_some() => {
                 Action::Grpc(send(grpc::request(&to.to_string(), target.service())))
             }
@@ -105,9 +89,19 @@ impl Action {
         }
     }
 
+    fn request(place: &mut Place<'_>, get: Get) -> Action {
+        if !get.is_secure {
+            return Action::Request(place.runtime.send(place.kubelet, get.to, get.bytes()), get, None);
+        }
+        let handle = place.runtime.send(place.kubelet, get.to, Vec::new());
+        let mut tls = Tls::new(handle, false);
+        tls.send(place.runtime, &get.bytes());
+        Action::Request(handle, get, Some((tls, Vec::new())))
+    }
+
     fn handle(&self) -> Option<Handle> {
         match self {
-            Action::Command(it) | Action::Request(it, _) | Action::Grpc(it) | Action::Connection(it) => {
+            Action::Command(it) | Action::Request(it, ..) | Action::Grpc(it) | Action::Connection(it) => {
                 Some(*it)
             }
             Action::Sleep(_) => None,
@@ -191,33 +185,17 @@ impl Handler {
     }
 
     fn answer(&mut self, place: &mut Place<'_>) -> Option<Result<(), String>> {
-        let runtime = &mut *place.runtime;
-        let pod = place.pod.name();
-        let secure_head = match &mut self.action {
+        match &self.action {
             Action::Command(_) if self.is_killed => return Some(Err(TIMED_OUT.to_owned())),
-            Action::Sleep(until) => return is_due(runtime, *until).then_some(Ok(())),
-            Action::Request(_, Some((tls, reply))) => {
-                match tls.receive(runtime, reply) {
-                    Ok(()) => head_of(reply),
-                    Err(why) => {
-                        // The real kubelet has older versions too, and repeats a hook without TLS.
-                        runtime.abort(format!("in a probe or a hook of the pod {pod} with `scheme: HTTPS`, {why}. Check its scheme, or use `exec`"));
-                        return Some(Err(why));
-                    }
-                }
-            }
-            _ => None,
-        };
-        let transfer = runtime.transfer(self.action.handle()?);
-        match (&self.action, secure_head.or_else(|| head_of(&transfer.bytes))) {
-            (Action::Grpc(_), _) => grpc::result(&transfer.bytes)
+            Action::Sleep(until) => return is_due(place.runtime, *until).then_some(Ok(())),
+            Action::Request(..) => return self.http_answer(place),
+            _ => {}
+        }
+        let transfer = place.runtime.transfer(self.action.handle()?);
+        match &self.action {
+            Action::Grpc(_) => grpc::result(&transfer.bytes)
                 .or_else(|| Some(transfer.end.clone()?.and(Err("no gRPC reply".to_owned())))),
-            (Action::Connection(_), _) if transfer.has_begun => Some(Ok(())),
-            (Action::Request(..), Some((code, _))) if self.is_hook || (200..400).contains(&code) => {
-                Some(Ok(()))
-            }
-            (Action::Request(..), Some((code, _))) => Some(Err(format!("HTTP status {code}"))),
-            (Action::Request(..), None) => Some(transfer.end.clone()?.and(Err("no HTTP reply".to_owned()))),
+            Action::Connection(_) if transfer.has_begun => Some(Ok(())),
             _ => Some(transfer.end.clone()?.map_err(|why| {
                 match String::from_utf8_lossy(&transfer.bytes).trim_end().lines().last() {
                     Some(line) => format!("{why}: {line}"),
@@ -227,24 +205,39 @@ impl Handler {
         }
     }
 
+    /// A redirect replaces the request with the next one, under the same deadline.
+    fn http_answer(&mut self, place: &mut Place<'_>) -> Option<Result<(), String>> {
+        let Action::Request(handle, get, session) = &mut self.action else { return None };
+        if let Some((tls, reply)) = session
+            && let Err(why) = tls.receive(place.runtime, reply)
+        {
+            // The real kubelet has older versions too, and repeats a hook without TLS.
+            let pod = place.pod.name();
+            place.runtime.abort(format!(
+                "in a probe or a hook of the pod {pod} with `scheme: HTTPS`, {why}. Check its scheme, or use `exec`"
+            ));
+            return Some(Err(why));
+        }
+        let transfer = place.runtime.transfer(*handle);
+        let reply = session.as_ref().map_or(&transfer.bytes, |(_, decrypted)| decrypted);
+        let Some((status, length)) = head_of(reply) else {
+            return Some(transfer.end.clone()?.and(Err("no HTTP reply".to_owned())));
+        };
+        match get.redirected(status, &String::from_utf8_lossy(&reply[..length])) {
+            Ok(Some(next)) => {
+                place.runtime.close(*handle);
+                self.action = Action::request(place, next);
+                self.http_answer(place)
+            }
+            Ok(None) if self.is_hook || (200..400).contains(&status) => Some(Ok(())),
+            Ok(None) => Some(Err(format!("HTTP status {status}"))),
+            Err(why) => Some(Err(why)),
+        }
+    }
+
     pub(super) fn close(self, runtime: &mut dyn Runtime) {
         if let Some(handle) = self.action.handle() {
             runtime.close(handle);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_header_of_the_probe_replaces_the_usual_one() {
-        let get = serde_json::json!({ "path": "ready", "httpHeaders": [{ "name": "accept", "value": "text/plain" }] });
-        let request = http_request(view::Target(&get), SocketAddrV4::new([10, 244, 1, 2].into(), 80));
-        assert_eq!(
-            String::from_utf8(request).unwrap(),
-            "GET /ready HTTP/1.1\r\nHost: 10.244.1.2:80\r\nUser-Agent: kube-probe/1.34\r\nConnection: close\r\naccept: text/plain\r\n\r\n"
-        );
     }
 }

@@ -9,6 +9,7 @@ mod environment;
 mod fields;
 mod grpc;
 mod handlers;
+mod http;
 mod probes;
 mod sandbox;
 mod sources;

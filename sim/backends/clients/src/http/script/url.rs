@@ -13,7 +13,7 @@ pub struct Url {
     /// The host and the port as they were written, which the header `Host` repeats.
     pub(super) authority: String,
     /// The path with its query.
-    pub(super) target: String,
+    pub target: String,
     /// The fragment with its `#`, which no request carries.
     fragment: String,
 }
@@ -70,7 +70,7 @@ impl Url {
         self.target.split('?').next().unwrap_or_default()
     }
 
-    pub(super) fn join(&self, location: &str) -> Option<Url> {
+    pub fn join(&self, location: &str) -> Option<Url> {
         if location.split(['/', '?', '#']).next()?.contains(':') {
             return Url::parse(location);
         }
