@@ -172,9 +172,11 @@ fn refusal(packet: &[u8]) -> Refusal {
         1205 => Kind::LockTimeout,
         // The user, its host or its login method is refused, it lacks a privilege, or the table has other columns.
         1044 | 1045 | 1054 | 1130 | 1142 | 1143 | 1227 | 1251 | 1524 | 1698 | 1820 | 3159 => Kind::Denied,
-        // The server is read-only, or it is a Galera node outside the primary component.
-        1047 | 1290 | 1792 | 1836 => Kind::Unavailable,
+        // The server is read-only.
+        1290 | 1792 | 1836 => Kind::Unavailable,
         // Group replication's rollbacks (3100 and 3101) belong here, because the group may have received the transaction.
+        // So does 1047 of a Galera node outside the primary component. The node repeats a statement after an uncertain deadlock, and
+        // reports only the error of the repetition (`wsrep_mysql_parse` in MariaDB).
         _ => Kind::Other,
     };
     Refusal { kind, message: format!("{message} ({code})") }

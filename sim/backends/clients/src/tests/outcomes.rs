@@ -50,6 +50,7 @@ fn only_errors_that_rule_out_an_effect_fail_a_write() {
         ("redis", b"-ERR READONLY replica\r\n".to_vec(), b"-ERR timeout\r\n".to_vec()),
         ("postgresql", of_postgresql("25006"), of_postgresql("08P01")),
         ("mysql", mysql::error(1, 1290), mysql::error(1, 3101)),
+        ("mysql", mysql::error(1, 1792), mysql::error(1, 1047)),
         ("etcd", of_etcd(403, "permission denied"), of_etcd(503, "request timed out")),
     ] {
         assert!(matches!(after(name, write(), &[answer("", certain)]), End::Failed(_)), "{name}");

@@ -59,7 +59,7 @@ fn mysql_goes_on_to_the_next_server_after_a_failure_but_not_after_a_deadlock() {
     let written = vec![answer("insert", mysql::ok(1, 1))];
     let deadlock = [refused(1213), vec![answer("wsrep", mysql::rows(&[]))]].concat();
     let script =
-        [mysql::session("a:1", "OFF"), deadlock, refused(1047), mysql::session("b:1", "OFF"), written];
+        [mysql::session("a:1", "OFF"), deadlock, refused(1290), mysql::session("b:1", "OFF"), written];
     let ends =
         play(&settings(Protocol::Mysql, &["a:1", "b:1"]), &[write(), write(), write()], &script.concat());
     assert!(matches!(ends[..], [End::Failed(_), End::Failed(_), DONE]));
