@@ -3,6 +3,7 @@
 //! Pages are written with [`maud`], which escapes markup. [`sanitise`] then replaces the characters that are
 //! harmless in a browser, but not in an XML parser, a terminal or the log of a CI service.
 
+use crate::text::is_unprintable;
 use maud::{Markup, PreEscaped, Render, html};
 
 /// Followed by `[`, these begin a command of GitHub Actions or Azure Pipelines anywhere in a line of the log.
@@ -78,11 +79,12 @@ pub fn sanitise(markup: &str) -> String {
     out
 }
 
-/// Returns U+FFFD for a character that XML cannot hold or that a terminal would act on, and otherwise the character.
+/// Returns U+FFFD for a character that XML cannot hold or that a terminal or a browser would act on, and otherwise the character.
 pub fn visible(c: char) -> char {
     match c {
         '\t' | '\n' | '\r' => c,
-        '\u{0}'..'\u{20}' | '\u{7f}'..='\u{9f}' | '\u{fffe}' | '\u{ffff}' => '\u{fffd}',
+        '\u{fffe}' | '\u{ffff}' => '\u{fffd}',
+        _ if is_unprintable(c) => '\u{fffd}',
         _ => c,
     }
 }

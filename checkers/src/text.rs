@@ -76,9 +76,19 @@ pub fn data_size(bytes: u64) -> String {
     format!("{rounded} {}", ["B", "KiB", "MiB", "GiB", "TiB"][power])
 }
 
-/// Text for a terminal or a log: control characters (escape codes among them) become visible.
+/// Whether a character changes the order in which the text around it is shown. These are Unicode's `Bidi_Control`.
+pub fn is_direction_control(c: char) -> bool {
+    matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// Whether a character acts on a terminal or on the direction of text, instead of being shown.
+pub fn is_unprintable(c: char) -> bool {
+    c.is_control() || is_direction_control(c)
+}
+
+/// Text for a terminal or a log: control characters (escape codes among them) and direction controls become visible.
 pub fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
+    text.chars().map(|c| if is_unprintable(c) { '\u{fffd}' } else { c }).collect()
 }
 
 /// Text as a shell takes it for one word: what is printed as a command can be pasted.

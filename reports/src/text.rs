@@ -6,6 +6,7 @@ use firedrill_checkers::expect::{Subject, parse};
 use firedrill_checkers::page::{self, COMMAND_MARKS};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::stats::samples_needed;
+use firedrill_checkers::text::is_unprintable;
 
 #[doc(hidden)]
 pub use firedrill_checkers::text::data_size;
@@ -204,7 +205,7 @@ pub fn harmless(text: &str, style: Style) -> String {
             out.push('\\');
         }
         let is_colour = || style == Style::Colour && COLOURS.iter().any(|colour| rest.starts_with(colour));
-        out.push(if !c.is_control() || matches!(c, '\n' | '\t') || is_colour() { c } else { '\u{fffd}' });
+        out.push(if !is_unprintable(c) || matches!(c, '\n' | '\t') || is_colour() { c } else { '\u{fffd}' });
         begins_line = c == '\n' || (begins_line && c.is_whitespace());
     }
     out
@@ -251,6 +252,43 @@ pub fn labelled(label: &str, text: &str, width: usize) -> String {
         column += 1 + length;
     }
     out + "\n"
+}
+
+/// A part of a sentence.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Piece<'a> {
+    Text(&'a str),
+    /// The sentence has this between backticks.
+    Code(&'a str),
+}
+
+/// Divides a sentence into text and code. A backtick may also be part of a user's text, and must then be shown. So it counts as text
+/// within quotation marks, and in a sentence whose backticks do not enclose whole words in pairs.
+pub(crate) fn pieces(sentence: &str) -> Vec<Piece<'_>> {
+    let mut pieces = Vec::new();
+    let mut rest = sentence;
+    while let Some(at) = rest.find(['`', '"', '\u{201c}']) {
+        let (before, marked) = rest.split_at(at);
+        let Some(opened) = marked.strip_prefix('`') else {
+            // A quoted line can contain quotation marks itself, so the quotation lasts until the last one.
+            let last = marked.rmatch_indices(['"', '\u{201d}']).next();
+            let (text, after) = rest.split_at(last.map_or(rest.len(), |(end, mark)| at + end + mark.len()));
+            pieces.push(Piece::Text(text));
+            rest = after;
+            continue;
+        };
+        match opened.split_once('`') {
+            Some((code, after))
+                if !code.is_empty() && !after.starts_with(|c: char| c == '`' || c.is_alphanumeric()) =>
+            {
+                pieces.extend([Piece::Text(before), Piece::Code(code)]);
+                rest = after;
+            }
+            _ => return vec![Piece::Text(sentence)],
+        }
+    }
+    pieces.push(Piece::Text(rest));
+    pieces
 }
 
 /// How a note begins that quotes a line of a real program's log.
@@ -401,5 +439,17 @@ mod tests {
         let red = Style::Colour.bad("x");
         assert!(harmless(&red, Style::Colour) == red && !harmless(&red, Style::Plain).contains('\x1b'));
         assert_eq!(escape("a\n ::b ##[c"), "a\n &#58;:b ##&#91;c");
+    }
+
+    #[test]
+    fn only_backticks_that_enclose_words_outside_quotations_mark_code() {
+        let code = |sentence| {
+            Vec::from_iter(pieces(sentence).into_iter().filter(|piece| matches!(piece, Piece::Code(_))))
+        };
+        assert_eq!(code("Set `save \"\"` and `b`."), [Piece::Code("save \"\""), Piece::Code("b")]);
+        assert_eq!(code("It logged \"no \"`a`\" here\". Run `b`."), [Piece::Code("b")]);
+        for sentence in ["a ` b", "`echo `date``", "``` a ```", "“`a` is cut off"] {
+            assert_eq!(code(sentence), [], "{sentence}");
+        }
     }
 }

@@ -59,3 +59,20 @@ fn timeline_matches_its_snapshot() {
     let told = timeline::timeline(&run.records, Some(&run.measurement), &run.violations, false);
     assert_snapshot!("story_txt", told.to_text());
 }
+
+#[test]
+fn no_report_for_people_contains_a_direction_control() {
+    let controls =
+        "\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
+    let mut campaign = campaign();
+    for scenario in &mut campaign.scenarios {
+        scenario.summary.name += controls;
+        scenario.summary.notes.push(format!("it logged {controls}"));
+    }
+    for report in [&Human { style: Style::Plain } as &dyn Report, &Markdown, &Junit, &Html] {
+        let mut out = Vec::new();
+        report.write(&campaign, &mut out).unwrap();
+        let text = String::from_utf8(out).unwrap();
+        assert!(text.contains('\u{fffd}') && !text.contains(|c| controls.contains(c)), "{text}");
+    }
+}

@@ -3,7 +3,7 @@
 
 use crate::result::{Campaign, Figure, ScenarioResult};
 use crate::table::Table;
-use crate::text::{Style, count, of_metric, printable};
+use crate::text::{Style, count, of_metric};
 use firedrill_checkers::expect::registry::{self, Metric};
 
 /// The mark of such a tag.
@@ -94,26 +94,6 @@ impl SideBySide {
         }
         table
     }
-
-    /// The table in Markdown.
-    pub fn markdown(&self) -> String {
-        let mut text = format!(
-            "\n| {} | runs | min | median | max | lost |\n|---|--:|--:|--:|--:|--:|\n",
-            self.metric.name
-        );
-        for row in &self.rows {
-            let name = printable(&row.scenario).replace('|', "\\|");
-            text += &format!(
-                "| {name} | {} | {} | {} | {} | {} |\n",
-                count(row.runs),
-                row.min,
-                row.median,
-                row.max,
-                row.lost
-            );
-        }
-        text
-    }
 }
 
 #[cfg(test)]
@@ -156,7 +136,9 @@ mod tests {
             tables[0].rows.iter().map(|r| (r.scenario.as_str(), r.median.as_str(), r.max.as_str())).collect();
         assert_eq!(rows, [("crash", "7.00 s", "> 70.0 s"), ("notify", "40 ms", "50 ms")]);
         assert!(tables[0].text().contains("median"));
-        assert!(tables[0].markdown().contains("| notify | 3 | 30 ms | 40 ms | 50 ms | ? |"));
+        let mut markdown = Vec::new();
+        crate::Report::write(&crate::markdown::Markdown, &campaign, &mut markdown).unwrap();
+        assert!(String::from_utf8(markdown).unwrap().contains("| notify | 3 | 30 ms | 40 ms | 50 ms | ? |"));
     }
 
     #[test]

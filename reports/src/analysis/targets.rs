@@ -118,22 +118,6 @@ pub(crate) fn verdict(rows: &[Row]) -> String {
     }
 }
 
-/// The table of the pull-request comment.
-pub fn markdown(rows: &[Row]) -> String {
-    if rows.is_empty() {
-        return String::new();
-    }
-    let text = |text: &str| printable(text).replace('|', "\\|");
-    let head =
-        format!("\n{}\n\n| objectives | recovery | largest loss | why |\n|---|---|---|---|\n", verdict(rows));
-    let line = |row: &Row| {
-        let recovery = row.recovery.text();
-        let loss = row.loss.text();
-        format!("| {} | {recovery} | {loss} | {} |\n", text(&row.scenario), text(&row.why))
-    };
-    head + &rows.iter().map(line).collect::<String>()
-}
-
 // These aliases keep the names of earlier releases working.
 
 #[doc(hidden)]
@@ -193,9 +177,6 @@ mod tests {
     fn a_campaign_that_was_asked_for_nothing_has_no_table() {
         let mut nothing = campaign();
         nothing.scenarios.drain(..3);
-        assert_eq!(
-            (text(&rows(&nothing), Style::Plain), markdown(&rows(&nothing))),
-            (String::new(), String::new())
-        );
+        assert_eq!(text(&rows(&nothing), Style::Plain), "");
     }
 }

@@ -13,6 +13,7 @@ use crate::analysis::cover::objectives::{EXPLANATION, rows};
 use crate::analysis::cover::sentences::{caveats, changed_files, changes, exceptions, facts, files};
 use crate::analysis::cover::subject::{introduction, title};
 use crate::result::Campaign;
+use crate::text::{Piece, pieces};
 use maud::{Markup, html};
 
 pub(super) fn cover(campaign: &Campaign, found: &Findings<'_>, links: Links<'_>) -> Markup {
@@ -98,12 +99,13 @@ pub(super) fn list(heading: &str, items: &[String]) -> Markup {
     }
 }
 
-/// Renders a sentence in which the text between backticks is code. A quoted log line may have a single backtick, which stays.
+/// Renders a sentence with its pieces of code.
 pub(crate) fn with_code(sentence: &str) -> Markup {
     html! {
-        @if sentence.matches('`').count() % 2 == 1 { (sentence) } @else {
-            @for (at, part) in sentence.split('`').enumerate() {
-                @if at % 2 == 1 { code { (part) } } @else { (part) }
+        @for piece in pieces(sentence) {
+            @match piece {
+                Piece::Text(text) => (text),
+                Piece::Code(text) => code { (text) },
             }
         }
     }

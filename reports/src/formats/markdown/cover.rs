@@ -1,6 +1,6 @@
 //! Renders the summary as Markdown.
 
-use super::text;
+use super::escape::{block, code, in_cell, text, with_code};
 use crate::analysis::account::Account;
 use crate::analysis::cover::advice::{Effects, some};
 use crate::analysis::cover::figures::{KeyFigure, key_figures};
@@ -53,11 +53,6 @@ pub(super) fn cover(campaign: &Campaign) -> String {
 
 fn bold_if(is_bold: bool, markdown: String) -> String {
     if is_bold { format!("**{markdown}**") } else { markdown }
-}
-
-/// Code can hold a vertical bar, which would end the cell.
-fn in_cell(sentence: &str) -> String {
-    with_code(&sentence.replace('|', "/"))
 }
 
 fn figures(all: &[KeyFigure]) -> String {
@@ -113,15 +108,16 @@ pub(super) fn programs(campaign: &Campaign) -> [String; 3] {
 fn results(account: &Account<'_>) -> String {
     let (rows, others) = rows(account);
     let group = |own: &[Row<'_>]| {
-        let heading =
-            rows[0].topic.map(|_| format!("| **{}** |{}\n", own[0].group(), " |".repeat(HEADINGS.len() - 1)));
+        let heading = rows[0]
+            .topic
+            .map(|_| format!("| **{}** |{}\n", text(&own[0].group()), " |".repeat(HEADINGS.len() - 1)));
         String::from_iter(heading.into_iter().chain(own.iter().map(row)))
     };
     format!(
         "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|---|\n{}\n{}{EXPLANATION}\n\n{}",
         HEADINGS.join(" | "),
         rows.chunk_by(|a, b| a.topic == b.topic).map(group).collect::<String>(),
-        others.map_or(String::new(), |others| others + " "),
+        others.map_or(String::new(), |others| text(&others) + " "),
         bullets(&account.figures_in_words()),
     )
 }
@@ -169,7 +165,7 @@ fn paragraph(sentences: &str) -> String {
 }
 
 fn labelled(label: &str, sentences: &str) -> String {
-    format!("**{label}:** {}", paragraph(sentences))
+    format!("**{}:** {}", text(label), paragraph(sentences))
 }
 
 fn finding(campaign: &Campaign, one: &Finding<'_>, number: usize) -> String {
@@ -187,12 +183,11 @@ fn finding(campaign: &Campaign, one: &Finding<'_>, number: usize) -> String {
     out.extend(one.limit.as_ref().map(|limit| labelled("Note", limit)));
     // This text is pasted into comments and job summaries, where a relative link would lead nowhere.
     if worst_run(campaign, one.row.index).is_some() {
-        out += &labelled("Viewer", &format!("`{}`, in the folder of the results", timeline_of(s)));
+        out += &format!("**Viewer:** {}, in the folder of the results\n\n", code(&timeline_of(s)));
     }
     out
 }
 
-/// No line of a diff begins with a backtick, so none can end its block.
 fn change(one: &Numbered<'_>) -> String {
     let step = one.step;
     let label = format!("{} ({})", one.label(), one.status().to_lowercase());
@@ -202,8 +197,7 @@ fn change(one: &Numbered<'_>) -> String {
         return out;
     }
     if !step.lines.is_empty() {
-        let lines = step.diff().into_iter().map(|line| crate::text::printable(&line) + "\n");
-        out += &format!("```diff\n{}```\n\n", String::from_iter(lines));
+        out += &(block("diff", &step.diff()) + "\n");
     }
     if !step.cost.is_empty() {
         out += &paragraph(&format!("Cost: {}", step.cost));
@@ -223,22 +217,10 @@ fn effects(Effects { headings, rows, note }: &Effects) -> String {
 
 /// A list under its heading, or nothing if it is empty.
 fn list(heading: &str, items: &[String]) -> String {
-    if items.is_empty() { String::new() } else { format!("### {heading}\n\n{}", bullets(items)) }
+    if items.is_empty() { String::new() } else { format!("### {}\n\n{}", text(heading), bullets(items)) }
 }
 
 fn bullets(items: &[String]) -> String {
     let items: String = items.iter().map(|item| format!("- {}\n", with_code(item))).collect();
     if items.is_empty() { items } else { items + "\n" }
-}
-
-/// Escapes a sentence, but keeps what stands between backticks as code.
-pub(super) fn with_code(sentence: &str) -> String {
-    if sentence.matches('`').count() % 2 == 1 {
-        return text(sentence);
-    }
-    let part = |(at, part): (usize, &str)| match at % 2 == 1 && !part.is_empty() {
-        true => format!("`{}`", super::code(part)),
-        false => text(part),
-    };
-    sentence.split('`').enumerate().map(part).collect()
 }

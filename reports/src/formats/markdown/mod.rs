@@ -2,7 +2,9 @@
 //! figures and the failing scenarios with their replay commands are collapsed below it.
 
 mod cover;
+mod escape;
 mod properties;
+mod tables;
 mod transactions;
 
 use crate::Report;
@@ -11,9 +13,8 @@ use crate::analysis::damage;
 use crate::analysis::headline::{answers, longest_phase};
 use crate::result::comparison::Comparison;
 use crate::result::{Campaign, ScenarioSummary, Verdict, judgement_word};
-use crate::text::{
-    Style, count, harmless, measured, ms, percent, percentile, percentile_label, plural, printable,
-};
+use crate::text::{Style, count, harmless, measured, ms, percent, percentile, percentile_label, plural};
+use escape::{block, code, in_html, text};
 use firedrill_checkers::expect::Verdict as Judgement;
 use std::fmt::Write as _;
 use std::io;
@@ -41,10 +42,10 @@ fn render(campaign: &Campaign) -> String {
     let rows = campaign.scenarios.iter().map(|s| row(&s.summary));
     add_all(&mut page, &table_head(noun), rows, &format!("{noun}s are not in this table"));
     page.push('\n');
-    let asked = crate::analysis::targets::markdown(&crate::analysis::targets::rows(campaign));
+    let asked = tables::objectives(&crate::analysis::targets::rows(campaign));
     add_all(&mut page, "", std::iter::once(asked), "table of targets left out");
-    let tables = crate::analysis::side_by_side::tables(campaign);
-    add_all(&mut page, "", tables.iter().map(|table| table.markdown()), "tables are not shown here");
+    let comparisons = crate::analysis::side_by_side::tables(campaign);
+    add_all(&mut page, "", comparisons.iter().map(tables::side_by_side), "tables are not shown here");
     if let Some(comparison) = &campaign.comparison {
         add_all(&mut page, "", std::iter::once(compared(comparison)), "comparison left out");
     }
@@ -106,8 +107,9 @@ fn table_head(noun: &str) -> String {
 fn row(s: &ScenarioSummary) -> String {
     let rto = s.recovery();
     let few = if rto.samples > 0 && rto.samples < 299 { " (max)" } else { "" };
-    let phase = longest_phase(s)
-        .map_or("–".to_owned(), |(name, p)| format!("{name} {}", p.share.map_or(String::new(), percent)));
+    let phase = longest_phase(s).map_or("–".to_owned(), |(name, p)| {
+        format!("{} {}", text(name), p.share.map_or(String::new(), percent))
+    });
     let split = match s.split_brain.runs {
         0 => format!("grade {}{}", s.split_brain.grade_max, s.lost_to_split_brain()),
         n => {
@@ -143,12 +145,12 @@ fn verdict(verdict: Verdict) -> String {
 
 fn card(s: &ScenarioSummary) -> String {
     let mut out = String::new();
-    let _ = writeln!(out, "<details><summary>{}: {}</summary>\n", text(&s.name), s.phrase());
+    let _ = writeln!(out, "<details><summary>{}: {}</summary>\n", in_html(&s.name), s.phrase());
     for e in s.expectations.iter().filter(|e| e.verdict != Judgement::Ok) {
         let word = judgement_word(e.verdict);
         let above = if e.censored { "> " } else { "" };
         let value = measured(&e.expect, e.measured);
-        let _ = writeln!(out, "- {word} `{}`: measured {above}{value}", code(&e.expect));
+        let _ = writeln!(out, "- {word} {}: measured {above}{value}", code(&e.expect));
     }
     let _ = writeln!(
         out,
@@ -160,21 +162,16 @@ fn card(s: &ScenarioSummary) -> String {
         let _ = writeln!(out, "- {}", text(note));
     });
     if !s.failures.is_empty() {
-        out.push_str("\n```\n");
+        let mut commands = Vec::new();
         for failure in s.failures.iter().take(SEEDS_SHOWN) {
             let seen =
                 failure.first_seen.as_ref().map_or(String::new(), |seen| format!("; first seen: {seen}"));
-            let _ = writeln!(
-                out,
-                "{}   # {}",
-                printable(&failure.replay),
-                printable(&(failure.what.clone() + &seen))
-            );
+            commands.push(format!("{}   # {}{seen}", failure.replay, failure.what));
         }
-        if let Some(shrink) = s.failures[0].shrink() {
-            let _ = writeln!(out, "{}   # the same in the fewest steps", printable(&shrink));
-        }
-        out.push_str("```\n");
+        commands.extend(
+            s.failures[0].shrink().map(|shrink| format!("{shrink}   # the same in the fewest steps")),
+        );
+        let _ = write!(out, "\n{}", block("", &commands));
     }
     if s.failures_total > SEEDS_SHOWN as u64 {
         let _ = writeln!(out, "{} seeds failed in all.", count(s.failures_total));
@@ -184,37 +181,12 @@ fn card(s: &ScenarioSummary) -> String {
 }
 
 fn compared(comparison: &Comparison) -> String {
-    let mut out = format!("### Against the baseline: {}\n\n", comparison.phrase());
+    let mut out = format!("### Against the baseline: {}\n\n", text(&comparison.phrase()));
     for line in comparison.lines() {
         let _ = writeln!(out, "- {}", text(&line));
     }
     out.push('\n');
     out
-}
-
-/// A name inside running text or a table cell: no markup, no cell border, no line break, no HTML, no mention.
-fn text(raw: &str) -> String {
-    let mut out = String::with_capacity(raw.len());
-    for c in printable(raw).chars() {
-        match c {
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '&' => out.push_str("&amp;"),
-            '|' | '*' | '`' | '[' | ']' | '\\' | '~' | '#' => {
-                out.push('\\');
-                out.push(c);
-            }
-            // An invisible joiner keeps `@name` from notifying somebody.
-            '@' => out.push_str("@\u{2060}"),
-            _ => out.push(c),
-        }
-    }
-    out
-}
-
-/// A name inside code marks, where only the marks themselves can end it.
-fn code(raw: &str) -> String {
-    printable(raw).replace('`', "'")
 }
 
 #[cfg(test)]
@@ -239,6 +211,20 @@ mod tests {
         campaign.scenarios[0].summary.name = "a|b\n<script>@all`*".into();
         let page = render(&campaign);
         assert!(page.contains("| a\\|b\u{fffd}&lt;script&gt;@\u{2060}all\\`\\* |"), "{page}");
+    }
+
+    #[test]
+    fn a_name_is_text_wherever_the_report_shows_it() {
+        const NAME: &str = "MARK _db_1_ `a` *b* [c](d) <i> ~e~ $f$ | \\ &lt;";
+        let mut campaign = sample::campaign(sample::Size::Small);
+        for scenario in &mut campaign.scenarios {
+            scenario.summary.name = NAME.to_owned();
+            scenario.summary.notes.push(NAME.to_owned());
+        }
+        // A sentence may show the name's backticks as code, and the name of a file has no signs.
+        let seen = escape::tests::seen(&render(&campaign)).replace('`', "").replace("timelines/MARK", "");
+        assert!(seen.matches("MARK").count() > 10, "{seen}");
+        assert_eq!(seen.matches("MARK").count(), seen.matches(&NAME.replace('`', "")).count(), "{seen}");
     }
 
     #[test]

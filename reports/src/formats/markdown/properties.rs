@@ -1,12 +1,9 @@
 //! Renders the tables of the programs' own properties and of the test commands.
 
-use super::text;
+use super::escape::text;
+use super::tables::row;
 use crate::analysis::properties::{self, COMMAND_COLUMNS, PROPERTY_COLUMNS, command_row, property_row};
 use crate::result::Campaign;
-
-fn row(cells: &[impl AsRef<str>]) -> String {
-    cells.iter().map(|cell| format!("| {} ", text(cell.as_ref()))).collect::<String>() + "|\n"
-}
 
 fn head(columns: &[&str]) -> String {
     format!("\n{}{}|\n", row(columns), "|---".repeat(columns.len()))
@@ -22,7 +19,7 @@ pub(super) fn parts(campaign: &Campaign) -> Vec<String> {
         parts.extend(all.commands.iter().map(|command| row(&command_row(command))));
     }
     if let Some(totals) = properties::totals(&all) {
-        parts.push(format!("\n**{totals}**\n{}", head(&PROPERTY_COLUMNS)));
+        parts.push(format!("\n**{}**\n{}", text(&totals), head(&PROPERTY_COLUMNS)));
         parts.extend(properties::sorted(&all).into_iter().map(|property| row(&property_row(property))));
     }
     parts.push("\n".to_owned());

@@ -1,12 +1,10 @@
 //! Renders the results of the transactions as Markdown, with an example of each anomaly.
 
-use super::cover::with_code;
-use super::text;
+use super::escape::{block, text, with_code};
 use crate::analysis::cover::advice::some_scenarios;
 use crate::analysis::transactions::{self, example, words};
 use crate::result::Campaign;
 use crate::result::transactions::Example;
-use crate::text::printable;
 
 /// Returns the parts of the text, so that a comment can leave out those that do not fit.
 pub(super) fn parts(campaign: &Campaign) -> Vec<String> {
@@ -31,13 +29,11 @@ pub(super) fn parts(campaign: &Campaign) -> Vec<String> {
     parts
 }
 
-/// No line of the block begins with a backtick, so none can end it.
 fn example_with_statements(one: &Example) -> String {
     let mut lines = example::lines(&one.anomaly, false);
     if !one.replay.is_empty() {
-        lines.push(printable(&one.replay));
+        lines.push(one.replay.clone());
     }
-    let block = lines.join("\n").replace("```", "'''");
     let heading = format!("{} ({})", example::headline(&one.anomaly), one.origin());
-    format!("{}\n\n```\n{block}\n```\n\n", text(&heading))
+    format!("{}\n\n{}\n", text(&heading), block("", &lines))
 }

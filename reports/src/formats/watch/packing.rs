@@ -1,5 +1,6 @@
 //! Packs columns of numbers and of texts into short strings, which `script/data.js` unpacks.
 
+use firedrill_checkers::text::is_direction_control;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -57,8 +58,16 @@ impl Texts {
     }
 }
 
-/// Returns JSON that can neither end its script element nor be a command in the log of a CI service.
+/// Returns JSON that cannot end its script element, reorder the page's text, or be a command in the log of a CI service.
 pub(super) fn embedded(value: &impl Serialize) -> String {
     let json = serde_json::to_string(value).expect("the page's data has only texts as keys");
-    json.replace('<', "\\u003c").replace("##", "#\\u0023")
+    json.replace('<', "\\u003c").replace("##", "#\\u0023").replace(is_direction_control, "\u{fffd}")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn no_direction_control_reaches_the_script() {
+        assert_eq!(super::embedded(&"a\u{202e}b\u{200f}"), "\"a\u{fffd}b\u{fffd}\"");
+    }
 }

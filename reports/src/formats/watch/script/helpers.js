@@ -3,10 +3,10 @@
 const $ = (id) => document.getElementById(id);
 const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
 
-/** Replaces the characters that would be invisible or would reorder a line. */
+/** Replaces the characters that would be invisible. */
 function visible(text) {
   const picture = (character) => String.fromCharCode(0x2400 + character.charCodeAt(0));
-  return text.replace(/[\0-\x08\x0b-\x1f]/g, picture).replace(/[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
+  return text.replace(/[\0-\x08\x0b-\x1f]/g, picture).replace(/[\x7f-\x9f]/g, "\ufffd");
 }
 
 /** Creates an element. A string among the children becomes text, and an empty child is left out. */
