@@ -35,10 +35,25 @@ pub struct Settings {
     lines: BTreeMap<Vec<String>, usize>,
 }
 
+/// Letter case does not count, as on the file systems of macOS and Windows.
+pub fn has_settings_name(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.eq_ignore_ascii_case(FILE_NAME))
+}
+
+/// Returns a file that was probably meant to have this path of settings, such as `firedrill.yml` or `Firedrill.YAML`.
+pub fn misnamed_beside(path: &Path) -> Option<PathBuf> {
+    let entries = Path::new(".").join(path.parent()?).read_dir().ok()?.flatten();
+    let is_meant = |other: &PathBuf| {
+        has_settings_name(other)
+            || other.file_name().is_some_and(|name| name.eq_ignore_ascii_case("firedrill.yml"))
+    };
+    entries.map(|entry| path.with_file_name(entry.file_name())).filter(is_meant).min()
+}
+
 /// Whether a file holds settings. A Compose file or a manifest may have the same name, and then remains what it is.
 pub fn is_settings_file(path: &Path) -> bool {
     let is_deployment = |document: &Node| is_part_of_deployment(document.cursor());
-    path.file_name().is_some_and(|name| name == FILE_NAME)
+    has_settings_name(path)
         && !documents(&Ledger::default(), path).is_ok_and(|all| all.iter().any(is_deployment))
 }
 

@@ -281,3 +281,28 @@ fn files_of_variables_have_the_escapes_and_the_raw_format_of_compose() {
         json!({"A": "\x0bA", "B": "'$TAG' # c", "TAG": "7.0"})
     );
 }
+
+#[test]
+fn a_start_interval_needs_a_start_period() {
+    let project = |fields: &str| {
+        with_files(
+            &format!("services:\n  db:\n    image: db\n    healthcheck: {{test: ping, {fields}}}\n"),
+            &[],
+        )
+    };
+    let error = project("start_interval: 1s").expect_err("Compose refuses it");
+    assert!(error.contains("compose.yaml:4") && error.contains("without `start_period`"), "{error}");
+    assert!(project("start_interval: 1s, start_period: 0s").is_ok());
+}
+
+#[test]
+fn settings_in_another_letter_case_are_no_compose_file() {
+    let folder = tempfile::tempdir().expect("there is room");
+    let files = ["compose.yaml", "firedrill.YAML"].map(|name| folder.path().join(name));
+    std::fs::write(&files[0], "services: {db: {image: db}}").expect("there is room");
+    std::fs::write(&files[1], "rto: 30s").expect("there is room");
+    let project = load(&Request { files: files.to_vec(), ..Request::default() }).expect("both are valid");
+    assert_eq!(project.settings.expect("it has settings").fields["rto"], "30s");
+    let usual = folder.path().join("firedrill.yaml");
+    assert_eq!(firedrill_compose::settings::misnamed_beside(&usual).as_ref(), Some(&files[1]));
+}

@@ -51,7 +51,8 @@ pub fn read(path: &Path) -> Result<Risks, Error> {
     let has_risks_elsewhere = top.is_some_and(|top| {
         top.fields().any(|(key, value)| key == "x-firedrill" || value.get("reason").exists())
     });
-    if path.ends_with("firedrill.yaml") && !has_risks_elsewhere {
+    let has_settings_name = path.file_name().is_some_and(|name| name.eq_ignore_ascii_case("firedrill.yaml"));
+    if has_settings_name && !has_risks_elsewhere {
         return Ok(Settings::parse(&text, path)?.risks);
     }
     let all = top.map(|top| {

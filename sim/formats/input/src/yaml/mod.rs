@@ -4,6 +4,7 @@
 
 mod dialect;
 mod indentation;
+mod invisible;
 mod parse;
 
 pub use parse::documents;

@@ -1,6 +1,6 @@
 //! Builds documents from the events of the YAML parser, within the limits on nesting and expansion.
 
-use super::{Node, Style, Value, dialect, indentation};
+use super::{Node, Style, Value, dialect, indentation, invisible};
 use crate::error::Error;
 use crate::limits::{self, check_depth, exceeded};
 use crate::secrets::is_secret_name;
@@ -88,14 +88,23 @@ fn lacks_line_break(parser: &mut Parser<std::str::Chars<'_>>, block: &str, text:
 /// Parses YAML into one tree for each document, in which an alias shares the node of its anchor. It fails for a syntax
 /// error, an alias that contains itself, or too many or too deeply nested entries.
 fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
-    let lines = text.lines().count();
+    let lines = Vec::from_iter(text.lines());
+    let check_line = |number: usize| {
+        let line = lines.get(number.saturating_sub(1)).copied().unwrap_or_default();
+        invisible::check(line, &file.at(number))
+    };
+    let mut last_line = 1;
     let mut parser = Parser::new_from_str(text);
     let mut documents = Vec::new();
     let mut anchors = BTreeMap::<usize, Rc<Raw>>::new();
     let mut open: Vec<(usize, Raw)> = Vec::new();
     // A key and its value are two events, and a collection has a third one.
     for _ in 0..3 * limits::ENTRIES {
-        let (event, marker) = parser.next_token().map_err(|error| syntax_error(&error, text, file))?;
+        let (event, marker) = parser.next_token().or_else(|error| {
+            (last_line..=error.marker().line()).try_for_each(check_line)?;
+            Err(syntax_error(&error, text, file))
+        })?;
+        last_line = marker.line();
         let place = file.at(marker.line());
         let raw = |tag: Option<Tag>, shape| {
             let tag = tag.filter(|tag| tag.handle == "!").map(|tag| tag.suffix.into());
@@ -116,8 +125,11 @@ fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
             },
             Event::Scalar(mut value, style, anchor, tag) => {
                 let is_block = matches!(style, TScalarStyle::Literal | TScalarStyle::Folded);
-                if is_block && lacks_line_break(&mut parser, &value, text, lines) {
+                if is_block && lacks_line_break(&mut parser, &value, text, lines.len()) {
                     value.pop();
+                }
+                if style == TScalarStyle::Plain && value.contains(invisible::is_invisible) {
+                    check_line(marker.line())?;
                 }
                 let shape = scalar(value, style, tag.as_ref(), marker.line());
                 (anchor, Rc::new(raw(tag, shape)))

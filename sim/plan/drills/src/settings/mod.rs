@@ -15,7 +15,7 @@ use crate::Draft;
 use crate::profile::{self, Profile};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::text::listed;
-use firedrill_compose::settings::{FILE_NAME, HELP, Settings};
+use firedrill_compose::settings::{FILE_NAME, HELP, Settings, has_settings_name};
 use firedrill_deployments::settings_file::check_hints;
 use firedrill_input::Error;
 use firedrill_input::text::normalized;
@@ -179,7 +179,7 @@ pub fn files_in(folder: &Path) -> Vec<PathBuf> {
     let is_wanted = |name: &std::ffi::OsString| {
         let name = name.to_string_lossy();
         let has_ending = [".yaml", ".yml", ".json"].iter().any(|ending| name.ends_with(ending));
-        has_ending && !name.starts_with('.') && name != FILE_NAME
+        has_ending && !name.starts_with('.') && !has_settings_name(Path::new(&*name))
     };
     let entries = Path::new(".").join(folder).read_dir().into_iter().flatten().flatten();
     let paths = entries.map(|entry| entry.file_name()).filter(is_wanted).map(|name| folder.join(name));
