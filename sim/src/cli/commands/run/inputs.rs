@@ -7,7 +7,7 @@ use crate::cli::support::compose::{DRILLS, environment};
 use crate::files::{Content, OutputFolder};
 use crate::systems::SystemConfig;
 use firedrill_compose::default_files::COMPOSE_FILE;
-use firedrill_compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file};
+use firedrill_compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file, misnamed_beside};
 use firedrill_import::{CheckedSettings, command_for_working_folder, find_deployment};
 use firedrill_reports::text::{plural, printable, shell_word};
 use std::path::{Path, PathBuf};
@@ -59,7 +59,7 @@ impl Args {
         };
         let usual = || [Some(PathBuf::from(FILE_NAME)), beside.clone()].into_iter().flatten();
         let Some(path) = named.map(|it| it.path).or_else(|| usual().find(|path| path.exists())) else {
-            if let Some(other) = usual().map(|path| path.with_extension("yml")).find(|path| path.exists()) {
+            if let Some(other) = usual().find_map(|path| misnamed_beside(&path)) {
                 return Err(Failure::Usage(format!(
                     "{} would be ignored\n  help: rename it to {FILE_NAME}",
                     printable(&other.display().to_string())
