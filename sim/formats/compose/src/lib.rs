@@ -11,6 +11,7 @@ pub mod default_files;
 mod dependencies;
 mod loader;
 mod mounts;
+mod names;
 mod networks;
 mod project;
 mod scalars;
@@ -33,13 +34,16 @@ use values::HINTS;
 
 const RULES: &str = include_str!("rules.txt");
 
-/// Reads a project as `docker compose up` does.
+/// Reads a project as `docker compose up` does. From then on, the output of this process has none of its secrets.
 ///
 /// # Errors
 /// A file is missing, exceeds a limit, or is one that Compose refuses. The message contains no password.
 pub fn load(request: &Request) -> Result<Project, Error> {
     let ledger = Ledger::exact();
-    read(&ledger, request).map_err(|error| error.cleaned(|message| ledger.secrets().hide(message)))
+    let project =
+        read(&ledger, request).map_err(|error| error.cleaned(|message| ledger.secrets().hide(message)))?;
+    firedrill_input::secrets::remember(&project.passwords);
+    Ok(project)
 }
 
 /// Merges the files and reads the active services and their networks. A key that nothing has read is no error, but is
@@ -54,6 +58,9 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     let mut loader = Loader::new(ledger, &shell);
     let document = merged_document(&mut loader, &files, &request.env_files, &file)?;
     let root = document.cursor();
+    ledger.secrets().keep_public(&loader.name);
+    ledger.secrets().keep_public(&folder.to_string_lossy());
+    names::keep_public(ledger, root);
     let profiles = if request.profiles.is_empty() { &loader.profiles } else { &request.profiles };
     let mut services = active_services(ledger, &loader, root, profiles)?;
     dependencies::resolve(root, &mut services)?;

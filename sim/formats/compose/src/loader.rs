@@ -180,6 +180,7 @@ impl<'a> Loader<'a> {
     fn of_shell(&self, name: &str) -> Option<&String> {
         self.shell.get(name).inspect(|value| {
             self.ledger.secrets().learn_pair(name, value);
+            self.ledger.secrets().learn_private(value);
             self.from_shell.borrow_mut().insert(name.to_owned());
         })
     }

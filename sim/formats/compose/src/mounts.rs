@@ -9,8 +9,8 @@ use firedrill_input::{Error, Ledger};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// A larger secret is a certificate or a key, which no log quotes.
-const PASSWORD_BYTES: u64 = 1024;
+/// A larger secret is a key store or a bundle of certificates.
+const SECRET_BYTES: u64 = 64 << 10;
 
 struct Reader<'a> {
     ledger: &'a Ledger,
@@ -180,9 +180,9 @@ impl<'a> Reader<'a> {
             .join(item.get("target").text().unwrap_or(key));
         if let Some(file) = text(definition.get("file")) {
             let path = self.existing(definition.get("file"), &file)?;
-            if is_secret
-                && path.metadata().is_ok_and(|about| about.is_file() && about.len() <= PASSWORD_BYTES)
+            if is_secret && path.metadata().is_ok_and(|about| about.is_file() && about.len() <= SECRET_BYTES)
             {
+                firedrill_input::secrets::remember_private_file(&path);
                 self.learn(&std::fs::read_to_string(&path).unwrap_or_default());
             }
             return mount(item, &target.to_string_lossy(), Source::Bind { path }, true);
@@ -215,6 +215,7 @@ impl<'a> Reader<'a> {
     /// Learns a secret, which is a password or a file with passwords.
     fn learn(&self, secret: &str) {
         self.ledger.secrets().learn_pair("secret", secret);
+        self.ledger.secrets().learn_private(secret);
     }
 
     fn definition(&self, item: Cursor<'_>, section: Section, key: &str) -> Result<Cursor<'a>, Error> {

@@ -3,7 +3,9 @@
 use super::interpolation::Interpolation;
 use crate::error::Error;
 use crate::{Entry, Ledger, Place};
+use firedrill_secrets::remember_private_file;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 /// A variable with the place where it is set.
 #[derive(Clone, Debug)]
@@ -35,6 +37,7 @@ pub fn parse(
     outer: &dyn Fn(&str) -> Option<String>,
     variables: &mut Variables,
 ) -> Result<(), Error> {
+    remember_private_file(Path::new(&*file.file));
     let mut rest = text;
     let mut line = 1;
     while !rest.is_empty() {
@@ -69,6 +72,7 @@ pub fn parse(
                 None => outer(name),
             };
             if let Some(value) = value {
+                ledger.secrets().learn_private(&value);
                 set(variables, name, value, Some(ledger.add(place, name)?));
             }
         }
@@ -87,6 +91,7 @@ pub fn parse_raw(
     outer: &dyn Fn(&str) -> Option<String>,
     variables: &mut Variables,
 ) -> Result<(), Error> {
+    remember_private_file(Path::new(&*file.file));
     let lines = (1..).zip(text.lines().map(str::trim_start));
     for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
         let (name, value) = line.split_once('=').map_or((line, None), |(name, value)| (name, Some(value)));
@@ -95,6 +100,7 @@ pub fn parse_raw(
             return Err(file.at(number).error("this line is not of the form NAME=value", help));
         }
         if let Some(value) = value.map(str::to_owned).or_else(|| outer(name)) {
+            ledger.secrets().learn_private(&value);
             set(variables, name, value, Some(ledger.add(file.at(number), name)?));
         }
     }

@@ -4,9 +4,11 @@
 //! position of a password. Reports, errors and written files leave the crate only through the `hide`
 //! functions of [`Secrets`].
 
-pub use firedrill_secrets::{Passwords, is_secret_name};
+pub use firedrill_secrets::{Passwords, is_secret_name, keep_public, known, remember, remember_private_file};
 
 use super::unknown;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use firedrill_secrets::{is_distinctive, is_password, places, places_in_setting};
 use serde_json::Value;
 use std::cell::RefCell;
@@ -34,6 +36,24 @@ impl Secrets {
     #[doc(hidden)]
     pub fn keep_name(&self, name: &str) {
         self.0.borrow_mut().keep_name(name);
+    }
+
+    /// Keeps a name, an image or a path readable, even if a private source has it as a value.
+    pub fn keep_public(&self, text: &str) {
+        self.0.borrow_mut().keep_public(text);
+    }
+
+    /// Learns a value of `.env`, the shell or a Secret, which is a secret under any name if it is long. A path of this
+    /// machine is none, because messages and printed commands need it.
+    pub fn learn_private(&self, value: &str) {
+        let is_path = value.contains('/') && std::path::Path::new(value).exists();
+        if !is_path && !unknown::is_in(value) {
+            self.0.borrow_mut().learn_private(value);
+        }
+    }
+
+    pub fn add_all(&self, secrets: &Passwords) {
+        self.0.borrow_mut().add_all(secrets);
     }
 
     /// Learns the value of a key or variable if its name says that it is a secret.
@@ -78,6 +98,23 @@ impl Secrets {
     pub fn passwords(&self) -> Passwords {
         self.0.borrow().clone()
     }
+}
+
+/// Begins a comment with a secret in Base64.
+const LISTED: &str = "# Firedrill masks ";
+
+/// Writes secrets as comments for rendered manifests, in which they no longer show their source.
+pub fn as_comments<'a>(secrets: impl Iterator<Item = &'a str>) -> String {
+    secrets.map(|secret| format!("{LISTED}{}\n", STANDARD.encode(secret))).collect()
+}
+
+/// Reads the comments of [`as_comments`].
+pub fn listed_in(text: &str) -> Passwords {
+    let mut secrets = Passwords::default();
+    for bytes in text.lines().filter_map(|line| STANDARD.decode(line.strip_prefix(LISTED)?).ok()) {
+        secrets.insert(&String::from_utf8_lossy(&bytes));
+    }
+    secrets
 }
 
 fn each_text(value: &mut Value, change: &impl Fn(&str) -> String) {

@@ -1,15 +1,22 @@
-//! Recognises passwords, and masks them in texts.
+//! Recognises secrets, and masks them in texts.
 //!
-//! [`is_secret_name`] is the rule for names, and [`places`] finds the passwords in a text by their position. A program can
-//! print a password anywhere, so [`Passwords`] remembers the values that these two have shown, and masks them wherever they
-//! appear. [`run`] holds the passwords of the run that a thread is making.
+//! A secret is a password, which [`is_secret_name`] recognises by its name and [`places`] by its position, or a long value
+//! from a private source such as `.env`. A program can print a secret anywhere, so [`Passwords`] remembers the values, and
+//! masks them wherever they appear and however they are encoded.
+//!
+//! Text is masked twice. [`run`] masks what a run quotes from its programs, with all secrets of that run. [`mask`] then masks
+//! each finished file and each printed line, with those secrets of the process that no file format can contain by chance.
 
 mod commands;
+mod escapes;
 mod excerpts;
+mod forms;
 mod matcher;
 mod names;
 mod passwords;
 mod places;
+mod private;
+mod process;
 pub mod run;
 mod values;
 
@@ -18,6 +25,8 @@ pub use excerpts::{excerpt_of, line_without_passwords, message_without_passwords
 pub use names::is_secret_name;
 pub use passwords::{CUT, Passwords};
 pub use places::{places, places_in_setting};
+pub use private::is_long;
+pub use process::{is_private_file, keep_public, known, mask, remember, remember_private_file};
 pub use values::{is_distinctive, is_password};
 
 /// The text that output shows in the place of a password.

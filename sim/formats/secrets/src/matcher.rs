@@ -1,12 +1,25 @@
 //! Finds all passwords in one pass over a text, with the automaton of Aho and Corasick.
 //!
-//! Programs often convert options to lower or upper case before they print them, so case is ignored.
+//! Programs often convert options to lower or upper case before they print them, so case is ignored. A form in a
+//! URL has `+` for a space, so these two are equal as well.
 
-use crate::values::LENGTH_DISTINCT;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// A longer password has no bit in [`State::ordinary`].
 pub(crate) const ORDINARY_MAX: usize = u32::BITS as usize - 1;
+
+/// Where a text is masked.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Reach {
+    /// Only in the position of a password. The text has at most [`ORDINARY_MAX`] bytes, as for the next variant.
+    Position,
+    Word,
+    Anywhere,
+}
+
+fn folded(byte: u8) -> u8 {
+    if byte == b'+' { b' ' } else { byte.to_ascii_lowercase() }
+}
 
 /// A beginning of one or more passwords.
 #[derive(Clone, Default)]
@@ -25,19 +38,26 @@ pub(crate) struct State {
 }
 
 #[derive(Clone)]
-pub(crate) struct Matcher(Vec<State>);
+pub(crate) struct Matcher {
+    states: Vec<State>,
+    /// The state after each first byte, or 0. Most bytes of a text take this step.
+    first: [usize; 256],
+}
 
 impl Matcher {
-    /// The passwords that are not distinctive are masked only in the position of a password.
-    pub(crate) fn new(passwords: &[String], is_distinctive: &dyn Fn(&str) -> bool) -> Matcher {
-        let mut matcher = Matcher(vec![State::default()]);
-        passwords.iter().for_each(|password| matcher.add(password, is_distinctive(password)));
+    pub(crate) fn new(patterns: &BTreeSet<(String, Reach)>) -> Matcher {
+        let mut matcher = Matcher { states: vec![State::default()], first: [0; 256] };
+        patterns.iter().for_each(|(text, reach)| matcher.add(text, *reach));
+        for (byte, child) in &matcher.states[0].next {
+            matcher.first[usize::from(*byte)] = *child;
+        }
         let mut queue = VecDeque::from([0]);
         while let Some(parent) = queue.pop_front() {
-            for (byte, child) in matcher.0[parent].next.clone() {
-                let fallback = if parent == 0 { 0 } else { matcher.step(matcher.0[parent].fallback, byte) };
-                let State { long, words, ordinary, begun, .. } = matcher.0[fallback];
-                let own = &mut matcher.0[child];
+            for (byte, child) in matcher.states[parent].next.clone() {
+                let fallback =
+                    if parent == 0 { 0 } else { matcher.step(matcher.states[parent].fallback, byte) };
+                let State { long, words, ordinary, begun, .. } = matcher.states[fallback];
+                let own = &mut matcher.states[child];
                 own.fallback = fallback;
                 own.long = own.long.max(long);
                 own.begun = own.begun.max(begun);
@@ -49,46 +69,50 @@ impl Matcher {
         matcher
     }
 
-    fn add(&mut self, password: &str, is_distinctive: bool) {
+    fn add(&mut self, password: &str, reach: Reach) {
         let mut at = 0;
-        for (length, byte) in (1..).zip(password.bytes().map(|byte| byte.to_ascii_lowercase())) {
+        for (length, byte) in (1..).zip(password.bytes().map(folded)) {
             at = self.child(at, byte).unwrap_or_else(|| {
-                let new = self.0.len();
-                self.0[at].next.push((byte, new));
-                self.0.push(State::default());
+                let new = self.states.len();
+                self.states[at].next.push((byte, new));
+                self.states.push(State::default());
                 new
             });
-            if is_distinctive {
-                self.0[at].begun = length;
+            if reach != Reach::Position {
+                self.states[at].begun = length;
             }
         }
-        match password.len() {
-            length if !is_distinctive => self.0[at].ordinary |= 1 << length,
-            length @ ..LENGTH_DISTINCT => self.0[at].words |= 1 << length,
-            length => self.0[at].long = length,
+        match reach {
+            Reach::Position => self.states[at].ordinary |= 1 << password.len(),
+            Reach::Word => self.states[at].words |= 1 << password.len(),
+            Reach::Anywhere => self.states[at].long = password.len(),
         }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.states.len() == 1
     }
 
     fn child(&self, at: usize, byte: u8) -> Option<usize> {
-        self.0[at].next.iter().find(|(own, _)| *own == byte).map(|(_, child)| *child)
+        self.states[at].next.iter().find(|(own, _)| *own == byte).map(|(_, child)| *child)
     }
 
     fn step(&self, mut at: usize, byte: u8) -> usize {
-        loop {
+        while at != 0 {
             match self.child(at, byte) {
                 Some(child) => return child,
-                None if at == 0 => return 0,
-                None => at = self.0[at].fallback,
+                None => at = self.states[at].fallback,
             }
         }
+        self.first[usize::from(byte)]
     }
 
     /// Returns each end of a character at which a password may end or go on, with its state.
     pub(crate) fn states<'a>(&'a self, text: &'a str) -> impl Iterator<Item = (usize, &'a State)> {
         let mut at = 0;
         (1..).zip(text.bytes()).filter_map(move |(end, byte)| {
-            at = self.step(at, byte.to_ascii_lowercase());
-            (at != 0 && text.is_char_boundary(end)).then(|| (end, &self.0[at]))
+            at = self.step(at, folded(byte));
+            (at != 0 && text.is_char_boundary(end)).then(|| (end, &self.states[at]))
         })
     }
 }

@@ -1,11 +1,13 @@
-//! Remembers passwords by their values, and masks them wherever they appear.
+//! Remembers secrets by their values, and masks them wherever they appear.
 
 use crate::MASK;
-use crate::matcher::{Matcher, ORDINARY_MAX, State};
+use crate::escapes::Unescaped;
+use crate::forms::{base64_forms, text_forms};
+use crate::matcher::{Matcher, ORDINARY_MAX, Reach, State};
 use crate::names::is_secret_name;
 use crate::places::{offset_in, places, places_in_command};
-use crate::values::{LENGTH_MIN, is_distinctive, is_doubtful, is_password};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use crate::private::{is_public, is_unmistakable, secrets_in};
+use crate::values::{LENGTH_DISTINCT, LENGTH_MIN, is_distinctive, is_doubtful, is_password};
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,18 +19,25 @@ pub const CUT: char = '…';
 /// Logs are cut without that sign, but not before this length.
 const CUT_LENGTH_MIN: usize = 200;
 
-/// The characters that a URL encodes.
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-
-/// A set of passwords.
+/// A set of secrets.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Passwords {
     values: BTreeSet<String>,
+    /// The long values of private sources. Those that `public` shows are no secrets.
+    private: BTreeSet<String>,
     /// The names of the deployment's services and images, in small letters.
     names: BTreeSet<String>,
-    /// It is built when a text is first masked.
-    matcher: OnceLock<Matcher>,
+    /// All names, images and paths of the deployment, in small letters.
+    public: BTreeSet<String>,
+    matchers: Matchers,
+}
+
+/// Each is built when it first masks a text.
+#[derive(Clone, Default)]
+struct Matchers {
+    all: OnceLock<Box<Matcher>>,
+    passwords: OnceLock<Box<Matcher>>,
+    unmistakable: OnceLock<Box<Matcher>>,
 }
 
 impl std::fmt::Debug for Passwords {
@@ -39,38 +48,80 @@ impl std::fmt::Debug for Passwords {
 
 impl Passwords {
     pub fn iter(&self) -> impl Iterator<Item = &str> {
-        self.values.iter().map(String::as_str)
+        let private = self.private.difference(&self.values).filter(|it| !is_public(it, &self.public));
+        self.values.iter().chain(private).map(String::as_str)
     }
 
     pub fn is_empty(&self) -> bool {
-        self.values.is_empty()
+        self.iter().next().is_none()
     }
 
     pub fn contains(&self, value: &str) -> bool {
-        self.values.contains(value)
+        self.iter().any(|own| own == value)
     }
 
     /// Adds a value as it is.
     pub fn insert(&mut self, password: &str) {
         if !password.is_empty() && self.values.insert(password.to_owned()) {
-            self.matcher.take();
+            self.matchers = Matchers::default();
+        }
+    }
+
+    /// Adds the secrets and the names of another set.
+    pub fn add_all(&mut self, other: &Passwords) {
+        for (own, more) in [
+            (&mut self.values, &other.values),
+            (&mut self.private, &other.private),
+            (&mut self.names, &other.names),
+            (&mut self.public, &other.public),
+        ] {
+            if !more.is_subset(own) {
+                own.extend(more.iter().cloned());
+                self.matchers = Matchers::default();
+            }
+        }
+    }
+
+    /// Returns the set without the values that only their source has made secrets.
+    pub fn without_private(&self) -> Passwords {
+        Passwords { values: self.values.clone(), names: self.names.clone(), ..Passwords::default() }
+    }
+
+    /// Learns a value of a private source, such as `.env`, whatever its name. Only long values and their long parts count.
+    pub fn learn_private(&mut self, value: &str) {
+        self.learn_text(value);
+        for secret in secrets_in(value) {
+            if self.private.insert(secret.to_owned()) {
+                self.matchers = Matchers::default();
+            }
+        }
+    }
+
+    /// Notes a name, an image or a path of the deployment. A private value that it shows is no secret.
+    pub fn keep_public(&mut self, text: &str) {
+        if !text.is_empty() && self.public.insert(text.to_ascii_lowercase()) {
+            self.matchers = Matchers::default();
         }
     }
 
     /// Keeps the name of a service or an image readable. A password that occurs in it is then masked only in the position
     /// of a password, because a masked name would garble the text and show what the password is.
-    #[doc(hidden)]
     pub fn keep_name(&mut self, name: &str) {
+        self.keep_public(name);
         if self.names.insert(name.to_ascii_lowercase()) {
-            self.matcher.take();
+            self.matchers = Matchers::default();
         }
     }
 
-    fn is_masked_anywhere(&self, password: &str) -> bool {
+    fn reach_of(&self, password: &str) -> Reach {
         let lower = password.to_ascii_lowercase();
         let is_in_name =
             password.len() <= ORDINARY_MAX && self.names.iter().any(|name| name.contains(&lower));
-        is_distinctive(password) && !is_in_name
+        match password.len() {
+            _ if !is_distinctive(password) || is_in_name => Reach::Position,
+            ..LENGTH_DISTINCT => Reach::Word,
+            _ => Reach::Anywhere,
+        }
     }
 
     /// Learns each line of a secret, because output is quoted line by line.
@@ -118,65 +169,119 @@ impl Passwords {
         self.learn_text(text);
     }
 
-    /// Returns a text without these passwords.
+    /// Returns a text without these secrets.
     pub fn hide(&self, text: &str) -> String {
-        let positions = LazyCell::new(|| {
-            let mut is_start = vec![false; text.len()];
-            places(text).into_iter().for_each(|place| is_start[offset_in(text, place)] = true);
-            is_start
-        });
-        self.masked(text, &|end, state| {
-            let is_masked = |length: &usize| match (state.words >> length & 1, state.ordinary >> length & 1) {
-                (0, 0) => false,
-                (1, _) if is_word(text, end - length..end) => true,
-                _ => positions[end - length] && !text[end..].starts_with(char::is_alphanumeric),
-            };
-            let longest = (u32::BITS - (state.words | state.ordinary).leading_zeros()) as usize;
-            let cut = if state.begun >= LENGTH_MIN && is_cut(text, end) { state.begun } else { 0 };
-            (1..longest).rev().find(is_masked).unwrap_or(0).max(state.long).max(cut)
+        masked(text, &self.ranges_in(text))
+    }
+
+    /// Returns the parts of a text that [`hide`](Self::hide) masks, in their order.
+    pub fn ranges_in(&self, text: &str) -> Vec<Range<usize>> {
+        let matcher = self.matchers.all.get_or_init(|| self.matcher(self.iter(), |_| true));
+        in_any_spelling(matcher, text, &|text| {
+            let positions = LazyCell::new(|| {
+                let mut is_start = vec![false; text.len()];
+                places(text).into_iter().for_each(|place| is_start[offset_in(text, place)] = true);
+                is_start
+            });
+            found(matcher, text, &|end, state| {
+                let is_masked =
+                    |length: &usize| match (state.words >> length & 1, state.ordinary >> length & 1) {
+                        (0, 0) => false,
+                        (1, _) if is_word(text, end - length..end) => true,
+                        _ => positions[end - length] && !text[end..].starts_with(char::is_alphanumeric),
+                    };
+                let longest = (u32::BITS - (state.words | state.ordinary).leading_zeros()) as usize;
+                let cut = if state.begun >= LENGTH_MIN && is_cut(text, end) { state.begun } else { 0 };
+                (1..longest).rev().find(is_masked).unwrap_or(0).max(state.long).max(cut)
+            })
         })
     }
 
     /// Masks only the passwords that no name or keyword is likely to equal. This suits a file that a program must still read.
     pub fn hide_long(&self, text: &str) -> String {
-        self.masked(text, &|_, state| state.long)
+        let passwords = self.values.iter().map(String::as_str);
+        let matcher = self.matchers.passwords.get_or_init(|| self.matcher(passwords, |_| true));
+        masked(text, &in_any_spelling(matcher, text, &|text| found(matcher, text, &|_, state| state.long)))
     }
 
-    /// `length_before` says how many bytes must be masked before a position.
-    fn masked(&self, text: &str, length_before: &dyn Fn(usize, &State) -> usize) -> String {
-        if self.values.is_empty() {
-            return text.to_owned();
-        }
-        let matcher = self.matcher.get_or_init(|| {
-            Matcher::new(&Vec::from_iter(self.iter().flat_map(forms_of)), &|it| self.is_masked_anywhere(it))
+    /// Masks only the secrets that cannot be a part of a file's format, such as a key or a number in JSON.
+    pub(crate) fn hide_in_document(&self, text: &str) -> String {
+        let matcher = self.matchers.unmistakable.get_or_init(|| {
+            self.matcher(self.iter().filter(|it| !is_public(it, &self.public)), is_unmistakable)
         });
-        let mut hidden: Vec<Range<usize>> = Vec::new();
-        for (end, state) in matcher.states(text) {
-            let mut start = end - length_before(end, state);
-            while let Some(overlapped) = hidden.pop_if(|last| last.end > start) {
-                start = start.min(overlapped.start);
+        let ranges = in_any_spelling(matcher, text, &|text| {
+            found(matcher, text, &|end, state| {
+                let is_cut = state.begun >= LENGTH_DISTINCT && text[end..].starts_with(CUT);
+                if is_cut { state.begun } else { state.long }
+            })
+        });
+        masked(text, &ranges)
+    }
+
+    /// The Base64 forms of a secret count even if it is not `is_wanted` as text.
+    fn matcher<'a>(
+        &self,
+        secrets: impl Iterator<Item = &'a str>,
+        is_wanted: fn(&str) -> bool,
+    ) -> Box<Matcher> {
+        let mut patterns = BTreeSet::new();
+        for secret in secrets {
+            if is_wanted(secret) {
+                patterns.extend(text_forms(secret).map(|form| {
+                    let reach = self.reach_of(&form);
+                    (form, reach)
+                }));
             }
-            hidden.extend((start < end).then_some(start..end));
+            patterns.extend(base64_forms(secret).into_iter().map(|form| (form, Reach::Anywhere)));
         }
-        let mut shown = String::with_capacity(text.len());
-        let mut end = 0;
-        for place in hidden {
-            shown.extend([&text[end..place.start], MASK]);
-            end = place.end;
-        }
-        shown + &text[end..]
+        Box::new(Matcher::new(&patterns))
     }
 }
 
-/// The forms in which a password is printed: as it is, in JSON, in the trace of system calls, and in a URL or taken from one.
-fn forms_of(password: &str) -> [String; 5] {
-    [
-        password.to_owned(),
-        password.replace('\\', "\\\\").replace('"', "\\\""),
-        password.as_bytes().escape_ascii().to_string(),
-        utf8_percent_encode(password, RESERVED).to_string(),
-        percent_decode_str(password).decode_utf8_lossy().into_owned(),
-    ]
+/// Searches a text as it is, and again with its escapes resolved. The returned ranges are in order, and do not overlap.
+fn in_any_spelling(
+    matcher: &Matcher,
+    text: &str,
+    search: &dyn Fn(&str) -> Vec<Range<usize>>,
+) -> Vec<Range<usize>> {
+    if matcher.is_empty() {
+        return Vec::new();
+    }
+    let mut ranges = search(text);
+    if let Some(unescaped) = Unescaped::of(text) {
+        ranges.extend(search(&unescaped.text).into_iter().map(|range| unescaped.original(range)));
+    }
+    ranges.sort_by_key(|range| range.end);
+    let mut joined = Vec::new();
+    ranges.into_iter().for_each(|range| join(&mut joined, range));
+    joined
+}
+
+/// `length_before` says how many bytes must be masked before a position.
+fn found(matcher: &Matcher, text: &str, length_before: &dyn Fn(usize, &State) -> usize) -> Vec<Range<usize>> {
+    let mut ranges = Vec::new();
+    for (end, state) in matcher.states(text) {
+        join(&mut ranges, end - length_before(end, state)..end);
+    }
+    ranges
+}
+
+/// Appends a range that ends no earlier than the others, and joins it with those that it overlaps.
+fn join(ranges: &mut Vec<Range<usize>>, mut range: Range<usize>) {
+    while let Some(overlapped) = ranges.pop_if(|last| last.end > range.start) {
+        range.start = range.start.min(overlapped.start);
+    }
+    ranges.extend((!range.is_empty()).then_some(range));
+}
+
+fn masked(text: &str, ranges: &[Range<usize>]) -> String {
+    let mut shown = String::with_capacity(text.len());
+    let mut end = 0;
+    for range in ranges {
+        shown.extend([&text[end..range.start], MASK]);
+        end = range.end;
+    }
+    shown + &text[end..]
 }
 
 /// Whether a short password stands alone, and is no part of a name such as `cache-1`.
@@ -287,5 +392,71 @@ mod tests {
         assert_eq!(passwords.hide("Aster-0815"), "Aster-0815");
         passwords.learn_pair("JWT_SECRET", "Aster-0815");
         assert_eq!(passwords.hide("Aster-0815"), "***");
+    }
+
+    #[test]
+    fn a_secret_is_masked_in_every_escaped_spelling() {
+        let passwords = known(&["a/b <c>&'d' ü\"😀_\\e"]);
+        for spelling in [
+            r#"a\/b \u003cc\u003e\u0026'd' \u00fc\"\ud83d\ude00_\\e"#,
+            r"a/b+%3Cc%3E%26'd'+%c3%bc%22%F0%9F%98%80_%5Ce",
+            r"a&#x2F;b &lt;c&gt;&amp;&#39;d&#x27; &#252;&quot;😀_\e",
+            r#"a/b \<c\>&'d' ü"😀\_\\e"#,
+            r#"a/b <c>&'d' ü\\\"😀_\\\\e"#,
+        ] {
+            assert_eq!(passwords.hide(&format!("100% \\ {spelling}&x")), "100% \\ ***&x", "{spelling}");
+        }
+    }
+
+    #[test]
+    fn a_secret_is_masked_in_base64_at_every_alignment() {
+        use base64::Engine;
+        use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+        let secret = "made-up>>>???~~~password";
+        let passwords = known(&[secret]);
+        for user in ["", "a:", "ab:", "abc:"] {
+            for engine in [STANDARD, URL_SAFE_NO_PAD] {
+                let shown = passwords.hide(&engine.encode(format!("{user}{secret}\n")));
+                assert!(shown.contains(MASK) && shown.len() <= 14, "{shown}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_long_private_value_is_a_secret_unless_the_deployment_shows_it() {
+        let mut passwords = Passwords::default();
+        let public = [
+            "registry.example/shop:1.2",
+            "http://web:8000/health",
+            "/var/lib/postgresql/data/pgdata",
+            "--min-replicas-to-write 1 --appendonly yes",
+            "172.28.100.0/24",
+            "production",
+        ];
+        let secret = ["https://chat.example/hooks/madeuptoken99", "made up words 42", "x7Kq92mZ"];
+        public.iter().chain(&secret).for_each(|value| passwords.learn_private(value));
+        passwords.learn_private("{\n  \"type\": \"account\",\n  \"id\": \"made-up-identity\"\n}");
+        ["registry.example/shop:1.2", "web", "/var/lib/postgresql/data"]
+            .into_iter()
+            .for_each(|name| passwords.keep_public(name));
+        for value in public {
+            assert_eq!(passwords.hide(value), value);
+        }
+        for value in secret.into_iter().chain(["madeuptoken99", "made-up-identity"]) {
+            assert_eq!(passwords.hide(value), MASK);
+        }
+    }
+
+    #[test]
+    fn a_document_keeps_its_keys_words_and_numbers() {
+        let mut passwords = known(&["failover", "client-1", "123456789012", "made-up-password"]);
+        passwords.learn_private("serializable");
+        passwords.learn_private("{\n  \"version\": 100,\n}");
+        let document =
+            r#"{"failover": 123456789012, "version": 100, "client-1": "serializable", "log": "SECRET"}"#;
+        assert_eq!(
+            passwords.hide_in_document(&document.replace("SECRET", "made-up-password")),
+            document.replace("SECRET", MASK)
+        );
     }
 }

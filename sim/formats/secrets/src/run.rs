@@ -3,6 +3,7 @@
 //! Inside a run all text is original, so that masking cannot change what patterns, probes and clients do. The log, the progress
 //! line and the result each pass their text through [`mask`] as it leaves the run.
 
+use crate::forms::without_basic_logins;
 use crate::{Passwords, without_passwords};
 use std::cell::RefCell;
 
@@ -32,10 +33,11 @@ pub fn with_passwords<T>(work: impl FnOnce(&mut Passwords) -> T) -> Option<T> {
     CURRENT.with_borrow_mut(|current| current.as_mut().map(work))
 }
 
-/// Returns a text without the passwords of the run, and without those in commands of Redis. Outside a run it is unchanged.
+/// Returns a text without the passwords of the run, and without those in commands of Redis and in Basic headers.
+/// Outside a run it is unchanged.
 pub fn mask(text: &str) -> String {
     match with_passwords(|passwords| passwords.hide(text)) {
-        Some(shown) => shown.split_inclusive('\n').map(without_passwords).collect(),
+        Some(shown) => without_basic_logins(&shown).split_inclusive('\n').map(without_passwords).collect(),
         None => text.to_owned(),
     }
 }

@@ -37,6 +37,10 @@ pub fn is_distinctive(password: &str) -> bool {
     password.len() >= LENGTH_MIN && !is_listed(ORDINARY, password) && !is_listed(NO_VALUES, password)
 }
 
+pub(crate) fn is_switch(value: &str) -> bool {
+    is_listed(NO_VALUES, value)
+}
+
 fn is_listed(list: &str, value: &str) -> bool {
     list.split_ascii_whitespace().any(|word| word.eq_ignore_ascii_case(value))
 }

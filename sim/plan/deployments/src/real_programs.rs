@@ -29,11 +29,18 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Has the run of this thread mask the passwords that are known so far.
+    /// Has the run of this thread, and all output of the process, mask the secrets that are known so far.
     pub fn mask_passwords(&self) {
-        firedrill_secrets::run::with_passwords(|all| {
-            self.passwords.iter().for_each(|password| all.learn(password))
-        });
+        let mut known = firedrill_secrets::Passwords::default();
+        for secret in &self.passwords {
+            known.learn(secret);
+            // A private value counts even if it looks like a path or a variable.
+            if firedrill_secrets::is_long(secret) && !secret.contains('\n') {
+                known.insert(secret);
+            }
+        }
+        firedrill_secrets::remember(&known);
+        firedrill_secrets::run::with_passwords(|all| all.add_all(&known));
     }
 }
 

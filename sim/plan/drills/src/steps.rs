@@ -14,6 +14,9 @@ pub(crate) fn write_drills(ledger: &Ledger, given: &Request, read: Reader) -> Re
     let remembered = if given.forget_options { None } else { earlier.as_ref() };
     let options = given.completed(remembered)?;
 
+    // The printed commands name this folder.
+    firedrill_input::secrets::keep_public(&options.out.to_string_lossy());
+
     // A command may replace the drills that it has written for its own run, but not those of the user.
     let is_disposable = |record: &Record| given.forget_options && record.written_by() == WrittenBy::Run;
     let protected = earlier.as_ref().filter(|record| !is_disposable(record));

@@ -3,11 +3,17 @@
 //! terminal, and commands on to a CI service.
 
 use firedrill_reports::text::{Style, harmless};
+use firedrill_secrets::mask;
 use std::io::Write;
 
-/// Writes lines in which no text from a user's file acts on the terminal or a CI service.
+/// Writes lines that have no secret, and in which no text from a user's file acts on the terminal or a CI service.
 pub fn write_line(words: std::fmt::Arguments<'_>) {
-    let _ = writeln!(std::io::stderr(), "{}", harmless(&words.to_string(), Style::Plain));
+    let _ = writeln!(std::io::stderr(), "{}", harmless(&mask(&words.to_string()), Style::Plain));
+}
+
+/// Writes a text that may control the terminal, without its secrets.
+pub fn write(words: std::fmt::Arguments<'_>) {
+    let _ = write!(std::io::stderr(), "{}", mask(&words.to_string()));
 }
 
 /// Like the standard macro, but through [`write_line`].
@@ -19,12 +25,11 @@ macro_rules! eprintln {
     }};
 }
 
-/// Writes the text unchanged, without an end of line, and ignores errors.
+/// Like the standard macro, but through [`write()`].
 #[doc(hidden)]
 #[macro_export]
 macro_rules! eprint {
     ($($words:tt)*) => {{
-        use std::io::Write as _;
-        let _ = write!(std::io::stderr(), $($words)*);
+        $crate::stderr::write(format_args!($($words)*));
     }};
 }

@@ -1,6 +1,6 @@
 //! Prints a campaign in the format that `--format` chooses.
 
-use super::{details, log, terminal};
+use super::{details, log, stdout, terminal};
 use clap::ValueEnum;
 use firedrill_reports::Report;
 use firedrill_reports::result::Campaign;
@@ -49,7 +49,7 @@ pub(crate) fn show(
     next: impl FnOnce() -> Option<(String, String)>,
 ) -> std::io::Result<()> {
     match show_up_to_verdict(format, full, campaign, next(), "")? {
-        Some(line) => writeln!(std::io::stdout(), "{}", line.text(terminal::style())),
+        Some(line) => writeln!(stdout::masked(), "{}", line.text(terminal::style())),
         None => Ok(()),
     }
 }
@@ -63,7 +63,7 @@ pub(crate) fn show_up_to_verdict(
     next: Option<(String, String)>,
     files: &str,
 ) -> std::io::Result<Option<LastLine>> {
-    let out = &mut std::io::stdout().lock();
+    let out = &mut stdout::masked();
     if format != Format::Human {
         return format.write(campaign, out).map(|()| None);
     }

@@ -16,7 +16,7 @@ pub(crate) fn hold_back(line: LastLine) {
 /// changes only if the line cannot be printed after an otherwise complete command.
 pub(crate) fn print(exit: Exit) -> Exit {
     let Some(line) = PENDING.lock().unwrap_or_else(PoisonError::into_inner).take() else { return exit };
-    match writeln!(std::io::stdout(), "{}", line.with_exit(exit.code(), terminal::style())) {
+    match writeln!(super::stdout::masked(), "{}", line.with_exit(exit.code(), terminal::style())) {
         Err(error) if matches!(exit, Exit::Holds | Exit::Verdict(_)) => {
             let failure = Failure::Io(error);
             if failure.exit() != Exit::NoReader {

@@ -5,6 +5,7 @@
 //! with `-vv`. Its dozens of lines for each run would bury those details.
 
 use firedrill_reports::text::{Style, harmless, printable};
+use firedrill_secrets::{mask, run};
 use std::fmt::{self, Write as _};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use tracing::field::{Field, Visit};
@@ -76,11 +77,7 @@ where
         if let Some(node) = &line.node {
             write!(text, "{node:<12} ")?;
         }
-        writeln!(
-            out,
-            "{}",
-            harmless(&printable(&(text + &firedrill_secrets::run::mask(&line.text))), Style::Plain)
-        )
+        writeln!(out, "{}", harmless(&printable(&(text + &mask(&run::mask(&line.text)))), Style::Plain))
     }
 }
 

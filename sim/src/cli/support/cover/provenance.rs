@@ -75,7 +75,7 @@ pub(crate) fn add_command(cover: &mut Cover, jobs: &[Job]) {
 fn command(words: &[&str]) -> String {
     let mut kept = vec!["firedrill".to_owned()];
     let mut rest = words.iter();
-    let mut passwords = firedrill_secrets::Passwords::default();
+    let mut passwords = firedrill_secrets::known();
     passwords.learn_command(words);
     while let Some(word) = rest.next() {
         let name = word.split('=').next().unwrap_or_default();

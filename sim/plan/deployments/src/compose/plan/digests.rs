@@ -109,8 +109,9 @@ impl Plan {
             Some((name.display().to_string(), file_fingerprint(path)?))
         };
         // A password could be guessed from a digest of so little text.
+        let passwords = project.passwords.without_private();
         let variable = |name: &String| {
-            Some((name.clone(), project.passwords.hide(&format!("{name}={}", std::env::var(name).ok()?))))
+            Some((name.clone(), passwords.hide(&format!("{name}={}", std::env::var(name).ok()?))))
         };
         let variables: Vec<_> =
             project.shell_variables.iter().filter(|name| *name != "PWD").filter_map(variable).collect();

@@ -1,0 +1,44 @@
+//! Finds the names, images and paths of a project. A value of `.env` that stands in such a place is no secret.
+
+use firedrill_input::Ledger;
+use firedrill_input::rules::is_listed;
+use firedrill_input::yaml::{Cursor, Value};
+
+/// The keys whose texts, at any depth, are names, images or paths.
+const PUBLIC: &str = "aliases container_name context dns_search dockerfile domainname env_file extra_hosts file hostname image \
+    ipv4_address links name network_mode networks platform ports profiles restart subnet target tmpfs user volumes working_dir";
+
+/// The keys below which anything may stand, such as the password of a network share.
+const FREE: &str = "args annotations driver_opts environment labels options";
+
+/// Keeps these texts readable, and the keys of the services, networks and volumes.
+pub(crate) fn keep_public(ledger: &Ledger, root: Cursor<'_>) {
+    for section in ["services", "networks", "volumes", "configs", "secrets"] {
+        for (name, definition) in fields(root.get(section)) {
+            ledger.secrets().keep_public(name);
+            keep_below(ledger, definition, false);
+        }
+    }
+}
+
+fn keep_below(ledger: &Ledger, at: Cursor<'_>, is_public: bool) {
+    if let Some(text) = at.peek().filter(|_| is_public) {
+        // The short form of a mount joins two paths.
+        text.split(':').chain([text]).for_each(|part| ledger.secrets().keep_public(part));
+    }
+    if let Some(Value::List(items)) = at.node().map(|node| &node.value) {
+        items.iter().for_each(|item| keep_below(ledger, item.cursor(), is_public));
+    }
+    for (key, field) in fields(at).filter(|(key, _)| !is_listed(FREE, key) && !key.starts_with("x-")) {
+        keep_below(ledger, field, is_public || is_listed(PUBLIC, key));
+    }
+}
+
+/// Unlike [`Cursor::fields`], this does not count as reading the mapping.
+fn fields(at: Cursor<'_>) -> impl Iterator<Item = (&str, Cursor<'_>)> {
+    let map = match at.node().map(|node| &node.value) {
+        Some(Value::Map(fields)) => Some(fields),
+        _ => None,
+    };
+    map.into_iter().flatten().map(|(key, node)| (key.as_str(), node.cursor()))
+}
