@@ -90,6 +90,29 @@ pub(super) fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logi
     variables.iter().filter_map(account).collect()
 }
 
+/// Writes a command line as a configuration file, with one option on each line. A value that has spaces gets quotes. An
+/// argument may also be a whole list of options, as the script of a shell is.
+pub(super) fn as_configuration(arguments: &[String]) -> String {
+    let quoted = |value: &str| {
+        let quote = if value.contains('"') { '\'' } else { '"' };
+        let needs_quotes = value.contains(char::is_whitespace) || value.starts_with(['"', '\'']);
+        if needs_quotes { format!("{quote}{value}{quote}") } else { value.to_owned() }
+    };
+    let word = |argument: &String| match argument.strip_prefix("--") {
+        Some(option) => match option.split_once('=').filter(|(name, _)| !name.contains(' ')) {
+            Some((name, value)) => format!("\n{name}={}", quoted(value)),
+            None => format!("\n{}", option.replace(" --", "\n")),
+        },
+        // In a rule of Redis, the sign stands before the password.
+        None if argument.starts_with('>') => format!(" >{}", quoted(&argument[1..])),
+        None if argument.contains(" --") => {
+            format!(" {}\n{}", quoted(argument), argument.replace(" --", "\n"))
+        }
+        None => format!(" {}", quoted(argument)),
+    };
+    arguments.iter().map(word).collect()
+}
+
 /// Reads the options that the folders of servers name, in the forms `option value`, `option: value` and `option=value`.
 pub(super) fn in_options(text: &str, origin: &str, places: &[&Logins]) -> Vec<DatabaseAccount> {
     let account = |line: &str| {
@@ -286,5 +309,18 @@ mod tests {
             logins(in_configuration(text, "", Catalog::built_in())),
             [":a b/", "app:c/", ":d/", "boss:e/"]
         );
+    }
+
+    #[test]
+    fn a_password_with_spaces_is_one_argument_of_a_command() {
+        let read = |arguments: &[&str]| {
+            let text = as_configuration(&Vec::from_iter(arguments.iter().map(|it| (*it).to_owned())));
+            logins(in_configuration(&text, "", Catalog::built_in()))
+        };
+        assert_eq!(read(&["redis-server", "--requirepass", "a b --c", "--port", "1"]), [":a b --c/"]);
+        assert_eq!(read(&["redis-server", "--requirepass", "say \"a\""]), [":say \"a\"/"]);
+        assert_eq!(read(&["redis-server", "--user", "app", "on", ">a b", "+@all"]), ["app:a b/"]);
+        assert_eq!(read(&["redis-server", "--port 1 --requirepass a"]), [":a/"]);
+        assert_eq!(read(&["sh", "-c", "redis-server --requirepass a"]), [":a/"]);
     }
 }

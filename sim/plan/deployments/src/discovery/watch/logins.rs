@@ -1,7 +1,8 @@
 //! Finds the login of a server by trying the passwords that the project gives to its own containers.
 
 use super::accounts::{
-    DatabaseAccount, in_configuration, in_options, in_pairs, in_urls_and_statements, in_variables,
+    DatabaseAccount, as_configuration, in_configuration, in_options, in_pairs, in_urls_and_statements,
+    in_variables,
 };
 use super::secrets::in_secrets;
 use super::{Obstacle, Server, Watch};
@@ -182,7 +183,7 @@ impl Watch<'_> {
         // A proxy gets the variables of its database, so the places of all servers count in each container.
         let places: Vec<&Logins> = self.subject.catalog.products().iter().map(|it| &it.logins).collect();
         let mut accounts = in_variables(&variables, &places);
-        let command_line = ("the command line".to_owned(), process.arguments.join(" ").replace(" --", "\n"));
+        let command_line = ("the command line".to_owned(), as_configuration(&process.arguments));
         for (origin, text) in [command_line].into_iter().chain(self.configuration_of(server)) {
             accounts.extend(
                 [
