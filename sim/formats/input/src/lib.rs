@@ -17,6 +17,7 @@ pub mod rules;
 pub mod secrets;
 pub mod text;
 pub mod unknown;
+pub mod withheld;
 pub mod yaml;
 
 pub use error::Error;

@@ -1,31 +1,26 @@
 //! Drafts the deployment that runs manifests as they are. It applies them once to find their pods and roles.
 
+mod stored;
+
 use crate::Request;
 use crate::compose::without_links;
 use crate::containers::failed_discovery;
 use crate::draft::Draft;
 use crate::folder::COPIES;
-use crate::folder::helm::PRIVATE_VALUES;
 use crate::folder::record::seen_from;
 use crate::read_profile::checked_catalog;
 use crate::request::is_pipe;
-use firedrill_deployments::kubernetes::{Config, split_off_secrets};
+use firedrill_deployments::kubernetes::Config;
 use firedrill_input::Error;
-use firedrill_input::text::with_line_feeds;
 use firedrill_input::{Ledger, Place};
 use firedrill_servers::OWN_FOLDERS;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use stored::{MANIFESTS, Stored};
 
+pub use stored::{restore, stored_manifests, stored_secret_digests, stored_upgrade};
 #[doc(hidden)]
 pub use {crate::folder::helm::HelmOptions, firedrill_deployments::installed::Installed};
-
-/// The files below the folder of the copies that keep rendered manifests, and those that came through a pipe.
-const STORED: [&str; 2] = ["manifests.yaml", "secrets.yaml"];
-/// The files that keep the manifests and the Secrets of `--upgrade-to`.
-const STORED_UPGRADE: [&str; 2] = ["upgrade.yaml", "secrets.yaml.upgrade"];
-/// A password could be guessed from the digest of a Secret, so git ignores this file together with the Secrets.
-const SECRET_DIGESTS: &str = "secrets.yaml.digests";
 
 /// The inputs whose manifests differ from their files, as those of a chart or an export do. The drills keep those
 /// manifests, as they keep what came through a pipe.
@@ -42,6 +37,8 @@ pub struct Derived {
     pub namespace: Option<String>,
     /// The manifests for `--upgrade-to`, unless that names an image or a file of plain manifests.
     pub upgrade: Option<String>,
+    /// Whether another rendering would give other manifests, as it does for a chart that generates a password.
+    pub has_generated_values: bool,
     pub notes: Vec<String>,
     pub warnings: Vec<String>,
 }
@@ -50,29 +47,6 @@ impl Derived {
     pub fn is_stored(&self, path: &Path) -> bool {
         is_pipe(path) || self.inputs.iter().any(|it| it == path)
     }
-}
-
-/// Returns the manifests that a folder of drills keeps, with their Secrets.
-#[doc(hidden)]
-pub fn stored_manifests(drills: &Path) -> String {
-    stored_text(drills, STORED)
-}
-
-/// Does the same as [`stored_manifests`] for the release of `--upgrade-to`.
-#[doc(hidden)]
-pub fn stored_upgrade(drills: &Path) -> String {
-    stored_text(drills, STORED_UPGRADE)
-}
-
-fn stored_text(drills: &Path, names: [&str; 2]) -> String {
-    let texts = names.iter().filter_map(|name| std::fs::read_to_string(drills.join(COPIES).join(name)).ok());
-    with_line_feeds(&String::from_iter(texts))
-}
-
-/// Returns the stored [`Derived::secret_digests`], which a fresh clone of a repository lacks.
-#[doc(hidden)]
-pub fn stored_secret_digests(drills: &Path) -> Option<String> {
-    std::fs::read_to_string(drills.join(COPIES).join(SECRET_DIGESTS)).ok()
 }
 
 #[doc(hidden)]
@@ -97,10 +71,8 @@ pub fn draft_with(
     inputs: &Request,
 ) -> Result<Draft, Error> {
     check_inputs(files, derived, inputs)?;
-    let (kept, own): (Vec<_>, Vec<_>) = files.iter().partition(|(path, _)| derived.is_stored(path));
-    let own = Vec::from_iter(own.into_iter().map(|(path, _)| path));
-    let stored =
-        Stored::of(&String::from_iter(kept.iter().flat_map(|(_, text)| [text, "\n---\n"])), derived)?;
+    let own = Vec::from_iter(files.iter().map(|(path, _)| path).filter(|path| !derived.is_stored(path)));
+    let stored = Stored::of(ledger, files, derived, inputs)?;
     // The folder of the drills stays unchanged unless the import succeeds.
     let unwritable = |source| Error::Unwritable { path: std::env::temp_dir(), source };
     let staging = tempfile::tempdir().map_err(unwritable)?;
@@ -139,7 +111,7 @@ pub fn draft_with(
     deployment.notes.extend_from_slice(&derived.notes);
     deployment.warnings.extend_from_slice(&derived.warnings);
     deployment.piped.extend(folders.into_iter().map(|(name, text)| (format!("{COPIES}/{name}"), text)));
-    stored.add_to(&mut deployment, &inputs.helm, &derived.secret_digests);
+    stored.add_to(&mut deployment, derived, inputs);
     Ok(deployment)
 }
 
@@ -152,60 +124,11 @@ fn new_manifests(inputs: &Request) -> impl Iterator<Item = &Path> {
     inputs.upgrade_to.iter().map(Path::new).filter(is_file)
 }
 
-/// The manifests that the drills keep.
-struct Stored {
-    /// The name and the text of each file, for the present release and for that of an upgrade.
-    files: Vec<(&'static str, String)>,
-    upgrade: Vec<(&'static str, String)>,
-    betrays_password: bool,
-}
-
-impl Stored {
-    fn of(text: &str, derived: &Derived) -> Result<Stored, Error> {
-        let ledger = Ledger::default();
-        let split = |text| split_off_secrets(&ledger, text).map_err(|why| Error::BadInput(why.to_string()));
-        let [public, secret] = split(text)?;
-        let upgrade = split(derived.upgrade.as_deref().unwrap_or_default())?;
-        let passwords = ledger.secrets().passwords();
-        let betrays = |text: &String| {
-            text.contains("checksum/secret")
-                || passwords.iter().any(|it| !it.starts_with('/') && text.contains(it))
-        };
-        let named = |names: [&'static str; 2], texts: [String; 2]| {
-            Vec::from_iter(names.into_iter().zip(texts).filter(|(_, text)| !text.is_empty()))
-        };
-        Ok(Stored {
-            betrays_password: betrays(&public) || betrays(&upgrade[0]),
-            files: named(STORED, [derived.header.clone() + &public, secret]),
-            upgrade: named(STORED_UPGRADE, upgrade),
-        })
-    }
-
-    fn write_to(&self, folder: &Path) -> std::io::Result<()> {
-        let mut all = self.files.iter().chain(&self.upgrade);
-        all.try_for_each(|(name, text)| crate::folder::write_privately(&folder.join(name), text))
-    }
-
-    fn add_to(mut self, deployment: &mut Draft, helm: &HelmOptions, secret_digests: &str) {
-        self.files.append(&mut self.upgrade);
-        self.files.extend((!secret_digests.is_empty()).then(|| (SECRET_DIGESTS, secret_digests.to_owned())));
-        self.files.extend(helm.private_text().map(|text| (PRIVATE_VALUES, text)));
-        if self.files.iter().any(|(name, _)| name.starts_with(STORED[1])) {
-            deployment.piped.push((format!("{COPIES}/.gitignore"), format!("{}*\n", STORED[1])));
-            deployment.notes.push(format!("git ignores {COPIES}/{}, which has the Secrets. Every run needs it, and `--update` writes it again", STORED[1]));
-        }
-        deployment.notes.extend(self.betrays_password.then(|| format!("{COPIES}/{} may have a password outside a Secret, or the checksum of one. Read it before you commit it", STORED[0])));
-        deployment
-            .piped
-            .extend(self.files.into_iter().map(|(name, text)| (format!("{COPIES}/{name}"), text)));
-    }
-}
-
 /// Checks and returns the user's server profiles, which must be stored beside the manifests. They lie beside the first
 /// derived input, or else in the working folder.
 fn profiles_to_store(derived: &Derived, staging: &Path) -> Result<BTreeMap<String, String>, Error> {
     let first = derived.inputs.iter().find(|path| path.with_file_name(OWN_FOLDERS).is_dir());
-    let folders = checked_catalog(first.map_or(Path::new(STORED[0]), |it| it))?.own_files().clone();
+    let folders = checked_catalog(first.map_or(Path::new(MANIFESTS), |it| it))?.own_files().clone();
     for (name, text) in &folders {
         let path = staging.join(name);
         let written = std::fs::create_dir_all(path.parent().unwrap_or(staging))

@@ -20,13 +20,15 @@ pub use firedrill_drills::settings::{CheckedSettings, Renderer, schema as settin
 #[doc(hidden)]
 pub use firedrill_drills::{ByteRate, SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
-pub use firedrill_input::Error;
+pub use firedrill_input::{Error, withheld};
 pub use options::{ChartVersion, Options, ServerVersion};
 #[doc(hidden)]
 pub use rendering::{Origin, Untraced};
 
+use firedrill_drills::kubernetes::Derived;
 use firedrill_drills::{Draft, Request};
 use firedrill_input::{Ledger, yaml};
+use std::path::Path;
 
 /// Reads the files of a deployment and writes its scenarios. No password of the input is in the report, the error or the files.
 ///
@@ -53,6 +55,35 @@ pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
     Ok(rendering::check(&options.out)?.or(warning))
 }
 
+/// Renders the manifests to which a run's drills only refer, for the runs of this process.
+///
+/// # Errors
+/// An input is missing or has changed, came through a pipe, or needs a secret value of `--set`.
+pub fn render_again(drills: &Path) -> Result<(), Error> {
+    let ledger = Ledger::default();
+    let render = || {
+        let request = Request::remembered(drills)?;
+        let rendering::Rendering { sources, texts, mut derived } = rendering::render(&ledger, &request)?;
+        let documents = &mut sorted::sort(&ledger, &request, &texts)?.documents;
+        complete_manifests(&ledger, &request, &sources, documents, &mut derived)?;
+        firedrill_drills::kubernetes::restore(&ledger, &documents.manifests, &derived, &request)
+    };
+    render().map_err(|error| error.cleaned(|message| ledger.secrets().hide(message)))
+}
+
+/// Cleans the exports among the manifests, and renders the release of `--upgrade-to`.
+fn complete_manifests(
+    ledger: &Ledger,
+    request: &Request,
+    sources: &[rendering::Source],
+    documents: &mut translation::sources::files::Documents,
+    derived: &mut Derived,
+) -> Result<(), Error> {
+    let resources = documents.resources.iter().map(yaml::Node::cursor);
+    rendering::clean_exports(resources, &mut documents.manifests, derived)?;
+    rendering::next_release(ledger, request, sources, &documents.manifests, derived)
+}
+
 /// Drafts the deployment of a request's files. A Compose project that is to run as it is, and manifests with `--real`,
 /// are booted once to discover their servers. All other input goes through `translation`. `--namespace` is an error
 /// except for such manifests.
@@ -70,9 +101,7 @@ fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> 
         return firedrill_drills::compose::draft(ledger, files, sorted.env_files, request);
     }
     if request.real && !documents.resources.is_empty() {
-        let resources = documents.resources.iter().map(yaml::Node::cursor);
-        rendering::clean_exports(resources, &mut documents.manifests, &mut derived)?;
-        rendering::next_release(ledger, request, &sources, &documents.manifests, &mut derived)?;
+        complete_manifests(ledger, request, &sources, documents, &mut derived)?;
         let mut draft =
             firedrill_drills::kubernetes::draft_with(ledger, &documents.manifests, &derived, request)?;
         // The API server has read these.

@@ -24,6 +24,22 @@ pub(crate) fn must_be_current(jobs: &[Job]) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Renders the manifests of a scenario again, if its drills only refer to them and this machine has not kept them.
+pub(crate) fn render_withheld(system: &SystemConfig) -> Result<(), Failure> {
+    let SystemConfig::Kubernetes(config) = system else { return Ok(()) };
+    let mut files = config.files.iter().chain(&config.upgrade_files).map(Path::new);
+    let missing = files.find(|path| firedrill_import::withheld::is_missing(path));
+    let Some(drills) = missing.and_then(Path::parent).and_then(Path::parent) else { return Ok(()) };
+    firedrill_import::render_again(drills).map_err(|error| {
+        Failure::BadInput(format!(
+            "results store no Secrets, and the manifests of {} cannot be rendered again: {}\n  \
+             help: put the results back into the checkout that they came from, or repeat the original command with --drill and --seeds",
+            drills.display(),
+            error.to_string().lines().next().unwrap_or_default()
+        ))
+    })
+}
+
 /// Returns the present digests of a scenario's files and images, and how they differ from the recorded ones. Returns
 /// `None` for a system without containers, and if the files cannot be read, which the backend reports.
 pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<Change>)> {

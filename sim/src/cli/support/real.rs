@@ -123,7 +123,7 @@ impl BackendArgs {
         if self.backend() == Backend::Binary {
             self.adapt_model_drill_to_programs(loaded);
         }
-        self.renew_digests(loaded, "the drills were written");
+        self.renew_digests(loaded, "the drills were written")?;
         if loaded.scenario.system != original_system {
             loaded.renew_text();
         }
@@ -197,16 +197,19 @@ impl BackendArgs {
         Ok(())
     }
 
-    fn renew_digests(&self, loaded: &mut Loaded, since: &str) {
+    fn renew_digests(&self, loaded: &mut Loaded, since: &str) -> Result<(), Failure> {
         if self.backend().has_programs() {
             self.images.apply();
+            changes::render_withheld(&loaded.scenario.system)?;
             changes::renew_digests(loaded, since);
         }
+        Ok(())
     }
 
     /// Refuses to repeat the stored runs of containers if their files or images have changed.
     pub(crate) fn must_be_unchanged(&self, scenario: &Scenario) -> Result<(), Failure> {
         self.images.apply();
+        changes::render_withheld(&scenario.system)?;
         match changes::changes(&scenario.system).and_then(|(_, changed)| changed.into_iter().next()) {
             Some(change) => Err(Failure::BadInput(format!(
                 "since these runs were made, {}\n  help: restore it, because the report repeats some of them",
@@ -245,7 +248,7 @@ impl BackendArgs {
         }
         let place = BackendArgs { backend: self.chosen().or(Some(stored)), ..self.clone() };
         changes::find_moved_files(&mut loaded)?;
-        place.renew_digests(&mut loaded, "the reproducer was made");
+        place.renew_digests(&mut loaded, "the reproducer was made")?;
         place.prepare(&mut loaded)?;
         Ok((loaded, place.backend()))
     }

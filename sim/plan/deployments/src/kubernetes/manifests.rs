@@ -10,8 +10,8 @@ use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
 use crate::error::InputError;
-use firedrill_input::secrets::Passwords;
-use firedrill_input::{Ledger, Place, text, yaml};
+use firedrill_input::secrets::{Passwords, remember};
+use firedrill_input::{Ledger, Place, text, withheld, yaml};
 use firedrill_kubelet::object::{Object, containers_of, data_of};
 use firedrill_kubelet::release::{Action, Step, Upgrade};
 use firedrill_kubelet::storage_class;
@@ -197,6 +197,7 @@ impl Manifests {
                 .and_then(|()| manifests.hints.add_settings(settings, config.tested_application.as_ref()));
         }
         manifests.passwords = ledger.secrets().passwords();
+        remember(&manifests.passwords);
         result.map_err(|why| InputError::Files(manifests.passwords.hide(&why)))?;
         manifests.catalog = catalog_beside(&config.files).map_err(InputError::Profile)?;
         let Hints { project, place, .. } = &mut manifests.hints;
@@ -239,6 +240,9 @@ impl Manifests {
         let text = text::read(ledger, path).map_err(|error| {
             format!("{error}. If the manifests came through a pipe, pipe them into `firedrill new --update --real --from - --out FOLDER`")
         })?;
+        let text = withheld::resolved(text)
+            .ok_or_else(|| format!("the results do not store the text of {}", path.display()))?;
+        ledger.secrets().add_all(&firedrill_input::secrets::listed_in(&text));
         for document in documents_in(ledger, &text, &Place::of(path))? {
             // The import turns these into drills.
             if document.object["apiVersion"].text().starts_with("chaos-mesh.org/") {
@@ -481,12 +485,21 @@ impl Manifests {
     }
 }
 
+/// The fields whose values are names, images or paths.
+const PUBLIC_FIELDS: [&str; 8] =
+    ["name", "namespace", "serviceName", "hostname", "storageClassName", "image", "imageName", "mountPath"];
+
 fn learn_secrets(ledger: &Ledger, object: &Value) {
+    let mut public = BTreeSet::new();
+    for part in [&object["metadata"], &object["spec"]] {
+        PUBLIC_FIELDS.iter().for_each(|field| find(part, field, &mut public));
+    }
+    public.into_iter().for_each(|text| ledger.secrets().keep_public(text));
     if ObjectKind::of(object) == ObjectKind::Secret {
         object["data"].fields().for_each(|(_, encoded)| ledger.secrets().learn(encoded.text()));
         for text in data_of(object).into_values().flat_map(String::from_utf8) {
             ledger.secrets().learn(&text);
-            ledger.secrets().learn_text(&text);
+            ledger.secrets().learn_private(&text);
         }
     }
 }

@@ -126,7 +126,7 @@ impl Chart {
 
     /// Covers the options and the files that decide the manifests. A password could be guessed from it, so those are left out.
     pub(super) fn digest(&self) -> String {
-        let set = self.set.iter().map(|it| HelmOptions::masked(it));
+        let set = self.set.iter().map(|it| HelmOptions::without_passwords(it));
         let mut all = Vec::from_iter([self.release.clone(), self.namespace.clone()].into_iter().chain(set));
         all.extend(self.values.iter().map(|it| without_passwords(&it.text)));
         let is_read = self.read_by_templates();

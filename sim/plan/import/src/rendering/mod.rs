@@ -21,6 +21,7 @@ mod upgrade;
 
 pub(crate) use export::clean_exports;
 pub use origin::{Origin, Untraced};
+pub(crate) use source::Source;
 pub(crate) use upgrade::next_release;
 
 use firedrill_checkers::text::{listed, shell_word};
@@ -29,7 +30,6 @@ use firedrill_drills::kubernetes::{Derived, stored_manifests, stored_secret_dige
 use firedrill_drills::settings::Renderer;
 use firedrill_input::{Error, Ledger};
 use objects::DIGEST_MARK;
-use source::Source;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -59,6 +59,8 @@ pub(crate) fn render(ledger: &Ledger, request: &Request) -> Result<Rendering, Er
             )));
         }
         let digest = source.digest(Some(&text))?;
+        rendering.derived.has_generated_values |=
+            matches!(source, Source::Chart(_)) && source.render()? != text;
         if digest.is_in(&stored, None) {
             text = generated::as_before(&text, &stored, || source.render())?;
         }

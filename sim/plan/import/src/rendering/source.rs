@@ -87,8 +87,8 @@ impl Source {
             charts[chart].values.push(ValuesFile::read(ledger, path)?);
         }
         let version = if has_chart { version_for(request) } else { None };
+        request.helm.learn_secrets(ledger.secrets());
         for chart in &mut charts {
-            request.helm.set.iter().for_each(|it| ledger.secrets().learn_text(it));
             chart.set.clone_from(&request.helm.set);
             chart.release = request.helm.release.clone().unwrap_or_else(|| chart.release.clone());
             chart.kubernetes_version.clone_from(&version);

@@ -185,7 +185,9 @@ fn upgraded(
             chart.given.display()
         ));
     }
-    as_upgraded_before(&first, &render(&chart, is_upgrade)?, installed, earlier)
+    let second = render(&chart, is_upgrade)?;
+    derived.has_generated_values |= second != first;
+    as_upgraded_before(&first, &second, installed, earlier)
 }
 
 /// Returns a value for `--set` for each password that an error asks for, with a command that reads it from a Secret.

@@ -9,9 +9,8 @@ use crate::systems::SystemConfig;
 use crate::systems::servers::Advisor;
 use firedrill_checkers::CompactSort;
 use firedrill_compose::settings::override_hints;
-use firedrill_import::{Options, Renderer, Untraced};
+use firedrill_import::{Options, Renderer, Untraced, withheld};
 use firedrill_reports::result::cover::ChangedLine;
-use firedrill_secrets::Passwords;
 use firedrill_servers::OWN_FOLDERS;
 use firedrill_servers::edit::{Changed, Located, Surroundings, changed_text, locate_in};
 use serde_json::{Value, json};
@@ -143,7 +142,7 @@ impl Files {
         }
         let text = |path: PathBuf| {
             let bytes = fs::read(&path).ok().filter(|bytes| bytes.len() as u64 <= TEXT_MAX)?;
-            Some((path, crate::scenario::decode(&bytes, "").ok()?))
+            Some((path, withheld::resolved(crate::scenario::decode(&bytes, "").ok()?)?))
         };
         let stored = drills.join(STORED_MANIFESTS);
         Some(Files {
@@ -191,6 +190,7 @@ impl Files {
 
     /// Returns these files as they would be after the changes.
     pub fn with(&self, changes: &[Changed]) -> Files {
+        changes.iter().for_each(|change| keep_new_value_readable(&change.after));
         let changed =
             |(at, (path, text)): (usize, &(PathBuf, String))| (path.clone(), changed_text(text, at, changes));
         Files { texts: self.texts.iter().enumerate().map(changed).collect(), ..self.clone() }
@@ -226,7 +226,7 @@ impl Files {
 
     /// Returns the changes as a report shows them. For rendered manifests, these are the lines of their sources if they can be found.
     pub fn shown(&self, changes: &[Changed]) -> Vec<ChangedLine> {
-        let mut passwords = Passwords::default();
+        let mut passwords = firedrill_secrets::known();
         self.texts.iter().for_each(|(_, text)| passwords.learn_text(text));
         let mut all = Vec::from_iter(changes.iter().map(|it| (self.texts[it.file].0.clone(), it.clone())));
         if let Some(Ok(new)) = self.with(changes).changed_sources() {
@@ -318,11 +318,22 @@ impl Files {
     }
 }
 
+/// A value that a fix writes into `.env` is no secret, although the copies read it from there.
+fn keep_new_value_readable(line: &str) {
+    let Some((name, value)) = line.split_once('=') else { return };
+    let is_variable = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if is_variable && firedrill_secrets::known().hide(line) == line {
+        firedrill_secrets::keep_public(value);
+    }
+}
+
 /// Joins the rendered manifests of an upgrade in one file, because the copies have no chart that its values could change.
 fn copy_upgrade(system: &SystemConfig, root: &Path) -> Result<Option<String>, CopyError> {
     let SystemConfig::Kubernetes(config) = system else { return Ok(None) };
     let path = root.join(UPGRADE_FILE);
-    let texts: io::Result<Vec<String>> = config.upgrade_files.iter().map(fs::read_to_string).collect();
+    let text =
+        |path: &String| withheld::read(Path::new(path)).ok_or(io::Error::from(io::ErrorKind::NotFound));
+    let texts: io::Result<Vec<String>> = config.upgrade_files.iter().map(text).collect();
     texts
         .and_then(|texts| fs::write(&path, texts.join("\n---\n")))
         .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
