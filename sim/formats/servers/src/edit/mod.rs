@@ -173,8 +173,10 @@ pub fn locate_in(edits: &[Edit], texts: &[&str], context: &Surroundings<'_>) -> 
 /// Returns the text of one file with the changes that concern it. Its line endings stay.
 pub fn changed_text(text: &str, file: usize, changes: &[Changed]) -> String {
     let mut out = String::new();
-    let ending = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let mut ending = "\n";
     for (index, line) in text.split_inclusive('\n').enumerate() {
+        // A file may mix its line ends. A last line without one follows the line before it.
+        ending = ["\r\n", "\n"].into_iter().find(|own| line.ends_with(own)).unwrap_or(ending);
         let own = || changes.iter().filter(move |it| (it.file, it.index) == (file, index));
         match own().find(|it| !it.before.is_empty()) {
             Some(changed) if changed.after.trim().is_empty() => {}

@@ -1,12 +1,14 @@
 //! Writes the change of a file as a binary patch of Git. Its delta refers to the old bytes by their positions, so it
-//! contains only the new words. Git describes the format under "Deltified representation" in `gitformat-pack`.
+//! contains only the words that the change adds or removes. Git describes the format under "Deltified representation" in `gitformat-pack`.
 
 use super::{File, differences, quoted};
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use sha1::{Digest, Sha1};
 use similar::DiffTag;
+use std::collections::BTreeMap;
 use std::io::Write;
+use std::ops::Range;
 use std::path::Path;
 
 const BASE_85: &[u8; 85] =
@@ -20,46 +22,68 @@ const COPY_MAX: usize = 0xff_ffff;
 pub(super) fn diff(file: &File, place: &Path) -> String {
     let path = place.join(&file.name);
     let [old_name, new_name] = ["a", "b"].map(|side| quoted(side, &path));
-    let delta = delta(&file.old, &file.new);
-    let lines = String::from_iter(compressed(&delta).chunks(LENGTHS.len()).map(line));
+    let hunk = |from: &[u8], to: &[u8]| {
+        let delta = delta(from, to);
+        let lines = String::from_iter(compressed(&delta).chunks(LENGTHS.len()).map(line));
+        format!("delta {}\n{lines}\n", delta.len())
+    };
+    // The second hunk serves `git apply -R`.
     format!(
-        "The next change is encoded, because a diff would show a password or UTF-16. report.md has its lines.\n\
-         diff --git {old_name} {new_name}\nindex {}..{}\nGIT binary patch\ndelta {}\n{lines}\n",
+        "The next change is encoded, because a diff would show a secret, private lines or UTF-16. report.md has its lines.\n\
+         diff --git {old_name} {new_name}\nindex {}..{}\nGIT binary patch\n{}{}",
         object_id(&file.old),
         object_id(&file.new),
-        delta.len()
+        hunk(&file.old, &file.new),
+        hunk(&file.new, &file.old)
     )
 }
 
-fn object_id(bytes: &[u8]) -> String {
+pub(super) fn object_id(bytes: &[u8]) -> String {
     let digest = Sha1::new().chain_update(format!("blob {}\0", bytes.len())).chain_update(bytes).finalize();
     digest.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Compares the files by words, so that a password on a changed line is copied and not inserted.
+/// Compares the files by words, and inserts only those that the old file has nowhere. So a password is copied, even if it is
+/// on a changed line or on a new one.
 fn delta(old: &[u8], new: &[u8]) -> Vec<u8> {
     let old_words = words(old);
     let new_words = words(new);
-    let length = |words: &[&[u8]]| words.iter().map(|word| word.len()).sum::<usize>();
+    let mut starts = vec![0];
+    let mut first_places = BTreeMap::new();
+    for (at, word) in old_words.iter().enumerate() {
+        first_places.entry(*word).or_insert(starts[at]);
+        starts.push(starts[at] + word.len());
+    }
     let mut out = [size(old.len()), size(new.len())].concat();
     for operation in differences(&old_words, &new_words) {
         if operation.tag() == DiffTag::Equal {
-            let start = length(&old_words[..operation.old_range().start]);
-            let end = start + length(&old_words[operation.old_range()]);
-            for offset in (start..end).step_by(COPY_MAX) {
-                // The first byte announces four bytes of offset and three of size.
-                out.push(0xff);
-                out.extend(&offset.to_le_bytes()[..4]);
-                out.extend(&(end - offset).min(COPY_MAX).to_le_bytes()[..3]);
-            }
-        } else {
-            for bytes in new_words[operation.new_range()].concat().chunks(INSERT_MAX) {
-                out.push(bytes.len() as u8);
-                out.extend(bytes);
+            copy(starts[operation.old_range().start]..starts[operation.old_range().end], &mut out);
+            continue;
+        }
+        for word in &new_words[operation.new_range()] {
+            match first_places.get(word) {
+                Some(start) => copy(*start..start + word.len(), &mut out),
+                None => insert(word, &mut out),
             }
         }
     }
     out
+}
+
+fn copy(range: Range<usize>, out: &mut Vec<u8>) {
+    for offset in range.clone().step_by(COPY_MAX) {
+        // The first byte announces four bytes of offset and three of size.
+        out.push(0xff);
+        out.extend(&offset.to_le_bytes()[..4]);
+        out.extend(&(range.end - offset).min(COPY_MAX).to_le_bytes()[..3]);
+    }
+}
+
+fn insert(word: &[u8], out: &mut Vec<u8>) {
+    for bytes in word.chunks(INSERT_MAX) {
+        out.push(bytes.len() as u8);
+        out.extend(bytes);
+    }
 }
 
 /// Returns each run of letters and digits, and each other byte on its own. Zeros count as letters, for UTF-16.
@@ -98,10 +122,10 @@ fn line(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_delta_copies_a_password_on_the_changed_line() {
+    fn a_delta_copies_a_password_on_a_changed_or_a_new_line() {
         let delta = super::delta(
             b"--requirepass Hush4711 --appendonly no",
-            b"--x 1 --requirepass Hush4711 --appendonly yes",
+            b"--x 1 --requirepass Hush4711 --appendonly yes\nmasterauth Hush4711",
         );
         let text = String::from_utf8_lossy(&delta);
         assert!(text.contains("yes") && !text.contains("Hush"), "{text}");

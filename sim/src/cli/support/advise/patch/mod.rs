@@ -1,7 +1,7 @@
 //! Writes changed files as a patch that `git apply` accepts in the working folder.
 //!
-//! CI services publish the folder of results, so the patch must not contain a password. `unified` leaves out the lines
-//! of context that have one. If Git needs such a line, `delta` describes the change without any old text.
+//! CI services publish the folder of results, so the patch must contain no secret, and no unchanged line of a file such as
+//! `.env`. `unified` leaves out those lines of context. If Git needs one, `delta` describes the change without any old text.
 
 mod delta;
 #[cfg(test)]
@@ -9,8 +9,9 @@ mod tests;
 mod unified;
 
 use crate::campaign::Store;
-use firedrill_secrets::Passwords;
+use firedrill_secrets::{Passwords, is_private_file};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::{fs, io};
 
 const UTF_8_MARK: &str = "\u{feff}";
@@ -26,6 +27,8 @@ pub(super) enum PatchError {
     OfCopies,
     #[error("no value or line was found that gives the change. Edit the chart or the kustomization to {}", .0.join(", and "))]
     Untraced(Vec<String>),
+    #[error("it would have to quote a password for {}. Make that change by hand", .0.display())]
+    Password(PathBuf),
     #[error("it cannot be written: {0}")]
     Unwritable(String),
 }
@@ -38,7 +41,7 @@ pub(super) fn write(changed: &[(&Path, &str)], store: &Store) -> Result<PathBuf,
     if results != folder && changed.iter().any(|(path, _)| path.starts_with(&results)) {
         return Err(PatchError::OfCopies);
     }
-    let patch = patch(changed, &folder)?;
+    let patch = patch(changed, &folder, firedrill_secrets::known())?;
     store.write_patch(patch.as_bytes()).map_err(|error| {
         PatchError::Unwritable(error.to_string().lines().next().unwrap_or_default().to_owned())
     })
@@ -55,22 +58,52 @@ struct File {
     name: PathBuf,
     old: Vec<u8>,
     new: Vec<u8>,
+    /// Whether only its changed lines may be quoted.
+    is_private: bool,
 }
 
-fn patch(changed: &[(&Path, &str)], folder: &Path) -> Result<String, PatchError> {
-    let mut passwords = Passwords::default();
+fn patch(changed: &[(&Path, &str)], folder: &Path, mut secrets: Passwords) -> Result<String, PatchError> {
     let mut files = Vec::new();
     for (path, text) in changed {
         let path = resolved(path)?;
         let name = path.strip_prefix(folder).map_err(|_| PatchError::Outside(path.clone()))?.to_owned();
+        // A kustomization reads such files too, and only `kubectl` knows which.
+        let is_private =
+            is_private_file(&path) || name.to_string_lossy().split(['/', '.']).any(|it| it == "env");
         let old = fs::read(&path).map_err(|source| PatchError::Unreadable { path, source })?;
-        passwords.learn_file(&name.to_string_lossy(), text);
-        files.push(File { name, new: encoded_like(&old, text), old });
+        secrets.learn_file(&name.to_string_lossy(), text);
+        files.push(File { name, new: encoded_like(&old, text), old, is_private });
     }
-    let part = |file: &File| {
-        unified::diff(file, &passwords).unwrap_or_else(|| delta::diff(file, &place_in_repository(folder)))
+    let part = |file: File| match unified::diff(&file, &secrets) {
+        Some(diff) => Ok(diff),
+        None if changes_password(&file, &secrets) => Err(PatchError::Password(file.name)),
+        None => Ok(delta::diff(&as_git_reads(file, folder), &place_in_repository(folder))),
     };
-    Ok(files.iter().map(part).collect())
+    files.into_iter().map(part).collect()
+}
+
+/// Whether one text has a password that a delta cannot copy from the other.
+fn changes_password(file: &File, secrets: &Passwords) -> bool {
+    let [old, new] = [&file.old, &file.new].map(|bytes| String::from_utf8_lossy(bytes));
+    let passwords = secrets.without_private();
+    let lacks =
+        |one: &str, other: &str| passwords.ranges_in(other).into_iter().any(|it| !one.contains(&other[it]));
+    lacks(&old, &new) || lacks(&new, &old)
+}
+
+/// Git applies a binary patch to the text that it would store, which has LF if `core.autocrlf` or an attribute says so.
+/// It converts the result back.
+fn as_git_reads(file: File, folder: &Path) -> File {
+    let with_line_feeds = |bytes: &[u8]| {
+        let is_kept = |at: &usize| !bytes[*at..].starts_with(b"\r\n");
+        Vec::from_iter((0..bytes.len()).filter(is_kept).map(|at| bytes[at]))
+    };
+    let old = with_line_feeds(&file.old);
+    let is_converted = old != file.old && {
+        let id = Command::new("git").args(["hash-object", "--"]).arg(&file.name).current_dir(folder).output();
+        id.is_ok_and(|id| id.stdout.starts_with(delta::object_id(&old).as_bytes()))
+    };
+    if is_converted { File { old, new: with_line_feeds(&file.new), ..file } } else { file }
 }
 
 /// Returns a text in the encoding of the old file, with its byte-order mark.

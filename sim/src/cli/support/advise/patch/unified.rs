@@ -10,13 +10,14 @@ use std::ops::Range;
 
 const CONTEXT: usize = 3;
 
-/// Returns `None` if the file is no UTF-8, or if the diff would show a password.
+/// Returns `None` if the file is no UTF-8, or if the diff would show a secret or an unchanged line of a private file.
 pub(super) fn diff(file: &File, passwords: &Passwords) -> Option<String> {
     let old_text = std::str::from_utf8(&file.old).ok()?;
     let new_text = std::str::from_utf8(&file.new).ok()?;
     let old = Vec::from_iter(old_text.split_inclusive('\n'));
     let new = Vec::from_iter(new_text.split_inclusive('\n'));
-    let is_secret = |line: &str| passwords.hide(line) != line;
+    let is_secret =
+        |(sign, line): &Line<'_>| file.is_private && *sign == ' ' || passwords.hide(line) != *line;
 
     let mut out = format!("--- {}\n+++ {}\n", quoted("a", &file.name), quoted("b", &file.name));
     for group in similar::group_diff_ops(differences(&old, &new), CONTEXT) {
@@ -24,7 +25,7 @@ pub(super) fn diff(file: &File, passwords: &Passwords) -> Option<String> {
         hunk.trim(&is_secret);
         // Git applies a hunk without context after its change only at the end of a file.
         let is_anchored = hunk.lines.last()?.0 == ' ' || hunk.old.end == old.len();
-        if !is_anchored || hunk.lines.iter().any(|(_, line)| is_secret(line)) {
+        if !is_anchored || hunk.lines.iter().any(is_secret) {
             return None;
         }
         out += &hunk.text();
@@ -32,11 +33,13 @@ pub(super) fn diff(file: &File, passwords: &Passwords) -> Option<String> {
     Some(out)
 }
 
+/// A line with its sign and its line ending.
+type Line<'a> = (char, &'a str);
+
 struct Hunk<'a> {
     old: Range<usize>,
     new: Range<usize>,
-    /// Each line has its sign and its line ending.
-    lines: Vec<(char, &'a str)>,
+    lines: Vec<Line<'a>>,
 }
 
 impl<'a> Hunk<'a> {
@@ -57,7 +60,7 @@ impl<'a> Hunk<'a> {
     }
 
     /// Shortens the context at both ends, so that it stops before a secret line.
-    fn trim(&mut self, is_secret: &dyn Fn(&str) -> bool) {
+    fn trim(&mut self, is_secret: &dyn Fn(&Line<'_>) -> bool) {
         let leading = surplus(self.lines.iter(), is_secret);
         self.lines.drain(..leading);
         let trailing = surplus(self.lines.iter().rev(), is_secret);
@@ -79,7 +82,7 @@ impl<'a> Hunk<'a> {
 }
 
 /// Counts the lines of context from one end of a hunk, up to the last secret one.
-fn surplus<'a>(lines: impl Iterator<Item = &'a (char, &'a str)>, is_secret: &dyn Fn(&str) -> bool) -> usize {
+fn surplus<'a>(lines: impl Iterator<Item = &'a Line<'a>>, is_secret: &dyn Fn(&Line<'_>) -> bool) -> usize {
     let context = Vec::from_iter(lines.take_while(|(sign, _)| *sign == ' '));
-    context.iter().rposition(|(_, line)| is_secret(line)).map_or(0, |at| at + 1)
+    context.iter().rposition(|line| is_secret(line)).map_or(0, |at| at + 1)
 }
