@@ -143,7 +143,7 @@ fn new_shows_no_password_of_a_damaged_file() {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn every_command_that_writes_a_capsule_names_its_passwords_once() {
+fn every_command_writes_reproducers_that_only_refer_to_a_password() {
     let folder = crate::user::Folder::new("capsule-passwords");
     let system = json!({"sentinel": {
         "auth-pass": "hunter2", "client": {"password": "hunter2"}, "data": {"requirepass": "hunter2", "masterauth": "hunter2"},
@@ -155,17 +155,23 @@ fn every_command_that_writes_a_capsule_names_its_passwords_once() {
         "replay a.json --seed 1 --capsule one.capsule",
         "shrink a.json --seed 1 --out small",
         "hunt a.json --runs 3 --out worst",
+        "report results",
     ] {
         let output = folder.command(line).output().expect("the program is built");
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(said.matches("contains a password").count(), 1, "{line}: {said}");
-        assert!(
-            said.contains("`system.sentinel.data.requirepass`") && !said.contains("hunter2"),
-            "{line}: {said}"
-        );
+        assert!(matches!(output.status.code(), Some(0 | 1 | 3 | 4)), "{line}: {output:?}");
     }
-    folder.scenario("b", &json!({"expect": ["rpo.writes_max == 0"]}));
-    assert!(!folder.run("run b.json --out plain", 1).contains("password"));
+    let mut search = std::process::Command::new("grep");
+    let found =
+        search.args(["-rl", "hunter2", "."]).current_dir(&folder.0).output().expect("grep is installed");
+    assert_eq!(String::from_utf8_lossy(&found.stdout), "./a.json\n");
+
+    let capsule =
+        firedrill::campaign::Capsule::read(&folder.0.join("one.capsule")).expect("a.json is beside it");
+    assert_eq!(capsule.scenario.to_value()["system"]["sentinel"]["client"]["password"], "hunter2");
+    std::fs::remove_file(folder.0.join("a.json")).expect("it exists");
+    assert!(folder.run("replay one.capsule", 65).contains("takes a password from a.json"));
+    let report = folder.command("report results").output().expect("the program is built");
+    assert!(String::from_utf8_lossy(&report.stdout).contains("rpo.writes_max"), "{report:?}");
 }
 
 /// A warning that is often wrong gets ignored.

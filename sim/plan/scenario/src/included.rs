@@ -2,6 +2,7 @@
 //! that a run needs.
 
 use super::load::{LoadError, decode};
+use super::references::PATH_FIELDS;
 use firedrill_gallery as gallery;
 use serde_json::Value;
 use std::path::Path;
@@ -45,7 +46,7 @@ fn locate_project(project: &mut Value, folder: &Path) {
         };
         Some(shortest.display().to_string())
     };
-    for field in ["files", "upgrade_files", "env_files", "images"] {
+    for field in PATH_FIELDS {
         for path in project.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten() {
             // A scenario that a command has written elsewhere keeps its paths from the working directory.
             *path = path.as_str().and_then(located).map_or_else(|| path.clone(), Value::from);

@@ -17,6 +17,7 @@ mod locate;
 pub mod logs;
 mod places;
 mod plain;
+pub mod references;
 mod refine;
 #[doc(hidden)]
 pub mod reservations;

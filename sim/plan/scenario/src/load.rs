@@ -5,6 +5,7 @@ use super::check::{self, Invalid};
 use super::deployment::inserted;
 use super::locate::{self, line_and_column};
 use super::plain::{around, plain};
+use super::references;
 use super::refine::refine;
 use super::reword::reworded;
 use firedrill_gallery as gallery;
@@ -96,7 +97,12 @@ pub fn load(path: &Path) -> Result<Loaded, LoadError> {
 #[doc(hidden)]
 pub fn load_at(written: &str, path: &Path) -> Result<Loaded, LoadError> {
     let shown = path.display().to_string();
-    let text = inserted(written.to_owned(), path)?;
+    let unreadable = |why| LoadError::Missing { path: shown.clone(), source: std::io::Error::other(why) };
+    let text = inserted(references::resolved(written.to_owned(), path).map_err(unreadable)?, path)?;
+    // A file that refers to its passwords cannot provide them.
+    if !references::are_in(written) {
+        references::add_source(path, &text);
+    }
     checked(&text, &shown).map_err(|(error, line)| match error {
         LoadError::Bad(diagnosis) if text != written => {
             LoadError::Bad(Box::new(locate::traced(*diagnosis, line, written, path)))
@@ -143,13 +149,17 @@ fn checked(text: &str, path: &str) -> Result<Loaded, (LoadError, Option<usize>)>
     Ok(Loaded { scenario, path: path.to_owned(), text: text.to_owned() })
 }
 
-/// The scenario of a run that was made before. Rules that came since do not hide it.
+/// The scenario of a run that was made before. Rules that came since do not hide it, and neither does a password
+/// whose file is missing.
 ///
 /// # Errors
 /// It does not have the form of a scenario.
 pub fn load_recorded(text: &str, path: &str) -> Result<Loaded, LoadError> {
-    let scenario = parse_scenario(text, path)?;
-    Ok(Loaded { scenario, path: path.to_owned(), text: text.to_owned() })
+    let (scenario, text) = match references::resolved(text.to_owned(), Path::new(path)) {
+        Ok(text) => (parse_scenario(&text, path)?, text),
+        Err(_) => (parse_scenario(&references::unresolved(text), path)?, text.to_owned()),
+    };
+    Ok(Loaded { scenario, path: path.to_owned(), text })
 }
 
 /// A scenario that the program itself wrote or changed. Everything reads scenarios through one parser: with each other one,

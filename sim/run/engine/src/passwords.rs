@@ -1,6 +1,7 @@
 //! Finds the passwords in the description of a system, also those that its templates take from settings.
 
-use crate::scenario::Scenario;
+use crate::scenario::{Loaded, Scenario, references};
+use firedrill_deployments::passwords::fields_with_passwords;
 use firedrill_secrets::{MASK, is_secret_name, places};
 use serde_json::{Map, Value};
 
@@ -55,6 +56,22 @@ impl Passwords {
     pub fn hide(&self, text: &str) -> String {
         self.0.hide(text)
     }
+}
+
+/// Replaces the passwords in the JSON of a scenario with references to the user's files.
+pub fn refer_to_passwords(scenario: &Scenario, json: &mut Value) {
+    // The words that `new` writes in the place of passwords are no secrets.
+    if !fields_with_passwords(json).is_empty() {
+        references::insert(json, &Passwords::of(scenario).0);
+    }
+}
+
+/// Returns the text of a scenario for results.
+pub(crate) fn text_with_references(loaded: &Loaded) -> String {
+    let Ok(original) = serde_json::from_str::<Value>(&loaded.text) else { return loaded.text.clone() };
+    let mut json = original.clone();
+    refer_to_passwords(&loaded.scenario, &mut json);
+    if json == original { loaded.text.clone() } else { json.to_string() }
 }
 
 /// Where a value stands in a description.

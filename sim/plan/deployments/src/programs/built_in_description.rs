@@ -55,7 +55,7 @@ pub struct BuiltInClient {
     /// The user. The default is `postgres` for PostgreSQL, `root` for MySQL and etcd, and `default` for Redis.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// The user's password. Use a test password, because reproducers contain it.
+    /// The user's password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
     /// The database, which is created if it is missing. The default is `postgres` for PostgreSQL, `firedrill` for MySQL and MongoDB,
@@ -212,7 +212,7 @@ settings! {
         /// The authorities that it trusts. Without any, it checks only the dates of the server's certificate.
         #[serde(skip_serializing_if = "Option::is_none")]
         authority: Option<String> = None,
-        /// Its own certificate, followed by its key. Use a test key, because reproducers contain it.
+        /// Its own certificate, followed by its key.
         #[serde(skip_serializing_if = "Option::is_none")]
         identity: Option<String> = None,
     }

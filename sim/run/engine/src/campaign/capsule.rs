@@ -1,18 +1,24 @@
-//! Defines capsules. A capsule is a file that describes one run, so that the run can be shared and replayed.
+//! Defines capsules. A capsule is a file that describes one run, so that the run can be shared and replayed. It
+//! refers to the passwords of its scenario, and names files by their paths from the working folder.
 
 use super::ENGINE;
-use crate::scenario::{LoadError, Loaded, Scenario, decode, load_recorded, parse, reread};
+use crate::passwords::refer_to_passwords;
+use crate::scenario::{LoadError, Loaded, Scenario, decode, load_recorded, parse, references, reread};
 use firedrill_checkers::record::FaultRecord;
 use firedrill_checkers::record::programs::Fingerprints;
+use firedrill_input::text::normalized;
 use firedrill_reports::result::{RunLine, Seed};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const VERSION: u32 = 1;
 
 /// A key of the file that is not a field of [`Capsule`], because that released struct cannot gain fields.
 const FINGERPRINTS: &str = "fingerprints";
+
+/// Stands for the working folder in the paths of the fingerprints.
+const WORKING_FOLDER: &str = "$PWD";
 
 /// The description of one run: its scenario, its seed, its digest and the expectations that it violated.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -50,6 +56,9 @@ pub enum CapsuleError {
         "{0}\n  help: a reproducer is a complete JSON file written by `firedrill run --out`; copy it again"
     )]
     Bad(LoadError),
+    /// A file with the scenario's passwords is missing, or no longer has them.
+    #[error(transparent)]
+    Passwords(references::MissingPassword),
     /// The file has an unknown format version.
     #[error("{path}: {why}")]
     Version { path: String, why: String },
@@ -84,6 +93,7 @@ impl Capsule {
         let text = decode(&bytes, &shown).map_err(CapsuleError::Bad)?;
         super::versions::check(&text, "capsule", VERSION)
             .map_err(|why| CapsuleError::Version { path: shown.clone(), why })?;
+        let text = with_references_resolved(text, path).map_err(CapsuleError::Passwords)?;
         let mut capsule = Capsule::parse(&text, &shown).map_err(CapsuleError::Bad)?;
         if let Some(scenario) = with_former_defaults(&text) {
             capsule.scenario = scenario;
@@ -108,11 +118,25 @@ impl Capsule {
     /// Reads the fingerprints of the real programs from a capsule file, if it has any.
     pub fn read_fingerprints(path: &Path) -> Option<Fingerprints> {
         let text = decode(&std::fs::read(path).ok()?, "").ok()?;
-        serde_json::from_value(serde_json::from_str::<Value>(&text).ok()?.get_mut(FINGERPRINTS)?.take()).ok()
+        let stored = serde_json::from_str::<Value>(&text).ok()?.get_mut(FINGERPRINTS)?.take();
+        let here = std::env::current_dir().unwrap_or_default();
+        let absolute = |path: &Path| Some(normalized(&here.join(path.strip_prefix(WORKING_FOLDER).ok()?)));
+        Some(with_other_paths(serde_json::from_value(stored).ok()?, absolute))
     }
 
     /// Returns the capsule as JSON, with the fingerprints of the real programs of its run.
     pub fn to_json_with(&self, outcome: &crate::run::Outcome) -> String {
+        // An installed program and its libraries have the same paths from any working folder.
+        let is_own = |path: &Path| self.scenario.system.runs_containers() || !path.starts_with("..");
+        let relative = |path: &Path| {
+            let relative = path.is_absolute().then(|| references::relative(path))?;
+            is_own(&relative).then(|| Path::new(WORKING_FOLDER).join(relative))
+        };
+        let programs = outcome.records.programs.as_ref();
+        self.text(programs.map(|it| with_other_paths(it.fingerprints.clone(), relative)).as_ref())
+    }
+
+    fn text(&self, fingerprints: Option<&Fingerprints>) -> String {
         #[derive(Serialize)]
         struct File<'a> {
             #[serde(flatten)]
@@ -120,9 +144,17 @@ impl Capsule {
             #[serde(skip_serializing_if = "Option::is_none")]
             fingerprints: Option<&'a Fingerprints>,
         }
-        let fingerprints = outcome.records.programs.as_ref().map(|programs| &programs.fingerprints);
         let file = File { capsule: self, fingerprints };
-        serde_json::to_string_pretty(&file).expect("a capsule is JSON") + "\n"
+        let original = self.scenario.to_value();
+        let mut scenario = original.clone();
+        refer_to_passwords(&self.scenario, &mut scenario);
+        references::make_paths_relative(&mut scenario);
+        if scenario == original {
+            return serde_json::to_string_pretty(&file).expect("a capsule is JSON") + "\n";
+        }
+        let mut json = serde_json::json!(file);
+        json["scenario"] = scenario;
+        format!("{json:#}\n")
     }
 
     /// Returns the capsule's scenario, validated like a scenario file.
@@ -135,12 +167,36 @@ impl Capsule {
     }
 
     pub fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).expect("a capsule is JSON") + "\n"
+        self.text(None)
     }
 
     pub fn checkpoint_numbers(&self) -> Vec<u64> {
         self.checkpoints.iter().filter_map(|hex| u64::from_str_radix(hex, 16).ok()).collect()
     }
+}
+
+fn with_other_paths(
+    mut fingerprints: Fingerprints,
+    change: impl Fn(&Path) -> Option<PathBuf>,
+) -> Fingerprints {
+    for digests in [&mut fingerprints.files, &mut fingerprints.read] {
+        let changed = |(path, digest): (String, String)| {
+            (change(Path::new(&path)).map_or(path, |other| other.display().to_string()), digest)
+        };
+        *digests = std::mem::take(digests).into_iter().map(changed).collect();
+    }
+    fingerprints
+}
+
+/// Returns the text of a capsule with the passwords and the paths of this machine. A damaged text stays as it is.
+fn with_references_resolved(text: String, path: &Path) -> Result<String, references::MissingPassword> {
+    let Ok(original) = serde_json::from_str::<Value>(&text) else { return Ok(text) };
+    let mut json = original.clone();
+    if let Some(scenario) = json.get_mut("scenario") {
+        references::resolve(scenario, path)?;
+        references::make_outer_paths_absolute(scenario);
+    }
+    Ok(if json == original { text } else { format!("{json:#}") })
 }
 
 /// The settings that capsules of the first release lack, with the values that match that release's behaviour. Later

@@ -2,6 +2,7 @@
 //! machines.
 
 use super::{ENGINE, Job};
+use crate::passwords::text_with_references;
 use crate::scenario::{Seeds, SeedsError};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -25,6 +26,7 @@ pub struct Plan {
 pub struct PlannedJob {
     /// The path of the scenario file, as the user gave it.
     pub path: String,
+    /// The scenario, with references in the place of its passwords.
     pub text: String,
     pub seeds: Seeds,
     /// Whether the seeds are the scenario's own.
@@ -53,7 +55,7 @@ impl Plan {
     pub fn of(jobs: &[Job], part: Option<Part>) -> Self {
         let planned = jobs.iter().map(|job| PlannedJob {
             path: job.loaded.path.clone(),
-            text: job.loaded.text.clone(),
+            text: text_with_references(&job.loaded),
             seeds: Seeds::of(&job.seeds),
             own_seeds: job.own_seeds,
             backend: job.backend.name().to_owned(),

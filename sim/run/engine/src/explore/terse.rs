@@ -1,5 +1,6 @@
 //! Formats a scenario as a person would write it, without default values and with the fields in reading order.
 
+use crate::passwords::refer_to_passwords;
 use crate::scenario::{Scenario, reread};
 use firedrill_checkers::CompactSort;
 use serde_json::Value;
@@ -27,9 +28,10 @@ const ORDER: [&str; 16] = [
 /// Longer parts take a line for each of their values.
 const LINE_MAX: usize = 100;
 
-/// The text of a scenario's file.
+/// The text of a scenario's file, which refers to the passwords in the user's files.
 pub fn terse(scenario: &Scenario) -> String {
-    let value = without_defaults(scenario);
+    let mut value = without_defaults(scenario);
+    refer_to_passwords(scenario, &mut value);
     let parts = value.as_object().into_iter().flatten();
     let mut parts: Vec<(&String, &Value)> = parts.collect();
     parts
