@@ -1,0 +1,3 @@
+password: ""
+hook: none
+note: none
