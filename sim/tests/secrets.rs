@@ -151,6 +151,8 @@ fn every_command_writes_reproducers_that_only_refer_to_a_password() {
     folder.scenario("a", &json!({"system": system, "expect": ["rpo.writes_max == 0"]}));
     for line in [
         "run a.json --out results",
+        "run a.json --out results --resume",
+        "replay a.json --seed 1 --capsule one.capsule",
         "run a.json --known known",
         "replay a.json --seed 1 --capsule one.capsule",
         "shrink a.json --seed 1 --out small",
@@ -174,9 +176,8 @@ fn every_command_writes_reproducers_that_only_refer_to_a_password() {
     assert!(String::from_utf8_lossy(&report.stdout).contains("rpo.writes_max"), "{report:?}");
 }
 
-/// A warning that is often wrong gets ignored.
 #[test]
-fn no_built_in_file_is_warned_of_unless_it_speaks_of_a_password() {
+fn no_password_is_found_in_a_built_in_file_unless_it_speaks_of_one() {
     let mut warned = Vec::new();
     for path in firedrill::gallery::scenarios(firedrill::gallery::BUILT_IN.as_ref()) {
         let scenario = firedrill::scenario::load(&path).expect("it is built in").scenario.to_value();

@@ -58,9 +58,7 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     let mut loader = Loader::new(ledger, &shell);
     let document = merged_document(&mut loader, &files, &request.env_files, &file)?;
     let root = document.cursor();
-    ledger.secrets().keep_public(&loader.name);
     ledger.secrets().keep_public(&folder.to_string_lossy());
-    names::keep_public(ledger, root);
     let profiles = if request.profiles.is_empty() { &loader.profiles } else { &request.profiles };
     let mut services = active_services(ledger, &loader, root, profiles)?;
     dependencies::resolve(root, &mut services)?;

@@ -3,6 +3,7 @@
 //! The rules are those of the Compose specification and of its reference implementation, compose-go.
 
 use crate::default_files::{COMPOSE_FILE, DEFAULT_NAMES, named_by_variable};
+use crate::names;
 use crate::scalars::respell;
 use crate::values::HINTS;
 use firedrill_input::Error;
@@ -108,8 +109,11 @@ impl<'a> Loader<'a> {
         let profiles = self.lookup(&scope, "COMPOSE_PROFILES").unwrap_or_default();
         self.profiles =
             profiles.split(',').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
-        self.project(documents, &scope, 0)?
-            .ok_or_else(|| Place::of(&first).error("there is nothing in it", "give a Compose file"))
+        let project = self
+            .project(documents, &scope, 0)?
+            .ok_or_else(|| Place::of(&first).error("there is nothing in it", "give a Compose file"))?;
+        names::keep_public(self.ledger, project.cursor(), scope.variables.iter().chain(self.shell));
+        Ok(project)
     }
 
     /// Whether `COMPOSE_FILE` names only this file, so that Compose reads no override file. A mistake in `.env` is

@@ -11,8 +11,19 @@ const PUBLIC: &str = "aliases container_name context dns_search dockerfile domai
 /// The keys below which anything may stand, such as the password of a network share.
 const FREE: &str = "args annotations driver_opts environment labels options";
 
-/// Keeps these texts readable, and the keys of the services, networks and volumes.
-pub(crate) fn keep_public(ledger: &Ledger, root: Cursor<'_>) {
+const OF_COMPOSE: &str = "COMPOSE_FILE COMPOSE_PROFILES COMPOSE_PROJECT_NAME";
+
+/// Keeps these texts readable, and the keys of the services, networks and volumes. Compose's own variables name
+/// the project, its files and its profiles.
+pub(crate) fn keep_public<'a>(
+    ledger: &Ledger,
+    root: Cursor<'_>,
+    variables: impl Iterator<Item = (&'a String, &'a String)>,
+) {
+    for (_, value) in variables.filter(|(name, _)| is_listed(OF_COMPOSE, name)) {
+        ledger.secrets().keep_public(value);
+    }
+    root.get("name").peek().into_iter().for_each(|name| ledger.secrets().keep_public(name));
     for section in ["services", "networks", "volumes", "configs", "secrets"] {
         for (name, definition) in fields(root.get(section)) {
             ledger.secrets().keep_public(name);

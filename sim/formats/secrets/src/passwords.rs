@@ -36,7 +36,7 @@ pub struct Passwords {
 #[derive(Clone, Default)]
 struct Matchers {
     all: OnceLock<Box<Matcher>>,
-    passwords: OnceLock<Box<Matcher>>,
+    long: OnceLock<Box<Matcher>>,
     unmistakable: OnceLock<Box<Matcher>>,
 }
 
@@ -197,10 +197,12 @@ impl Passwords {
         })
     }
 
-    /// Masks only the passwords that no name or keyword is likely to equal. This suits a file that a program must still read.
+    /// Masks only the secrets that no name or keyword is likely to equal. This suits a file that a program must still read.
     pub fn hide_long(&self, text: &str) -> String {
-        let passwords = self.values.iter().map(String::as_str);
-        let matcher = self.matchers.passwords.get_or_init(|| self.matcher(passwords, |_| true));
+        // A private value with spaces may be a setting that the program needs.
+        let is_wanted = |it: &&str| self.values.contains(*it) || is_unmistakable(it) && !it.contains(' ');
+        let matcher =
+            self.matchers.long.get_or_init(|| self.matcher(self.iter().filter(is_wanted), |_| true));
         masked(text, &in_any_spelling(matcher, text, &|text| found(matcher, text, &|_, state| state.long)))
     }
 

@@ -1,5 +1,4 @@
-//! Finds the passwords in a scenario, so that users can be warned before they share a capsule. A capsule must keep its
-//! passwords, because a replay needs them.
+//! Finds the passwords in a scenario, which results must replace with references.
 
 use super::programs::path_step;
 use firedrill_secrets::{is_password, is_secret_name, places};

@@ -75,7 +75,7 @@ pub fn draft_with(
     let stored = Stored::of(ledger, files, derived, inputs)?;
     // The folder of the drills stays unchanged unless the import succeeds.
     let unwritable = |source| Error::Unwritable { path: std::env::temp_dir(), source };
-    let staging = tempfile::tempdir().map_err(unwritable)?;
+    let staging = firedrill_files::TemporaryFolder::new("manifests").map_err(unwritable)?;
     stored.write_to(staging.path()).map_err(unwritable)?;
     let folders = match own.first() {
         Some(first) => checked_catalog(first).map(|_| BTreeMap::new())?,

@@ -111,13 +111,13 @@ impl Folder {
         Ok(self.0.write(STATE, Content::Exact(&serde_json::to_vec(search).expect("a search is JSON")))?)
     }
 
-    /// Writes the files of a finding, and returns the text of its capsule.
+    /// Writes the files of a finding.
     pub fn save_finding(
         &self,
         search: &Search,
         at: usize,
         Shown { plan, rule, ran }: &Shown,
-    ) -> Result<String, Error> {
+    ) -> Result<(), Error> {
         let finding = &search.findings[at];
         let id = xxhash_rust::xxh3::xxh3_64(ran.scenario.to_json().as_bytes()) >> 40;
         let scenario = Scenario {
@@ -140,7 +140,7 @@ impl Folder {
             (&name(at, "html"), Content::Text(&page)),
             (&timeline(at), Content::Text(&watched)),
         ])?;
-        self.save(search).map(|()| capsule)
+        self.save(search)
     }
 
     /// Joins all parts of a search. Of the findings in one group, the one with the fewest faults is kept.

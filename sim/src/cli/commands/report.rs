@@ -151,7 +151,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
             write_file(path, String::from_utf8_lossy(&bytes).into_owned())?;
         }
         None if form == Form::Human => show(Format::Human, args.full, &campaign, || None)?,
-        None => write(&mut std::io::stdout().lock())?,
+        None => write(&mut crate::cli::support::stdout::masked())?,
     }
     Ok(if args.exit_zero { Exit::Holds } else { Exit::of(&campaign) })
 }

@@ -96,7 +96,7 @@ pub(crate) fn conclude(
     }
     let list_of_files = written.as_deref().unwrap_or_default();
     let printed = match outputs.format {
-        Format::Jsonl => print_runs(jobs, runs, &mut std::io::stdout().lock()),
+        Format::Jsonl => print_runs(jobs, runs, &mut super::stdout::masked()),
         format => {
             let next = slowest_recovery(jobs, &campaign);
             let line = show_up_to_verdict(format, outputs.full, &campaign, next, list_of_files);

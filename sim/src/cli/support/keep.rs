@@ -270,7 +270,6 @@ impl RunArchive<'_> {
             let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
             let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json_with(&outcome);
             self.store.write(&name, Content::Exact(capsule.as_bytes()))?;
-            super::outputs::warn_of_passwords(&capsule);
             failure.capsule = Some(name);
             failure.replay = checked_replay(job, &line);
         }

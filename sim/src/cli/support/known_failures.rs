@@ -129,7 +129,6 @@ fn keep(folder: &Path, job: &Job, seed: Seed, now: &str, made: &MadeRuns) -> Res
     let unwritable = |source| Failure::Unwritable { path: path.clone(), source };
     std::fs::create_dir_all(folder).map_err(unwritable)?;
     crate::files::replace(&path, Content::Exact(text.as_bytes())).map_err(unwritable)?;
-    super::outputs::warn_of_passwords(&text);
     Ok(())
 }
 

@@ -2,9 +2,7 @@
 
 use crate::cli::Failure;
 use crate::files::{Content, FolderError, Kind, OutputFolder, State, is_device, must_be_replaceable};
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 pub(crate) use crate::campaign::stem_of as file_name;
 
@@ -86,27 +84,7 @@ pub(crate) fn write_result(path: &Path, files: &[(&str, Content<'_>)]) -> Result
         eprintln!("note: the earlier result is kept as {}", kept.join(", "));
     }
     folder.write_all(files)?;
-    for (_, capsule) in files.iter().filter(|(name, _)| name.ends_with(".capsule")) {
-        warn_of_passwords(&String::from_utf8_lossy(&capsule.bytes()));
-    }
     Ok(())
-}
-
-/// Warns if a capsule that was just written holds a password, because users commit and share capsules. A command warns of each
-/// field only once, however many capsules it writes.
-pub(crate) fn warn_of_passwords(capsule: &str) {
-    static NAMED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    let Ok(capsule) = serde_json::from_str::<serde_json::Value>(capsule) else { return };
-    let mut fields = crate::campaign::fields_with_passwords(&capsule["scenario"]);
-    let mut named = NAMED.lock().unwrap_or_else(PoisonError::into_inner);
-    fields.retain(|field| named.insert(field.clone()));
-    if !fields.is_empty() {
-        eprintln!(
-            "warning: a reproducer of {} contains a password in `{}`\n  help: if that password is real, do not commit or share the reproducer, and use a test password in the scenario",
-            capsule["scenario"]["name"].as_str().unwrap_or_default(),
-            fields.join("`, `")
-        );
-    }
 }
 
 /// Warns that the results of another build may show passwords, because they are hidden while a run is recorded.

@@ -72,6 +72,12 @@ pub fn restore(
     Ok(())
 }
 
+/// Whether drills lie in the private folder of a run without results. That is removed with all its Secrets.
+fn is_temporary(drills: &Path) -> bool {
+    let below = drills.strip_prefix(std::env::temp_dir());
+    below.is_ok_and(|path| path.to_string_lossy().starts_with("firedrill-drills-"))
+}
+
 /// The manifests that the drills keep.
 pub(super) struct Stored {
     /// The name and the text of each file, for the present release and for that of an upgrade.
@@ -135,8 +141,7 @@ impl Stored {
         let digests = &derived.secret_digests;
         self.files.extend((!digests.is_empty()).then(|| (SECRET_DIGESTS, digests.clone())));
         self.files.extend(request.helm.private_text().map(|text| (PRIVATE_VALUES, text)));
-        // Without a folder for its results, a run has its drills in a private temporary folder of another name.
-        if request.written_by() == WrittenBy::Run && request.out.ends_with("drills") {
+        if request.written_by() == WrittenBy::Run && !is_temporary(&request.out) {
             self.withhold(deployment, derived, &request.out);
         } else {
             self.keep_from_git(deployment);

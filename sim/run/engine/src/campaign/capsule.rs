@@ -152,9 +152,18 @@ impl Capsule {
         if scenario == original {
             return serde_json::to_string_pretty(&file).expect("a capsule is JSON") + "\n";
         }
-        let mut json = serde_json::json!(file);
-        json["scenario"] = scenario;
-        format!("{json:#}\n")
+        // A file is recognised by its first key, and a map of JSON sorts its keys.
+        #[derive(Serialize)]
+        struct Changed {
+            capsule: u32,
+            #[serde(flatten)]
+            rest: Value,
+        }
+        let mut rest = serde_json::json!(file);
+        rest["scenario"] = scenario;
+        rest.as_object_mut().into_iter().for_each(|fields| drop(fields.remove("capsule")));
+        serde_json::to_string_pretty(&Changed { capsule: self.capsule, rest }).expect("a capsule is JSON")
+            + "\n"
     }
 
     /// Returns the capsule's scenario, validated like a scenario file.

@@ -4,7 +4,7 @@ use crate::backends::{Backend, activity};
 use crate::campaign::{Part, cores};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::progress::{self, ProgressBar};
-use crate::cli::support::{compose, outputs, select, signals, stdout, stopped, terminal};
+use crate::cli::support::{compose, select, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::gallery::{self, DEPLOYMENT};
 use crate::scenario::{Loaded, Span, load_text};
@@ -107,7 +107,7 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
                 progress::say(&format!("run {} found {}", search.runs, printable(&new.title())));
             }
             if let Some((at, shown)) = changed {
-                outputs::warn_of_passwords(&folder.save_finding(search, at, shown)?);
+                folder.save_finding(search, at, shown)?;
             } else if saved.elapsed() > SAVE_EVERY {
                 saved = Instant::now();
                 folder.save(search)?;

@@ -8,7 +8,7 @@ use crate::cli::support::conclude::{self, Outputs, write_campaign};
 use crate::cli::support::cover;
 use crate::cli::support::format::Format;
 use crate::cli::support::keep::capsule_name;
-use crate::cli::support::outputs::{file_name, warn_of_passwords, warn_of_stored_passwords};
+use crate::cli::support::outputs::{file_name, warn_of_stored_passwords};
 use crate::files::Content;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::Cover;
@@ -96,7 +96,6 @@ fn copy_runs(outputs: &Outputs<'_>, runs: &Runs, campaign: &Campaign, store: &St
         for name in summary.failures.iter().map(|failure| capsule_name(&summary.name, failure.seed)) {
             if let Some(bytes) = find(&name) {
                 store.write(&name, Content::Exact(&bytes))?;
-                warn_of_passwords(&String::from_utf8_lossy(&bytes));
             }
         }
         for (seed, why) in runs_to_keep(&runs.seeds(at), summary, outputs.keep) {

@@ -9,7 +9,7 @@ use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
 use crate::cli::support::accept;
 use crate::cli::support::changes;
-use crate::cli::support::outputs::{must_be_free, warn_of_passwords};
+use crate::cli::support::outputs::must_be_free;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{compose, select, stdout};
 use crate::cli::{Cli, Exit, Failure, write};
@@ -290,7 +290,6 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     if let Some(path) = &args.capsule {
         let capsule = Capsule::of(scenario, seed, &outcome, line).to_json_with(&outcome);
         write(path, Content::Exact(capsule.as_bytes()))?;
-        warn_of_passwords(&capsule);
     }
     let stored = StoredRun {
         seed: Seed(seed),

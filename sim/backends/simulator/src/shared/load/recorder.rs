@@ -143,6 +143,8 @@ impl Recorder {
 
     pub fn message(&mut self, at: SimTime, sent: SimTime, from: NodeIndex, to: NodeIndex, label: String) {
         let delivered = self.stamp(at);
+        // A model prints an operator's command word by word.
+        let label = if label.contains("Other(") { crate::secrets::without_passwords(&label) } else { label };
         tracing::trace!(micros = at.0, node = self.name(to), "from {}: {}", self.name(from), mask(&label));
         let sent = Instant { at: sent, seq: delivered.seq };
         let message = MessageRecord { sent, delivered: Some(delivered), from, to, label };

@@ -34,7 +34,13 @@ impl Plan {
         let mut passwords = self.project.passwords.clone();
         for (path, name) in files {
             if path.metadata().is_ok_and(|about| about.is_file() && about.len() <= FILE_MAX) {
-                passwords.learn_file(&name, &std::fs::read_to_string(path).unwrap_or_default());
+                let text = std::fs::read_to_string(path).unwrap_or_default();
+                passwords.learn_file(&name, &text);
+                // Applications read such a file themselves.
+                if name.ends_with(".env") {
+                    let values = text.lines().filter_map(|line| Some(line.split_once('=')?.1));
+                    values.for_each(|value| passwords.learn_private(value.trim().trim_matches(['"', '\''])));
+                }
             }
         }
         passwords
