@@ -15,10 +15,15 @@ const BASE64_MIN: usize = 8;
 const PIECE: usize = 16;
 
 /// The forms of a secret as text: as it is, in JSON, in the trace of system calls, and in a URL or taken from one.
-pub(crate) fn text_forms(secret: &str) -> [String; 5] {
+pub(crate) fn text_forms(secret: &str) -> [String; 9] {
     [
         secret.to_owned(),
         secret.replace('\\', "\\\\").replace('"', "\\\""),
+        // SQL, shells and Python each have their own way to write an apostrophe between apostrophes.
+        secret.replace('\'', "''"),
+        secret.replace('\'', r"'\''"),
+        secret.replace('\'', r#"'"'"'"#),
+        secret.replace('\'', r"\'"),
         secret.as_bytes().escape_ascii().to_string(),
         utf8_percent_encode(secret, RESERVED).to_string(),
         percent_decode_str(secret).decode_utf8_lossy().into_owned(),

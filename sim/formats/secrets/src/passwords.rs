@@ -57,7 +57,7 @@ impl Passwords {
     }
 
     pub fn contains(&self, value: &str) -> bool {
-        self.iter().any(|own| own == value)
+        self.values.contains(value) || self.private.contains(value) && !is_public(value, &self.public)
     }
 
     /// Adds a value as it is.
@@ -407,6 +407,15 @@ mod tests {
             r#"a/b <c>&'d' ü\\\"😀_\\\\e"#,
         ] {
             assert_eq!(passwords.hide(&format!("100% \\ {spelling}&x")), "100% \\ ***&x", "{spelling}");
+        }
+    }
+
+    #[test]
+    fn a_secret_is_masked_between_apostrophes() {
+        let mut passwords = Passwords::default();
+        passwords.insert("k9'made-up");
+        for quoted in ["'k9''made-up'", r"'k9'\''made-up'", r#"'k9'"'"'made-up'"#] {
+            assert_eq!(passwords.hide(quoted), "'***'");
         }
     }
 
