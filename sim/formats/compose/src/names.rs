@@ -33,7 +33,8 @@ pub(crate) fn keep_public<'a>(
 }
 
 fn keep_below(ledger: &Ledger, at: Cursor<'_>, is_public: bool) {
-    if let Some(text) = at.peek().filter(|_| is_public) {
+    // The URL of a build context can hold a token.
+    if let Some(text) = at.peek().filter(|text| is_public && !text.contains("://")) {
         // The short form of a mount joins two paths.
         text.split(':').chain([text]).for_each(|part| ledger.secrets().keep_public(part));
     }
