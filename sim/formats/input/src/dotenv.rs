@@ -3,7 +3,7 @@
 use super::interpolation::Interpolation;
 use crate::error::Error;
 use crate::{Entry, Ledger, Place};
-use firedrill_secrets::remember_private_file;
+use firedrill_secrets::{is_secret_name, remember_private_file};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -58,7 +58,15 @@ pub fn parse(
                 return Err(place
                     .error("this line is not of the form NAME=value", "correct it; Compose refuses it too"));
             }
-            let lookup = |name: &str| outer(name).or_else(|| Some(variables.get(name)?.value.clone()));
+            let lookup = |used: &str| {
+                let found = outer(used).or_else(|| Some(variables.get(used)?.value.clone()));
+                // A dollar sign in a secret turns its rest into the name of a variable, which a warning would show.
+                let is_accident = is_secret_name(name) || used.contains(char::is_lowercase);
+                if found.is_none() && is_accident && first.contains(&format!("${used}")) {
+                    ledger.secrets().learn(used);
+                }
+                found
+            };
             let value = match value {
                 Some(value) => {
                     let start = first.len() - value.trim_start().len();

@@ -10,13 +10,24 @@ use firedrill_deployments::kubernetes::validate_namespace;
 use firedrill_deployments::size::{ByteRate, Size};
 use firedrill_deployments::topology::Topology;
 use firedrill_input::Error;
-use firedrill_input::secrets::Secrets;
+use firedrill_input::secrets::{Secrets, is_secret_name};
 use firedrill_input::text::normalized;
 use firedrill_scenario::units::Bytes;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+/// The user's shell has replaced `$TOKEN` in a command by its value, which only the environment still shows as a secret.
+fn learn_expanded_variables(secrets: &Secrets, commands: &[String]) {
+    for (name, value) in std::env::vars_os() {
+        let (Some(name), Some(value)) = (name.to_str(), value.to_str()) else { continue };
+        let is_token = value.contains(|c: char| c.is_ascii_digit()) && !value.contains([' ', '/', '.']);
+        if (is_secret_name(name) || is_token) && commands.iter().any(|command| command.contains(value)) {
+            secrets.learn_private(value);
+        }
+    }
+}
 
 const NEEDS_APPLICATION: &str = "--check and --test need containers or a description\n  help: give a Compose file or manifests with --real, or use --system";
 
@@ -244,6 +255,7 @@ impl Request {
     /// neither containers nor a description in which they could run.
     pub(crate) fn check_stored_checks(&self, secrets: &Secrets, topology: &Topology) -> Result<(), Error> {
         let runs_containers = topology.runs_containers();
+        learn_expanded_variables(secrets, &[&self.check[..], &self.test, &self.invariant].concat());
         let passwords = secrets.passwords();
         // Many projects use the name of a service as a password, and the drills hold that name anyway.
         let names =
