@@ -51,6 +51,12 @@ impl TemporaryFolder {
         &self.path
     }
 
+    /// Whether this path is a temporary folder. Its name alone does not show that.
+    pub fn is_at(path: &Path) -> bool {
+        name_of(path).starts_with(PREFIX)
+            && fs::read_to_string(path.join(MARKER)).is_ok_and(|name| name == name_of(path))
+    }
+
     /// Leaves the folder to the user, because a message names its files. It stays private.
     pub fn keep(mut self) -> PathBuf {
         // If the marker stays, the next command removes the folder.
@@ -85,9 +91,8 @@ fn remove_abandoned_below(parent: &Path) -> Vec<PathBuf> {
     let mut left = Vec::new();
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         let path = entry.path();
-        let is_ours = name_of(&path).starts_with(PREFIX)
-            && entry.metadata().is_ok_and(|folder| folder.is_dir() && folder.uid() == user)
-            && fs::read_to_string(path.join(MARKER)).is_ok_and(|name| name == name_of(&path));
+        let is_ours = entry.metadata().is_ok_and(|folder| folder.is_dir() && folder.uid() == user)
+            && TemporaryFolder::is_at(&path);
         if is_ours
             && let Ok(lock) = File::open(&path)
             && flock(&lock, FlockOperation::NonBlockingLockExclusive).is_ok()

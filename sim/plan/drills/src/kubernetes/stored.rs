@@ -74,8 +74,7 @@ pub fn restore(
 
 /// Whether drills lie in the private folder of a run without results. That is removed with all its Secrets.
 fn is_temporary(drills: &Path) -> bool {
-    let below = drills.strip_prefix(std::env::temp_dir());
-    below.is_ok_and(|path| path.to_string_lossy().starts_with("firedrill-drills-"))
+    drills.parent().is_some_and(firedrill_files::TemporaryFolder::is_at)
 }
 
 /// The manifests that the drills keep.
