@@ -39,7 +39,11 @@ impl Findings {
                 known.insert(secret);
             }
         }
-        firedrill_secrets::remember(&known);
+        // The process knows which of its secrets only their source has made secret, and a patch may change those.
+        let of_process = firedrill_secrets::known();
+        let mut new = firedrill_secrets::Passwords::default();
+        known.iter().filter(|secret| !of_process.contains(secret)).for_each(|secret| new.insert(secret));
+        firedrill_secrets::remember(&new);
         firedrill_secrets::run::with_passwords(|all| all.add_all(&known));
     }
 }
