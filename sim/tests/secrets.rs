@@ -170,7 +170,10 @@ fn every_command_writes_reproducers_that_only_refer_to_a_password() {
     let capsule =
         firedrill::campaign::Capsule::read(&folder.0.join("one.capsule")).expect("a.json is beside it");
     assert_eq!(capsule.scenario.to_value()["system"]["sentinel"]["client"]["password"], "hunter2");
-    std::fs::remove_file(folder.0.join("a.json")).expect("it exists");
+    std::fs::create_dir(folder.0.join("moved")).expect("there is room");
+    std::fs::rename(folder.0.join("a.json"), folder.0.join("moved/a.json")).expect("it exists");
+    let known = folder.command("run moved/a.json --known known").output().expect("the program is built");
+    assert!(matches!(known.status.code(), Some(0 | 1 | 3 | 4)), "{known:?}");
     assert!(folder.run("replay one.capsule", 65).contains("takes a password from a.json"));
     let report = folder.command("report results").output().expect("the program is built");
     assert!(String::from_utf8_lossy(&report.stdout).contains("rpo.writes_max"), "{report:?}");

@@ -8,6 +8,7 @@ use super::load::decode;
 use firedrill_gallery::BUILT_IN;
 use firedrill_input::text::normalized;
 use firedrill_secrets::{MASK, Passwords, is_secret_name};
+use firedrill_simulator::trace::StableHasher;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -33,11 +34,17 @@ struct Reference {
     /// The number of bytes in that field before the password, and after it.
     before: usize,
     after: usize,
+    /// A short digest of those bytes. If they have changed, the numbers locate something else.
+    surroundings: u16,
+}
+
+fn digest_of_surroundings(before: &str, after: &str) -> u16 {
+    StableHasher::digest(&(before, after)) as u16
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{path} takes a password from {file}, which is missing or no longer has it\n  \
+    "{path} takes a password from {file}, which is missing or has changed\n  \
      help: run this command in the folder in which the original command ran"
 )]
 pub struct MissingPassword {
@@ -88,7 +95,8 @@ fn locate(password: &str, name: &Value, field: &str) -> Option<Reference> {
             let Some(before) = text.find(password) else { continue };
             let after = text.len() - before - password.len();
             let rank = (source["name"] != *name, own != field, before + after);
-            found.push((rank, Reference { file: file.clone(), field: own, before, after }));
+            let surroundings = digest_of_surroundings(&text[..before], &text[text.len() - after..]);
+            found.push((rank, Reference { file: file.clone(), field: own, before, after, surroundings }));
         }
     }
     found.into_iter().min_by_key(|(rank, _)| *rank).map(|(_, reference)| reference)
@@ -115,7 +123,9 @@ pub fn insert(scenario: &mut Value, passwords: &Passwords) {
             references.extend((index == references.len()).then_some(reference));
             shown.replace_range(range, &placeholder(index));
         }
-        if let Some(value) = scenario.pointer_mut(&field).filter(|_| shown != text) {
+        if shown != text
+            && let Some(value) = scenario.pointer_mut(&field)
+        {
             *value = shown.into();
         }
     }
@@ -138,7 +148,9 @@ fn password(reference: &Reference, holder: &Path) -> Option<Value> {
     add_source(&path, &text);
     match serde_json::from_str::<Value>(&text).ok()?.pointer(&reference.field)? {
         Value::String(field) => {
-            Some(field.get(reference.before..field.len().checked_sub(reference.after)?)?.into())
+            let (before, rest) = field.split_at_checked(reference.before)?;
+            let (password, after) = rest.split_at_checked(rest.len().checked_sub(reference.after)?)?;
+            (digest_of_surroundings(before, after) == reference.surroundings).then(|| password.into())
         }
         number @ Value::Number(_) => Some(number.clone()),
         _ => None,
@@ -224,4 +236,25 @@ pub fn make_outer_paths_absolute(scenario: &mut Value) {
     let here = std::env::current_dir().unwrap_or_default();
     let is_outer = |path: &Path| path.starts_with("..") || path == Path::new(".");
     change_paths(scenario, |path| (is_outer(path) && path.exists()).then(|| normalized(&here.join(path))));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reference_follows_a_new_password_but_not_an_edit_around_it() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let file = folder.path().join("scenario.json");
+        let surroundings = digest_of_surroundings("requirepass ", "\n");
+        let reference =
+            Reference { file: file.clone(), field: "/about".to_owned(), before: 12, after: 1, surroundings };
+        let found_in = |text: &str| {
+            std::fs::write(&file, json!({"system": {"sentinel": {}}, "about": text}).to_string())
+                .expect("there is room");
+            password(&reference, &file)
+        };
+        assert_eq!(found_in("requirepass another-one\n"), Some(json!("another-one")));
+        assert_eq!(found_in("port 1\nrequirepass another-one\n"), None);
+    }
 }

@@ -46,7 +46,7 @@ impl Known {
             if !is_file && Kind::of(&file) != Some(Kind::Capsule) && is_something_else(&file) {
                 continue;
             }
-            let capsule = Capsule::read(&file)?;
+            let capsule = Capsule::read_for_its_seed(&file)?;
             let is_finding = capsule.scenario.tags.iter().any(|tag| tag == firedrill_search::TAG);
             if is_finding && jobs.iter().all(|job| job.loaded.scenario.name != capsule.scenario.name) {
                 let (loaded, backend) = real.open(&capsule, &file)?;

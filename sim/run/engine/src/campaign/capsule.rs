@@ -87,13 +87,29 @@ impl Capsule {
     /// # Errors
     /// Fails if the file cannot be read, is truncated, or is not a capsule.
     pub fn read(path: &Path) -> Result<Self, CapsuleError> {
+        Capsule::read_with(path, |scenario| references::resolve(scenario, path))
+    }
+
+    /// Reads a capsule whose seed will run with the present scenario, so that it may lack its passwords.
+    ///
+    /// # Errors
+    /// Fails as [`read`](Self::read) does.
+    pub fn read_for_its_seed(path: &Path) -> Result<Self, CapsuleError> {
+        Capsule::read_with(path, |scenario| {
+            // This keeps the placeholders that it cannot resolve.
+            let _ = references::resolve(scenario, path);
+            Ok(())
+        })
+    }
+
+    fn read_with(path: &Path, resolve: impl Fn(&mut Value) -> Resolved<()>) -> Result<Self, CapsuleError> {
         let shown = path.display().to_string();
         let bytes =
             std::fs::read(path).map_err(|source| CapsuleError::Missing { path: shown.clone(), source })?;
         let text = decode(&bytes, &shown).map_err(CapsuleError::Bad)?;
         super::versions::check(&text, "capsule", VERSION)
             .map_err(|why| CapsuleError::Version { path: shown.clone(), why })?;
-        let text = with_references_resolved(text, path).map_err(CapsuleError::Passwords)?;
+        let text = with_references_resolved(text, resolve).map_err(CapsuleError::Passwords)?;
         let mut capsule = Capsule::parse(&text, &shown).map_err(CapsuleError::Bad)?;
         if let Some(scenario) = with_former_defaults(&text) {
             capsule.scenario = scenario;
@@ -197,12 +213,14 @@ fn with_other_paths(
     fingerprints
 }
 
+type Resolved<T> = Result<T, references::MissingPassword>;
+
 /// Returns the text of a capsule with the passwords and the paths of this machine. A damaged text stays as it is.
-fn with_references_resolved(text: String, path: &Path) -> Result<String, references::MissingPassword> {
+fn with_references_resolved(text: String, resolve: impl Fn(&mut Value) -> Resolved<()>) -> Resolved<String> {
     let Ok(original) = serde_json::from_str::<Value>(&text) else { return Ok(text) };
     let mut json = original.clone();
     if let Some(scenario) = json.get_mut("scenario") {
-        references::resolve(scenario, path)?;
+        resolve(scenario)?;
         references::make_outer_paths_absolute(scenario);
     }
     Ok(if json == original { text } else { format!("{json:#}") })
