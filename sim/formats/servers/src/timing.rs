@@ -189,7 +189,17 @@ impl Product {
             {
                 continue;
             }
-            let wrong = |why| Error::BadInput(format!("{place}: {name}: {why}\n  help: {HELP}"));
+            let wrong = |why| {
+                // A built-in formula can fail only for the values of the settings that it names.
+                Error::BadInput(if self.folder.starts_with(firedrill_gallery::BUILT_IN) {
+                    let server = &self.name;
+                    format!(
+                        "the settings of your {server} give no usable `{name}`: {why}\n  help: change these settings"
+                    )
+                } else {
+                    format!("{place}: {name}: {why}\n  help: {HELP}")
+                })
+            };
             fields.insert((*name).to_owned(), value.map_err(wrong)?);
         }
         Ok(fields)
