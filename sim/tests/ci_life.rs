@@ -30,7 +30,7 @@ fn job_of(service: &str) -> String {
             CI_COMMIT_BRANCH=$BRANCH CI_DEFAULT_BRANCH=main\n{}",
             part("gitlab.yml", "  script:\n    - |", "  artifacts:")
         ),
-        "jenkins" => format!("JOB_NAME=shop/$BRANCH BRANCH_NAME=$BRANCH DEFAULT_BRANCH=main\n{}", part("Jenkinsfile", "sh '''", "'''")),
+        "jenkins" => format!("trap 'mv firedrill-results results' EXIT; JOB_NAME=shop/$BRANCH BRANCH_NAME=$BRANCH DEFAULT_BRANCH=main\n{}", part("Jenkinsfile", "sh '''", "'''")),
         _ => format!(
             "DRILLS=${{DRILLS/--title \\'The shop\\'}}; for part in 1 2; do PARTS=2 SLURM_ARRAY_TASK_ID=$part sh {CI}/slurm.sh; done > parts.log
             {merge}; firedrill merge part-* --out results $MERGE"
@@ -87,7 +87,7 @@ fn life(service: &str, files: &str) {
 
     let said = job("too-slow", 21_000, "", 3);
     let laptop = checkout(&home, "laptop", 21_000);
-    let out = if service == "github" { "firedrill-results" } else { "results" };
+    let out = if ["github", "jenkins"].contains(&service) { "firedrill-results" } else { "results" };
     fs::rename(home.join("too-slow/results"), laptop.join(out)).expect("the job has an artefact");
     fs::remove_dir_all(home.join("too-slow")).expect("it is ours");
     let replay = said.lines().find_map(|line| line.find("firedrill replay ").map(|at| &line[at..]));
