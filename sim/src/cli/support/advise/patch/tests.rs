@@ -86,6 +86,12 @@ fn a_password_on_or_below_the_changed_line_stays_out_of_the_patch() {
 }
 
 #[test]
+fn the_patch_quotes_no_comment_with_a_password() {
+    let old = format!("# masterauth {PASSWORD}\nappendonly no\n# The old password was {PASSWORD}.\nport 1\n");
+    assert!(!applied_to_text(&old, &old.replace(" no", " yes")).contains(PASSWORD));
+}
+
+#[test]
 fn a_file_outside_the_working_folder_gets_no_patch() {
     let top = tempfile::tempdir().unwrap();
     let path = top.path().join("redis.conf");

@@ -4,7 +4,7 @@
 //! subfolder it skips the patch without an error.
 
 use super::{File, differences, quoted};
-use firedrill_secrets::Passwords;
+use firedrill_secrets::{Passwords, is_secret_name, places};
 use similar::{DiffOp, DiffTag};
 use std::ops::Range;
 
@@ -16,8 +16,9 @@ pub(super) fn diff(file: &File, passwords: &Passwords) -> Option<String> {
     let new_text = std::str::from_utf8(&file.new).ok()?;
     let old = Vec::from_iter(old_text.split_inclusive('\n'));
     let new = Vec::from_iter(new_text.split_inclusive('\n'));
-    let is_secret =
-        |(sign, line): &Line<'_>| file.is_private && *sign == ' ' || passwords.hide(line) != *line;
+    let is_secret = |(sign, line): &Line<'_>| {
+        *sign == ' ' && (file.is_private || is_comment_on_password(line)) || passwords.hide(line) != *line
+    };
 
     let mut out = format!("--- {}\n+++ {}\n", quoted("a", &file.name), quoted("b", &file.name));
     for group in similar::group_diff_ops(differences(&old, &new), CONTEXT) {
@@ -31,6 +32,14 @@ pub(super) fn diff(file: &File, passwords: &Passwords) -> Option<String> {
         out += &hunk.text();
     }
     Some(out)
+}
+
+/// A comment often keeps a former password, which no run reads.
+fn is_comment_on_password(line: &str) -> bool {
+    let Some(start) = line.find(['#', ';']).or(line.find("// ")) else { return false };
+    let comment = line[start..].trim_start_matches(['#', ';', '/', ' ', '\t']);
+    let mut words = comment.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
+    words.any(is_secret_name) || !places(comment).is_empty()
 }
 
 /// A line with its sign and its line ending.
