@@ -167,7 +167,7 @@ fn suggest(campaign: &mut Campaign, drill: &str, setting: &str) {
     line.before = "command: redis-server".to_owned();
     line.after = format!("command: redis-server --{setting}");
     let mut change = AdvisedChange::new(&format!("Set `{setting}`."), "Writes then take longer.", Vec::new());
-    change.rollout = format!("Run `CONFIG SET {setting}` on every node, and only then change the files.");
+    change.requires = format!("A node that restarts with `{setting}` must have been prepared for it.");
     change.rollout_source = "the server's documentation".to_owned();
     change.lines = vec![line];
     change.fits = vec![drill.to_owned()];
@@ -259,7 +259,7 @@ fn two_failures_leave_room_in_30_lines_of_a_log_and_every_change_keeps_its_safe_
     // The warnings, the line on what was read, and two lines of progress come before.
     assert!(text.lines().count() <= 25, "{text}");
     for change in campaign.cover.candidates.iter().filter(|it| text.contains(&it.change)) {
-        assert!(text.contains(&change.rollout), "{text}");
+        assert!(text.contains(&change.requires), "{text}");
     }
     assert!(text.contains("\n         + command: redis-server --appendonly yes\n"), "{text}");
 }

@@ -1,4 +1,4 @@
-# The manual's page `rollout` explains the fields. No option of a running etcd can change, and a leader that stops hands its role over.
+# The manual's page `advice` explains the fields. No option of a running etcd can change, and a leader that stops hands its role over.
 # The server does not report its options either, so they are read from its process: the command line, the variables and the file.
 shell: |
   option() {
@@ -12,5 +12,8 @@ shell: |
     file=$(flag config-file)$(variable config-file)
     if [ -n "$file" ]; then sed -n "s/^$1: *//p" "$file"; else { flag "$1"; variable "$1"; } | sed -n 1p; fi
   }
+  # A member whose cluster has no leader fails this linearizable read.
+  ready() { env -u ETCDCTL_ENDPOINTS ETCDCTL_API=3 etcdctl --endpoints "127.0.0.1:$FIREDRILL_PORT" endpoint health; }
+ready: {command: ready}
 options:
   - read: {command: "option {option}"}

@@ -1,4 +1,4 @@
-# The manual's page `rollout` explains the fields.
+# The manual's page `advice` explains the fields.
 separator: _
 # `patronictl` gets the same configuration as the running Patroni, which is its last argument.
 shell: |
@@ -12,6 +12,7 @@ shell: |
     case ${file##*/} in patroni | patroni.py) [ -d "$file" ] || file= ;; esac
     "$(unset -f patronictl; command -v patronictl || echo /patronictl.py)" ${file:+-c "$file"} "$@"
   }
+  option() { config=$(patronictl show-config) && echo "$config" | while read -r name value; do [ "$name" != "$1:" ] || echo "$value"; done; }
   export PGUSER="${FIREDRILL_USER:-postgres}" PGPASSWORD="$FIREDRILL_PASSWORD"
   ask() { psql -XAtw -p "$FIREDRILL_PORT" -d postgres "$@"; }
   sql() { ask -h 127.0.0.1 -c "$1" 2> /dev/null || ask -c "$1"; }
@@ -21,14 +22,14 @@ options:
     # One command sets all, because `loop_wait + 2 * retry_timeout` must never exceed `ttl`.
     set: [{command: "patronictl edit-config --force {all}", for_each: "-s {option}={value}", on: one}]
     stored: true
-    read: &read {command: patronictl show-config, on: one}
-    finds: '(?m)^{option}: (\S+)'
-  # A member's own file can override the remaining options, so the members restart to read it.
+    read: &read {command: "option {option}", on: one}
   - names: use_pg_rewind|use_slots|remove_data_directory_on_\w+
     set: [{command: "patronictl edit-config --force {all}", for_each: "-s postgresql.{option}={value}", on: one}]
     read: *read
-    finds: '(?m)^  {option}: (\S+)'
   - set: [{command: "patronictl edit-config --force {all}", for_each: "-p '{option}={value}'", on: one}]
     read: {sql: "SHOW {option}"}
+# A standby without a WAL receiver does not replicate. A login without `pg_read_all_stats` sees no status.
+ready: {sql: "SELECT 'ready' WHERE NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')", until: [ready]}
+is_primary: {sql: "SELECT 'primary' WHERE NOT pg_is_in_recovery()", until: [primary]}
 switchover:
   - {command: patronictl switchover --force, on: primary, until: [Successfully]}

@@ -158,6 +158,9 @@ pub struct Advice {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub patch: Option<String>,
+    /// The patched files whose modes `git apply` does not keep, such as a private `.env`, each with its mode in octal digits.
+    #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub file_modes: std::collections::BTreeMap<String, String>,
     /// The reason why the changes of the files could not be written as a patch.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -225,6 +228,8 @@ pub enum Objection {
     Unchecked,
     /// No drill could run with the change, because of this error.
     Unmeasured(String),
+    /// With the change, the servers do not start, as this error shows.
+    FailedStart(String),
     /// The change helps, but its rehearsal has failed in this way.
     Rollout(String),
 }

@@ -1,12 +1,11 @@
 //! Defines the result of making a change in a simulated deployment that already runs and has data.
 
-use firedrill_checkers::text::{listed, ms};
+use firedrill_checkers::text::{listed, ms, shell_word};
 use serde::{Deserialize, Serialize};
 
 /// The steps that were taken, and their outcome.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Rehearsal {
     /// How the rehearsal has ended.
     pub verdict: Verdict,
@@ -20,6 +19,15 @@ pub struct Rehearsal {
     pub omissions: Vec<String>,
     /// The longest time without an acknowledged write.
     pub write_gap_ms: Option<f64>,
+    /// What went wrong when the patch was deployed in the usual way. If this is not empty, `steps` are those of `rollout.sh`.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub needs_steps: String,
+    /// The path of `rollout.sh`, if the command has written it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub script: Option<String>,
+    /// Whether the change is only in `rollout.patch`, because it is not known to be safe without steps.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_left_out: bool,
 }
 
 /// How a rehearsal has ended.
@@ -36,15 +44,13 @@ pub enum Verdict {
     NoEffect,
     /// The steps lost writes, or the deployment did not recover.
     Harmful,
-    /// Replacing the containers does that harm without the change too. If there are `values`, the commands alone have
-    /// set them, and the steps leave the containers running.
+    /// Replacing the containers does harm without the change too, and no known steps avoid that.
     UnsafeToRestart,
 }
 
 /// An option whose new value was read from running servers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Value {
     /// The name of the option.
     pub option: String,
@@ -56,7 +62,6 @@ pub struct Value {
 
 impl Rehearsal {
     /// Returns the result for a change that could not be rehearsed.
-    #[doc(hidden)]
     pub fn impossible(reason: &str) -> Rehearsal {
         Rehearsal { reason: reason.to_owned(), ..Rehearsal::default() }
     }
@@ -74,45 +79,66 @@ impl Rehearsal {
 
     /// Returns the first sentence of [`Self::in_words`], if the reader should take the steps. Changes that were
     /// rehearsed together share it.
-    #[doc(hidden)]
     pub fn steps_in_words(&self) -> Option<String> {
-        let is_advised = !self.has_failed() && !self.steps.is_empty();
-        is_advised.then(|| format!("To roll it out: {}.", self.steps.join("; ")))
+        if self.has_failed() || self.steps.is_empty() {
+            return None;
+        }
+        if self.needs_steps.is_empty() {
+            return Some(format!("To roll it out: {}.", self.steps.join("; ")));
+        }
+        let Some(script) = &self.script else {
+            return Some(
+                "Its rollout needs the script `rollout.sh`, which this command has not written.".to_owned(),
+            );
+        };
+        let steps =
+            Vec::from_iter(self.steps.iter().zip(1..).map(|(step, number)| format!("({number}) {step}")));
+        Some(format!("To roll it out, run `sh {}`. Its steps are: {}.", shell_word(script), steps.join("; ")))
     }
 
     /// Returns the other sentences of [`Self::in_words`].
-    #[doc(hidden)]
     pub fn outcome_in_words(&self) -> String {
         let reason = &self.reason;
-        let outcome = match self.verdict {
+        let has_script = !self.needs_steps.is_empty();
+        let mut outcome = match self.verdict {
             Verdict::NotRehearsed if reason.is_empty() => "The rollout was not rehearsed.".to_owned(),
             Verdict::NotRehearsed => format!("The rollout was not rehearsed, because {reason}."),
+            Verdict::Passed if has_script => {
+                format!("In a fast and a slow rehearsal under load, {}.", listed(&self.checks()))
+            }
             Verdict::Passed => format!("In a rehearsal under load, {}.", listed(&self.checks())),
             Verdict::NoEffect | Verdict::Harmful => {
+                format!("No safe rollout was found. When it was deployed in the usual way, {reason}.")
+            }
+            Verdict::UnsafeToRestart if has_script => {
                 format!(
-                    "The rollout failed its rehearsal: {reason}. The steps were: {}.",
-                    self.steps.join("; ")
+                    "When the pods were replaced after these steps, {reason}, which also happens without the change."
                 )
             }
-            Verdict::UnsafeToRestart if self.values.is_empty() => format!(
-                "In a rehearsal, {reason}. That also happens if the containers are replaced without the change, so back up \
-                 the data first and plan for downtime."
-            ),
             Verdict::UnsafeToRestart => format!(
-                "In a rehearsal, {}. When the containers were then replaced, {reason}, which also happens without the change.",
-                listed(&Vec::from_iter(self.values.iter().map(Value::in_words)))
+                "No safe rollout was found. When the containers were replaced, {reason}, which also happens without the change."
             ),
         };
+        if has_script {
+            outcome += &format!(" Without the script, {}.", self.needs_steps);
+        }
+        if self.is_left_out {
+            outcome += " So the change is not in `fix.patch`, and only in `rollout.patch`.";
+        }
         if self.omissions.is_empty() {
             outcome
         } else {
-            format!("{outcome} However, {}.", self.omissions.join(", and "))
+            format!("{outcome} Note that {}.", self.omissions.join(", and "))
         }
     }
 
     /// Returns the outcome without the checks that all changes of a patch share.
     pub(crate) fn effect_in_words(&self) -> String {
-        if self.verdict != Verdict::Passed || self.values.is_empty() || !self.omissions.is_empty() {
+        if self.verdict != Verdict::Passed
+            || self.is_left_out
+            || self.values.is_empty()
+            || !self.omissions.is_empty()
+        {
             return self.outcome_in_words();
         }
         format!("In its rehearsal, {}.", listed(&Vec::from_iter(self.values.iter().map(Value::in_words))))
@@ -148,8 +174,21 @@ mod tests {
     fn failed_steps_are_not_advised() {
         let harmful = rehearsal(Verdict::Harmful, "3 acknowledged writes were lost");
         assert!(harmful.has_failed());
-        assert!(harmful.in_words().starts_with("The rollout failed its rehearsal: 3 acknowledged writes"));
+        assert!(harmful.in_words().starts_with("No safe rollout was found."));
         assert!(!rehearsal(Verdict::UnsafeToRestart, "3 acknowledged writes were lost").has_failed());
+    }
+
+    #[test]
+    fn the_steps_of_a_script_are_shown_only_with_that_script() {
+        let mut scripted = rehearsal(Verdict::Passed, "");
+        scripted.needs_steps = "the deployment lost all its data".to_owned();
+        assert!(!scripted.in_words().contains("apply the patch"));
+        scripted.script = Some("my results/rollout.sh".to_owned());
+        assert!(
+            scripted
+                .in_words()
+                .contains("run `sh 'my results/rollout.sh'`. Its steps are: (1) apply the patch.")
+        );
     }
 
     #[test]
@@ -157,7 +196,7 @@ mod tests {
         let mut passed = rehearsal(Verdict::Passed, "");
         passed.omissions.push("`ttl` was not checked".to_owned());
         let expected = "To roll it out: apply the patch. In a rehearsal under load, no acknowledged write was lost and \
-                        the deployment fully recovered. However, `ttl` was not checked.";
+                        the deployment fully recovered. Note that `ttl` was not checked.";
         assert_eq!(passed.in_words(), expected);
     }
 }

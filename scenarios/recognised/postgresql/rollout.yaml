@@ -1,4 +1,4 @@
-# The manual's page `rollout` explains the fields.
+# The manual's page `advice` explains the fields.
 separator: _
 shell: |
   export PGUSER="${FIREDRILL_USER:-postgres}" PGPASSWORD="$FIREDRILL_PASSWORD" PGPORT="$FIREDRILL_PORT"
@@ -11,3 +11,6 @@ options:
       - sql: "ALTER SYSTEM SET {option} = '{value}'"
       - sql: SELECT pg_reload_conf()
     read: {sql: "SHOW {option}"}
+# A standby without a WAL receiver does not replicate. A login without `pg_read_all_stats` sees no status.
+ready: {sql: "SELECT 'ready' WHERE NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')", until: [ready]}
+is_primary: {sql: "SELECT 'primary' WHERE NOT pg_is_in_recovery()", until: [primary]}

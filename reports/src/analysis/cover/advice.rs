@@ -124,6 +124,12 @@ impl AdvisedChange {
     /// Returns what the profile says about a deployment that already runs, and the result of the rehearsal.
     /// Every output shows it with the change.
     pub fn rollout_in_words(&self) -> Option<String> {
+        let mut sentences = self.preconditions_in_words();
+        sentences.extend(self.rehearsal.as_ref().map(|rehearsal| rehearsal.in_words()));
+        (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
+
+    pub(crate) fn preconditions_in_words(&self) -> Vec<String> {
         let mut sentences = Vec::new();
         if !self.requires.is_empty() {
             sentences.push(self.requires.clone());
@@ -132,10 +138,9 @@ impl AdvisedChange {
             sentences.push(format!("These steps were not rehearsed: {}", self.rollout));
         }
         if !self.rollout_source.is_empty() {
-            sentences.push(format!("Source: {}", self.rollout_source));
+            sentences.push(format!("(Source: {})", self.rollout_source));
         }
-        sentences.extend(self.rehearsal.as_ref().map(|rehearsal| rehearsal.in_words()));
-        (!sentences.is_empty()).then(|| sentences.join(" "))
+        sentences
     }
 
     /// Says how to declare a change in the application.
@@ -244,8 +249,15 @@ impl Advice {
             (_, 0) => format!("Firedrill tried {tried} of settings on {subject}, and none helped clearly."),
             _ if !self.findings.is_empty() => {
                 let mut sentences = vec![format!("Firedrill tried {tried} on {subject}.")];
-                if self.patch.is_some() {
-                    sentences.push("`fix.patch` has the recommended changes to your files.".to_owned());
+                let is_left_out =
+                    |step: &AdvisedChange| step.rehearsal.as_ref().is_some_and(|it| it.is_left_out);
+                match (self.patch.is_some(), self.steps.iter().any(is_left_out)) {
+                    (true, false) => {
+                        sentences.push("`fix.patch` has the recommended changes to your files.".to_owned())
+                    }
+                    (true, true) => sentences
+                        .push("`fix.patch` has the changes that are safe without further steps.".to_owned()),
+                    (false, _) => {}
                 }
                 [sentences, self.limits_of_patch()].concat().join(" ")
             }

@@ -81,11 +81,12 @@ fn numbered(campaign: &Campaign) -> Vec<Numbered<'_>> {
             .iter()
             .find(|it| it.is_measured && steps_of(step).is_some() && steps_of(it.step) == steps_of(step));
         let rollout = match same.zip(step.rehearsal.as_ref()) {
-            Some((same, rehearsal)) => Some(format!(
-                "The rollout of fix {} includes it. {}",
-                same.number,
-                rehearsal.outcome_in_words()
-            )),
+            Some((same, rehearsal)) => {
+                let mut sentences = step.preconditions_in_words();
+                sentences.push(format!("The rollout of fix {} includes it.", same.number));
+                sentences.push(rehearsal.effect_in_words());
+                Some(sentences.join(" "))
+            }
             None => step.rollout_in_words(),
         };
         let is_measured = number <= measured.len();

@@ -222,7 +222,10 @@ impl Rejection {
             }
             Objection::Unchecked => format!("{name} helps, but may harm a drill that was not checked."),
             Objection::Unmeasured(error) => format!("{name} could not be measured: {error}."),
-            Objection::Rollout(outcome) => format!("{name} helps, but is not in the patch. {outcome}"),
+            Objection::FailedStart(error) => {
+                format!("{name} is harmful, because the servers do not start with it: {error}.")
+            }
+            Objection::Rollout(outcome) => format!("{name} helps, but is not recommended. {outcome}"),
         }
     }
 }

@@ -6,11 +6,13 @@ use super::keep::{RunArchive, shelf};
 use super::{last_line, signals};
 use crate::backends::Backend;
 use crate::campaign::{COVER, Job, Keep, REPORTS, Runs, Store, checked_replay, replay_command};
+use crate::campaign::{PATCH, ROLLOUT_SCRIPT};
 use crate::cli::Failure;
 use crate::files::Content;
 use firedrill_checkers::CompactSort;
 use firedrill_reports::Report;
 use firedrill_reports::json::write_line;
+use firedrill_reports::result::rehearsal;
 use firedrill_reports::result::{Campaign, ScenarioResult};
 use firedrill_reports::text::{plural, shell_word};
 use std::borrow::Cow;
@@ -137,16 +139,49 @@ fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     if logs.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
         lines += &format!("logs     {}\n", logs.display());
     }
-    let patch = store.folder().join("fix.patch");
-    if patch.exists() {
-        lines += &format!("patch    git apply {}\n", shell_word(&patch.to_string_lossy()));
-    }
+    lines += &ways_to_fix(store, campaign);
     if let Some(earlier) = store.earlier() {
         lines +=
             &format!("kept     {} has the earlier test run until this one is complete\n", earlier.display());
     }
     if (campaign.partial || is_stopped) && !resume.is_empty() {
         lines += &format!("resume   {resume}\n");
+    }
+    lines
+}
+
+/// Returns the commands that make the recommended changes. The script comes first, because it is written only where the patch
+/// alone is not enough.
+fn ways_to_fix(store: &Store, campaign: &Campaign) -> String {
+    let written = |name| {
+        let path = store.folder().join(name);
+        path.exists().then(|| shell_word(&path.to_string_lossy()))
+    };
+    let script = written(ROLLOUT_SCRIPT);
+    let mut lines = String::new();
+    if let Some(script) = &script {
+        lines += &format!("rollout  sh {script}   # changes the running deployment, and applies the patch\n");
+    }
+    if let Some(patch) = written(PATCH) {
+        let advice = campaign.cover.advice.iter();
+        let changes = advice.clone().flat_map(|advice| &advice.steps);
+        let in_patch = changes.filter(|change| change.declaration.is_none());
+        let rehearsals = in_patch.filter_map(|change| change.rehearsal.as_ref()).filter(|it| !it.is_left_out);
+        let verdicts: Vec<_> = rehearsals.map(|rehearsal| rehearsal.verdict).collect();
+        let caveat = if script.is_some() {
+            "   # changes only the files, for a deployment without data"
+        } else if verdicts.contains(&rehearsal::Verdict::UnsafeToRestart) {
+            "   # no safe rollout is known: a restart does harm, also without this patch"
+        } else if verdicts.contains(&rehearsal::Verdict::NotRehearsed) {
+            "   # its rollout was not rehearsed"
+        } else {
+            ""
+        };
+        lines += &format!("patch    git apply {patch}");
+        for (file, mode) in advice.flat_map(|advice| &advice.file_modes) {
+            lines += &format!(" && chmod {mode} {}", shell_word(&format!("./{file}")));
+        }
+        lines += &format!("{caveat}\n");
     }
     lines
 }

@@ -238,11 +238,12 @@ impl<'a> Change<'a> {
             Some(rehearsal) if self.shares_rehearsal => {
                 Some(format!("The rollout above includes this change. {}", rehearsal.effect_in_words()))
             }
-            _ => self.step.rollout_in_words(),
+            rehearsal => rehearsal.as_ref().map(|rehearsal| rehearsal.in_words()),
         };
         let all = [
             ("  effect", self.effect.map(str::to_owned)),
             ("  cost", Some(self.step.cost.clone())),
+            ("  needs", Some(self.step.preconditions_in_words().join(" "))),
             ("  steps", steps),
         ];
         all.into_iter().filter_map(|(label, text)| Some((label, text.filter(|it| !it.is_empty())?))).collect()

@@ -10,9 +10,9 @@ pub(super) struct Release {
     /// The other release. It is added when the run begins, so that a snapshot of the start serves every upgrade.
     pub(super) upgrade: Option<Rc<Upgrade>>,
     is_new: bool,
-    /// The release of the next start.
-    will_be_new: bool,
-    /// The first container, while the new one has its place.
+    /// The release of the next start, if one was chosen since the last. That start gets a new container.
+    will_be_new: Option<bool>,
+    /// The container of the first release, once it has been replaced.
     first: Option<crate::Container>,
     was_ever_new: bool,
 }
@@ -20,7 +20,7 @@ pub(super) struct Release {
 impl BinaryWorld {
     pub(super) fn choose_release(&mut self, node: usize, is_new: bool) {
         match self.programs.get_mut(&node).filter(|real| real.release.upgrade.is_some()) {
-            Some(real) => real.release.will_be_new = is_new,
+            Some(real) => real.release.will_be_new = Some(is_new),
             None => self
                 .fail(node, "has no other release: set `upgrade_to` of the system, as `--upgrade-to` does"),
         }
@@ -31,16 +31,15 @@ impl BinaryWorld {
         let real = self.programs.get_mut(&node).expect("callers know that a program runs there");
         let release = &mut real.release;
         let upgrade = release.upgrade.clone();
-        let has_changed = std::mem::replace(&mut release.is_new, release.will_be_new) != release.will_be_new;
+        let chosen = release.will_be_new.take();
+        release.is_new = chosen.unwrap_or(release.is_new);
         release.was_ever_new |= release.is_new;
         if let Some((managed, new)) =
             self.shared.containers.get_mut(&node).zip(upgrade.as_ref().and_then(|it| it.container.as_ref()))
-            && has_changed
+            && chosen.is_some()
         {
-            match release.first.take() {
-                Some(first) => managed.spec = first,
-                None => release.first = Some(std::mem::replace(&mut managed.spec, new.clone())),
-            }
+            let first = release.first.get_or_insert_with(|| managed.spec.clone());
+            managed.spec = if release.is_new { new.clone() } else { first.clone() };
             self.shared.linux.recreate_container(node, managed.spec.sandbox.clone());
         }
         let program = match &upgrade {

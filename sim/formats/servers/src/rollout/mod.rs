@@ -1,5 +1,4 @@
-//! Reads a profile's `rollout.yaml`, which says how to change an option of a running server. The manual's page `rollout`
-//! explains the fields.
+//! Reads a profile's `rollout.yaml`, which says how to change a running server. The manual's page `advice` explains the fields.
 
 mod setting;
 #[cfg(test)]
@@ -21,25 +20,30 @@ const HELP: &str = "`firedrill manual advice` lists the fields";
 const LANGUAGES: [(&str, Language); 3] =
     [("redis", Language::Redis), ("sql", Language::Sql), ("command", Language::Shell)];
 
+/// The functions that a step with `redis` needs in its container.
+const REDIS_TOOLS: &str = include_str!("redis.sh");
+
 /// The content of a `rollout.yaml`.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Procedure {
-    /// The beginning of each shell command. It defines the function `sql` if a step needs that.
+    /// The beginning of each shell command. It defines the functions that the steps call.
     pub shell: String,
     /// The first rule that fits an option applies.
     pub rules: Vec<Rule>,
     /// The steps that write the running values into the server's own file.
     pub save: Vec<Step>,
-    /// The steps that take the primary's role from the container that is replaced last.
+    /// The step that succeeds if a member does its part in the cluster.
+    pub ready: Option<Step>,
+    /// The step that succeeds only on a primary.
+    pub is_primary: Option<Step>,
+    /// The steps before a primary is stopped. Without `after_failover`, they must take its role from it.
     pub switchover: Vec<Step>,
-    /// Whether the old primary must be replaced without waiting until the deployment has recovered from the switchover.
-    pub replaces_at_once: bool,
+    /// The step that succeeds once an arbiter has replaced the stopped primary.
+    pub after_failover: Option<Step>,
 }
 
 /// The way to set and read some options.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Rule {
     /// Without a pattern, the rule fits every option that the server knows.
     names: Option<Regex>,
@@ -47,19 +51,17 @@ pub struct Rule {
     /// The character between the words of an option's name.
     separator: String,
     pub set: Vec<Step>,
-    /// Whether the server keeps the new value, so that it need not restart to read a changed file.
+    /// Whether the server keeps the new value, whatever its command and its files say at a later start.
     pub is_stored: bool,
+    /// The step whose last line is the value.
     pub read: Option<Step>,
-    /// A pattern whose first group is the value in the answer to `read`.
-    finds: String,
 }
 
 /// One command of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Step {
-    pub language: Language,
-    pub words: String,
+    language: Language,
+    words: String,
     pub on: Addressee,
     /// The step is repeated until its answer has all of these texts.
     pub until: Vec<String>,
@@ -68,7 +70,7 @@ pub struct Step {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Language {
+enum Language {
     Redis,
     Sql,
     Shell,
@@ -104,14 +106,25 @@ impl Procedure {
         let mut fields = Fields::of(Some(document.cursor()))?;
         let separator = fields.text("separator")?.unwrap_or_else(|| "-".to_owned());
         let rules = fields.items("options")?.into_iter().map(|it| Rule::read(it, &separator));
-        let procedure = Procedure {
+        let mut procedure = Procedure {
             rules: rules.collect::<Result<_, _>>()?,
             shell: fields.text("shell")?.unwrap_or_default(),
             save: steps(&mut fields, "save")?,
+            ready: step(&mut fields, "ready")?,
+            is_primary: step(&mut fields, "is_primary")?,
             switchover: steps(&mut fields, "switchover")?,
-            replaces_at_once: fields.switch("replace_at_once")?,
+            after_failover: step(&mut fields, "after_failover")?,
         };
+        if procedure.all_steps().any(|step| step.language == Language::Redis) {
+            procedure.shell.insert_str(0, REDIS_TOOLS);
+        }
         fields.finish().map(|()| procedure)
+    }
+
+    fn all_steps(&self) -> impl Iterator<Item = &Step> {
+        let of_rules = self.rules.iter().flat_map(|rule| rule.set.iter().chain(&rule.read));
+        let checks = [&self.ready, &self.is_primary, &self.after_failover].into_iter().flatten();
+        of_rules.chain(&self.save).chain(&self.switchover).chain(checks)
     }
 
     /// Returns the position of the rule for a setting.
@@ -125,6 +138,16 @@ impl Procedure {
 
 fn steps(fields: &mut Fields<'_>, key: &'static str) -> Result<Vec<Step>, Error> {
     fields.items(key)?.into_iter().map(Step::read).collect()
+}
+
+fn step(fields: &mut Fields<'_>, key: &'static str) -> Result<Option<Step>, Error> {
+    fields.get(key).map(Step::read).transpose()
+}
+
+fn escaped_for_double_quotes(text: &str) -> String {
+    ['\\', '"', '$', '`']
+        .iter()
+        .fold(text.to_owned(), |text, letter| text.replace(*letter, &format!("\\{letter}")))
 }
 
 impl Rule {
@@ -141,10 +164,8 @@ impl Rule {
             separator: separator.to_owned(),
             set: steps(&mut fields, "set")?,
             is_stored: fields.switch("stored")?,
-            read: fields.get("read").map(Step::read).transpose()?,
-            finds: fields.text("finds")?.unwrap_or_else(|| r"([^\n]*)\n$".to_owned()),
+            read: step(&mut fields, "read")?,
         };
-        pattern(rule.finds.replace("{option}", ""))?;
         fields.finish().map(|()| rule)
     }
 
@@ -174,15 +195,18 @@ impl Rule {
         commands.dedup();
         commands.into_iter().map(|words| Step { words, ..step.clone() }).collect()
     }
-
-    /// Returns the value of an option in the answer to `read`.
-    pub fn value_in(&self, answer: &str, setting: &Setting) -> Option<String> {
-        let pattern = self.finds.replace("{option}", &regex_lite::escape(&self.name_of(setting)));
-        Some(Regex::new(&pattern).ok()?.captures(answer)?.get(1)?.as_str().to_owned())
-    }
 }
 
 impl Step {
+    /// Returns the step as a command of the shell, which may call the functions of [`Procedure::shell`].
+    pub fn command(&self) -> String {
+        match self.language {
+            Language::Redis => format!("redis {}", self.words),
+            Language::Sql => format!("sql \"{}\"", escaped_for_double_quotes(&self.words)),
+            Language::Shell => self.words.trim().to_owned(),
+        }
+    }
+
     fn read(mapping: Cursor<'_>) -> Result<Step, Error> {
         let mut fields = Fields::of(Some(mapping))?;
         let mut commands = Vec::new();

@@ -1,5 +1,6 @@
 //! Finds the options to which a change gives new values in one container, and compares values in their different spellings.
 
+use crate::Syntax;
 use crate::edit::Edit;
 use regex_lite::Regex;
 
@@ -48,14 +49,17 @@ fn amounts(value: &str) -> Vec<f64> {
 impl Setting {
     /// Returns the settings that an edit has made in a container with these texts. It returns `None` if the edit has not
     /// changed them, and an empty list if it has removed something or has no plain option.
-    pub fn made_by(edit: &Edit, old: &str, new: &str) -> Option<Vec<Setting>> {
+    pub fn made_by(edit: &Edit, syntax: Option<&Syntax>, old: &str, new: &str) -> Option<Vec<Setting>> {
         let Some(find) = &edit.find else {
             let option = edit.option.trim_end_matches(" *").to_owned();
             let distance = if option == edit.option { 1 } else { 2 };
-            let setting = Setting { option, value: edit.to.trim_matches(['"', '\'']).to_owned() };
-            let is_new =
-                !edit.option.is_empty() && setting.count_in(new, distance) > setting.count_in(old, distance);
-            return is_new.then(|| vec![setting]);
+            let alias = syntax.and_then(|syntax| syntax.alias_of(&option)).map(str::to_owned);
+            let value = edit.to.trim_matches(['"', '\'']);
+            let names = [option].into_iter().chain(alias).filter(|name| !name.is_empty());
+            let mut settings = names.map(|option| Setting { option, value: value.to_owned() });
+            return settings
+                .find(|it| it.count_in(new, distance) > it.count_in(old, distance))
+                .map(|it| vec![it]);
         };
         let find = Regex::new(find).ok()?;
         let line = old.lines().find(|line| find.is_match(line) && !new.lines().any(|it| it == *line))?;
@@ -82,6 +86,12 @@ impl Setting {
             })
         };
         text.lines().filter(|line| !line.trim_start().starts_with('#')).filter(sets).count()
+    }
+
+    /// Whether the setting can stand in a command without changing its meaning, with or without quotes.
+    pub fn is_plain(&self) -> bool {
+        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || " _-.,:/=+%@".contains(letter);
+        self.option.chars().chain(self.value.chars()).all(is_plain)
     }
 
     /// Whether a server that reports this value has the setting.

@@ -16,7 +16,7 @@ fn procedure(id: &str) -> Procedure {
 fn live_steps(id: &str, settings: &[Setting]) -> Vec<String> {
     let procedure = procedure(id);
     let rule = &procedure.rules[procedure.rule_for(&settings[0]).expect("a rule fits")];
-    rule.set.iter().flat_map(|step| rule.commands(step, settings)).map(|step| step.words).collect()
+    rule.set.iter().flat_map(|step| rule.commands(step, settings)).map(|step| step.command()).collect()
 }
 
 #[test]
@@ -29,22 +29,24 @@ fn every_built_in_file_is_valid() {
 #[test]
 fn steps_are_spelt_as_the_server_expects() {
     let steps = live_steps("valkey", &[setting("appendonly", "yes")]);
-    assert_eq!(steps, ["CONFIG SET appendonly yes", "INFO persistence"]);
-    assert_eq!(live_steps("redis", &[setting("save", "")]), ["CONFIG SET save \"\""]);
-    assert_eq!(live_steps("mariadb", &[setting("sync-binlog", "1")]), ["SET GLOBAL sync_binlog = 1"]);
+    assert_eq!(steps, ["redis CONFIG SET appendonly yes", "redis INFO persistence"]);
+    assert_eq!(live_steps("redis", &[setting("save", "")]), ["redis CONFIG SET save \"\""]);
+    assert_eq!(live_steps("mariadb", &[setting("sync-binlog", "1")]), ["sql \"SET GLOBAL sync_binlog = 1\""]);
     let steps = live_steps("patroni", &[setting("ttl", "20"), setting("loop_wait", "2")]);
     assert_eq!(steps, ["patronictl edit-config --force -s ttl=20 -s loop_wait=2"]);
 }
 
 #[test]
-fn the_value_is_found_among_other_options() {
+fn a_rule_with_names_fits_no_other_option() {
     let sentinel = procedure("sentinel");
-    let timeout = setting("failover-timeout", "10000");
-    let rule = &sentinel.rules[sentinel.rule_for(&timeout).expect("a rule fits")];
-    let answer = "*4\r\n$6\r\nquorum\r\n$1\r\n2\r\n$16\r\nfailover-timeout\r\n$5\r\n60000\r\n";
-    assert_eq!(rule.value_in(answer, &timeout).as_deref(), Some("60000"));
-    assert_eq!(rule.value_in("*0\r\n", &timeout), None);
+    assert!(sentinel.rule_for(&setting("failover-timeout", "10000")).is_some());
     assert_eq!(sentinel.rule_for(&setting("appendonly", "yes")), None);
+}
+
+#[test]
+fn a_value_that_a_shell_would_expand_is_not_plain() {
+    assert!(setting("save", "900 1").is_plain());
+    assert!(!setting("dir", "$(id)").is_plain() && !setting("name", "it's").is_plain());
 }
 
 #[test]
@@ -59,7 +61,12 @@ fn a_mistake_is_named_with_its_line() {
 #[test]
 fn an_option_counts_only_in_a_container_that_gets_it() {
     let made = |option: &str, to: &str, old, new| {
-        Setting::made_by(&Edit { option: option.to_owned(), to: to.to_owned(), ..Edit::default() }, old, new)
+        Setting::made_by(
+            &Edit { option: option.to_owned(), to: to.to_owned(), ..Edit::default() },
+            None,
+            old,
+            new,
+        )
     };
     let on = Some(vec![setting("appendonly", "yes")]);
     assert_eq!(made("appendonly", "yes", "redis-server", "redis-server --appendonly yes"), on);
@@ -79,10 +86,10 @@ fn a_pattern_gives_the_option_that_it_has_replaced() {
     let edit =
         |find: &str, to: &str| Edit { find: Some(find.to_owned()), to: to.to_owned(), ..Edit::default() };
     let sync = edit(r"(sync[-_]binlog\s*=\s*)0", "${1}1");
-    let made = Setting::made_by(&sync, "mysqld --sync-binlog=0", "mysqld --sync-binlog=1");
+    let made = Setting::made_by(&sync, None, "mysqld --sync-binlog=0", "mysqld --sync-binlog=1");
     assert_eq!(made, Some(vec![setting("sync-binlog", "1")]));
-    assert_eq!(Setting::made_by(&sync, "mysqld", "mysqld --log-bin"), None);
-    assert_eq!(Setting::made_by(&edit(" --no-fsync", ""), "etcd --no-fsync", "etcd"), Some(Vec::new()));
+    assert_eq!(Setting::made_by(&sync, None, "mysqld", "mysqld --log-bin"), None);
+    assert_eq!(Setting::made_by(&edit(" --no-fsync", ""), None, "etcd --no-fsync", "etcd"), Some(Vec::new()));
 }
 
 #[test]

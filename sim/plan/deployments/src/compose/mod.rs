@@ -22,7 +22,7 @@ pub use crate::programs::application::TestedApplication;
 pub use description::Config;
 pub use discovered::{DiscoveredProject, DiscoveredProject as Survey};
 #[doc(hidden)]
-pub use plan::successor::ChangedContainer;
+pub use plan::successor::{ContainerChange, ProjectChange};
 
 use crate::error::{ContainersError, InputError};
 use crate::runtime::{ContainerRuntime, Simulation};

@@ -25,6 +25,7 @@ mod services;
 mod standby;
 mod start;
 mod stored;
+mod successor;
 
 pub use description::{Config, Container, Placement};
 pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
@@ -36,6 +37,7 @@ pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets, try_rea
 pub use namespace::{check_namespace, validate_namespace};
 #[doc(hidden)]
 pub use placement::Crowding;
+pub use successor::ChangedObject;
 
 use super::discovery::nodes::NodeRole;
 use crate::error::{ContainersError, DiscoveryError, InputError};

@@ -56,14 +56,7 @@ impl Restore {
 impl Runbook {
     #[doc(hidden)]
     pub fn new(commands: Vec<String>) -> Runbook {
-        Runbook {
-            at: beginning(),
-            times: 1,
-            every: None,
-            commands,
-            orders: Vec::new(),
-            before_upgrade_of: None,
-        }
+        Runbook { at: beginning(), times: 1, every: None, commands, operator: None }
     }
 }
 

@@ -29,6 +29,7 @@ mod dns;
 mod failover;
 mod hang;
 mod idle;
+mod operator;
 mod pause;
 mod rename;
 mod reset;
@@ -149,6 +150,8 @@ impl JsonSchema for Fault {
         Written::json_schema(generator)
     }
 }
+
+pub use operator::{Answer, Operator, OperatorSession, RunEnded, Terminal};
 
 /// What a fault does once it is injected.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -1,7 +1,7 @@
 //! Defines the faults in which an operator works through several commands: a runbook, and the restore of a backup.
 
 use super::cut::split;
-use super::{Direction, Injectable, Plan, named};
+use super::{Direction, Injectable, Operator, Plan, named};
 use crate::units::Span;
 use firedrill_checkers::record::NodeIndex;
 use firedrill_simulator::view::View;
@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 
 /// One step of a runbook. It begins when the one before has succeeded.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum RunbookStep {
     Act(Action),
     /// A shell command, which is repeated for a while if it fails, because its server may still be starting.
@@ -20,21 +19,10 @@ pub enum RunbookStep {
     /// A shell command on a node whose program is down. It gets one attempt.
     RunWhileDown(NodeIndex, String),
     Wait(Span),
-    #[doc(hidden)]
-    Order(NodeIndex, Order),
-}
-
-/// A command of a rehearsal, whose caller reads the answer. It gets one attempt, unless it waits for something.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Order {
-    /// The first node that matches this gets the command.
-    pub target: String,
-    pub words: String,
-    /// The command is repeated for a while, until its answer has all of these texts.
-    pub until: Vec<String>,
-    /// Whether the runbook continues if the command fails.
-    pub may_fail: bool,
+    /// A shell command whose answer goes to the operator. It gets one attempt of at most this length.
+    Ask(NodeIndex, String, Span),
+    /// The operator chooses all further steps.
+    Consult(Operator),
 }
 
 /// The older name of [`RunbookStep`].
@@ -47,14 +35,9 @@ fault! {
     pub struct Runbook {
         /// The commands, each after its target, as in `db-2 pg_ctl promote`.
         pub commands: Vec<String>,
-        /// These take the place of `commands` in a rehearsal.
-        #[doc(hidden)]
+        /// In a rehearsal, this takes the place of `commands`.
         #[serde(skip)]
-        pub orders: Vec<Order>,
-        /// The orders are skipped if a fault `upgrade` with this target would not replace the primary next.
-        #[doc(hidden)]
-        #[serde(skip)]
-        pub before_upgrade_of: Option<String>,
+        pub operator: Option<Operator>,
     }
 }
 
@@ -113,34 +96,6 @@ fn resolved(lines: &[String], view: &View, random: &mut ChaCha8Rng) -> Option<Ve
     Some(all)
 }
 
-impl Runbook {
-    /// Pairs each order with its node. It returns `None` if the orders are skipped, or if one has no target.
-    fn steps_of_orders(&self, view: &View, random: &mut ChaCha8Rng) -> Option<Vec<(NodeIndex, Order)>> {
-        if let Some(target) = &self.before_upgrade_of {
-            let mut left = view.resolve(target, random);
-            left.retain(|node| !view.is_upgraded(*node));
-            if left != view.resolve("primary", random) {
-                return None;
-            }
-        }
-        self.orders.iter().map(|it| Some((*view.resolve(&it.target, random).first()?, it.clone()))).collect()
-    }
-
-    fn plan_of_orders(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
-        let orders = self.steps_of_orders(view, random).unwrap_or_default();
-        let mut targets = Vec::from_iter(orders.iter().map(|(node, _)| *node));
-        targets.dedup();
-        Plan {
-            label: format!("operator runs the commands for {}", named(view, &targets)),
-            // No last step would end a runbook without steps.
-            heal_after: orders.is_empty().then(Span::default),
-            steps: orders.into_iter().map(|(node, order)| RunbookStep::Order(node, order)).collect(),
-            targets,
-            ..Plan::default()
-        }
-    }
-}
-
 impl Injectable for Runbook {
     fn names(&self) -> Vec<(&'static str, &str)> {
         names_in("commands", &self.commands).collect()
@@ -149,8 +104,13 @@ impl Injectable for Runbook {
         lacks_words(self.commands.iter())
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
-        if !self.orders.is_empty() {
-            return self.plan_of_orders(view, random);
+        if let Some(operator) = &self.operator {
+            return Plan {
+                label: "operator rolls out a change".to_owned(),
+                steps: vec![RunbookStep::Consult(operator.clone())],
+                targets: view.servers(),
+                ..Plan::default()
+            };
         }
         let commands = resolved(&self.commands, view, random).unwrap_or_default();
         let mut targets = Vec::from_iter(commands.iter().map(|(node, _)| *node));

@@ -145,15 +145,6 @@ pub fn injected(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Injected>) {
     (outcome, injected)
 }
 
-/// Works as [`injected`], from the start that the drills of a command have used.
-#[doc(hidden)]
-pub fn rehearsed(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Injected>) {
-    // Only runs that agree in their notes share a snapshot.
-    let detail = Detail { notes: true, ..Detail::default() };
-    let FinishedRun { outcome, injected, .. } = run_with(scenario, seed, &detail, RunOptions::default());
-    (outcome, injected)
-}
-
 /// Runs one seed until its first fault. Returns its records, and the roles and machines of the members at that fault.
 pub(crate) fn run_to_first_fault(scenario: &Scenario, seed: u64) -> (Outcome, Option<View>) {
     // The runs of a campaign record notes, and only runs that agree in this share a snapshot.
@@ -427,9 +418,6 @@ impl FinishedRun {
         }
         for failure in &mut self.report.examined.failures {
             failure.event = mask(&failure.event);
-        }
-        for Ok(text) | Err(text) in self.injected.iter_mut().flat_map(|it| &mut it.answers) {
-            *text = mask(text);
         }
     }
 }

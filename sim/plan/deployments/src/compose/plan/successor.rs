@@ -3,17 +3,36 @@
 use super::Plan;
 use crate::compose::Config;
 use firedrill_binary::{Container, Deployment, Mount, Program, Source, Upgrade};
+use firedrill_compose::Service;
 use firedrill_contract::units::Span;
 use firedrill_images::{Entry, Image, Kind};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A container that the changed files would create differently. Its texts may hold passwords, so it has no `Debug`.
+/// The difference between a project and a changed copy of it.
+pub struct ProjectChange {
+    /// All containers, in the order of the nodes.
+    pub containers: Vec<ContainerChange>,
+    /// Whether a network differs. Compose then recreates all of its containers at once.
+    pub has_new_network: bool,
+    /// The Compose files, without `firedrill.yaml`.
+    pub files: Vec<PathBuf>,
+}
+
+/// A container before and after a change. Its texts may hold passwords, so it has no `Debug`.
 #[derive(Clone, Default)]
-#[non_exhaustive]
-pub struct ChangedContainer {
+pub struct ContainerChange {
     pub name: String,
+    /// Its number within its service, from 1.
+    pub number: usize,
+    /// The services that must start before it.
+    pub dependencies: Vec<String>,
+    pub stop_grace: Span,
+    /// Its arguments before the change, as `docker inspect` lists them.
+    pub arguments: Vec<String>,
+    /// Its mounted configuration files before the change, each with its path in the container.
+    pub files: Vec<(String, String)>,
     /// Its command, variables and mounted configuration files, before and after the change.
     pub old_text: String,
     pub new_text: String,
@@ -21,33 +40,41 @@ pub struct ChangedContainer {
     pub has_new_command: bool,
     /// Whether a setting of Docker differs, such as the restart policy or a mount.
     pub has_new_settings: bool,
-    pub stop_grace: Span,
 }
 
 impl Config {
-    /// Returns the containers that differ in `successor`.
+    /// Compares the containers with those of `successor`.
     ///
     /// # Errors
-    /// One of the projects cannot be read, or they have different containers.
-    #[doc(hidden)]
-    pub fn changed_containers(&self, successor: &Config) -> Result<Vec<ChangedContainer>, String> {
+    /// One of the projects cannot be read, they have different containers, or the change reaches a service that does not run.
+    pub fn change_to(&self, successor: &Config) -> Result<ProjectChange, String> {
         let old = Plan::read(self)?;
         let new = old.read_successor(successor)?;
-        let mut changed = Vec::new();
+        if let Some(service) = old.changed_service_outside_test(&new, self, successor) {
+            return Err(format!("the change also reaches {service}, which the test does not run"));
+        }
+        let mut containers = Vec::new();
         for (node, instance) in old.instances.iter().enumerate() {
-            let container = ChangedContainer {
+            let service = &instance.service;
+            containers.push(ContainerChange {
                 name: instance.name.clone(),
-                old_text: old.command_as_text(node)? + &old.files_as_text(node)?,
-                new_text: new.command_as_text(node)? + &new.files_as_text(node)?,
+                number: old.instances[..=node].iter().filter(|it| it.service.name == service.name).count(),
+                dependencies: service.depends_on.iter().map(|it| it.service.clone()).collect(),
+                stop_grace: service.stop_grace_period.map_or(Span::secs(10), Span),
+                arguments: instance.main_command()?.words.into_iter().skip(1).collect(),
+                files: old.configuration_files(node)?,
+                old_text: old.command_and_files(node)?,
+                new_text: new.command_and_files(node)?,
                 has_new_command: old.command_as_text(node)? != new.command_as_text(node)?,
                 has_new_settings: old.settings_as_text(node)? != new.settings_as_text(node)?,
-                stop_grace: instance.service.stop_grace_period.map_or(Span::secs(10), Span),
-            };
-            if container.has_new_settings || container.old_text != container.new_text {
-                changed.push(container);
-            }
+            });
         }
-        Ok(changed)
+        let (files, _) = firedrill_compose::settings::separate(&self.files).map_err(|why| why.to_string())?;
+        Ok(ProjectChange {
+            containers,
+            has_new_network: old.networks_as_text() != new.networks_as_text(),
+            files: files.iter().map(PathBuf::from).collect(),
+        })
     }
 }
 
@@ -60,26 +87,81 @@ impl Plan {
         Ok(new)
     }
 
+    /// Finds an ignored service, or one of another profile, that shares a changed file or setting with the tested ones.
+    fn changed_service_outside_test(
+        &self,
+        new: &Plan,
+        config: &Config,
+        successor: &Config,
+    ) -> Option<String> {
+        let all_services = |config: &Config, plan: &Plan| {
+            let with_all_profiles = Config { profiles: vec!["*".to_owned()], ..config.clone() };
+            super::load(&with_all_profiles).map_or_else(|_| plan.project.services.clone(), |it| it.services)
+        };
+        let pairs = self.mounted_files().into_iter().zip(new.mounted_files());
+        let changed_files: Vec<PathBuf> = pairs
+            .filter(|(old, new)| configuration_in(old) != configuration_in(new))
+            .map(|(old, _)| old)
+            .collect();
+        let repository = |service: &Service| service.image.split([':', '@']).next().map(str::to_owned);
+        let new_services = all_services(successor, new);
+        let is_reached = |service: &Service| {
+            // An application may mount the whole project without reading a server's file.
+            let is_alike = self.instances.iter().any(|it| repository(&it.service) == repository(service));
+            let mounts_changed_file = service.mounts.iter().any(|mount| {
+                let firedrill_compose::Source::Bind { path } = &mount.source else { return false };
+                changed_files
+                    .iter()
+                    .any(|file| (is_alike || path.is_file()) && place_in(path, file).is_some())
+            });
+            let has_new_command = new_services.iter().any(|new| {
+                new.name == service.name
+                    && (new.command != service.command || new.environment != service.environment)
+            });
+            mounts_changed_file || is_alike && has_new_command
+        };
+        let is_tested = |service: &Service| self.instances.iter().any(|it| it.service.name == service.name);
+        all_services(config, self).into_iter().find(|it| !is_tested(it) && is_reached(it)).map(|it| it.name)
+    }
+
     fn command_as_text(&self, node: usize) -> Result<String, String> {
         let command = self.instances[node].main_command()?;
         let variables = command.environment.iter().map(|(name, value)| format!("{name}={value}\n"));
         Ok(variables.chain([command.words.join(" ") + "\n"]).collect())
     }
 
-    fn files_as_text(&self, node: usize) -> Result<String, String> {
-        let files = self.mounted_files();
-        let mut contents = Vec::new();
-        for mount in self.mounts_of(node)?.into_values() {
-            match mount.source {
-                Source::File { content, .. } => contents.push(content),
+    fn command_and_files(&self, node: usize) -> Result<String, String> {
+        let files = self.configuration_files(node)?.into_iter().map(|(_, text)| text + "\n");
+        Ok(self.command_as_text(node)? + &files.collect::<String>())
+    }
+
+    fn configuration_files(&self, node: usize) -> Result<Vec<(String, String)>, String> {
+        let mounted = self.mounted_files();
+        let mut files = Vec::new();
+        for Mount { source, target, .. } in self.mounts_of(node)?.into_values() {
+            match source {
+                Source::File { content, .. } => files.push((target, content)),
                 Source::Bind(path) => {
-                    let own = files.iter().filter(|file| place_in(&path, file).is_some());
-                    contents.extend(own.map(|file| configuration_in(file)));
+                    for file in &mounted {
+                        let Some(place) = place_in(&path, file) else { continue };
+                        let inside = format!("{target}/{}", place.display());
+                        files.push((inside.trim_end_matches('/').to_owned(), configuration_in(file)));
+                    }
                 }
                 _ => {}
             }
         }
-        Ok(String::from_utf8_lossy(&contents.join(&b'\n')).into_owned())
+        Ok(files
+            .into_iter()
+            .map(|(path, bytes)| (path, String::from_utf8_lossy(&bytes).into_owned()))
+            .collect())
+    }
+
+    fn networks_as_text(&self) -> String {
+        let networks = self.project.networks.iter();
+        networks
+            .map(|(key, it)| format!("{key} {:?} {:?} {:?}\n", it.subnet, it.ip_range, it.gateway))
+            .collect()
     }
 
     /// Describes a container without its command and files, and without the folder in which the project lies.

@@ -46,13 +46,12 @@ impl Watch<'_> {
                     .map(|it| (self.known_account(server).settings(it), self.address(server))),
             };
             let mut console = recovery_check::console(&member);
-            if server.protocol().is_some() {
-                console.variables = vec![
-                    ("FIREDRILL_PORT", member.port.to_string()),
-                    ("FIREDRILL_USER", member.login.user.clone()),
-                    ("FIREDRILL_PASSWORD", member.login.password.clone()),
-                ];
-            }
+            console.variables = vec![
+                ("FIREDRILL_PORT", member.port.to_string()),
+                ("FIREDRILL_USER", member.login.user.clone()),
+                ("FIREDRILL_PASSWORD", member.login.password.clone()),
+                ("FIREDRILL_GROUP", member.group.clone()),
+            ];
             consoles.push(console);
             questions.extend(recovery_check::questions(&server.product, &member)?);
             if let Some(cluster) = cluster

@@ -223,14 +223,6 @@ impl Store {
         Ok(())
     }
 
-    /// Writes `fix.patch`, and returns its path.
-    ///
-    /// # Errors
-    /// Fails if the file cannot be written.
-    pub fn write_patch(&self, patch: &[u8]) -> Result<PathBuf, StoreError> {
-        self.write(PATCH, Content::Exact(patch)).map(|()| self.folder.join(PATCH))
-    }
-
     /// Lets [`remove_others`](Self::remove_others) also remove what has been written so far, unless it is written again.
     pub fn mark_as_provisional(&self) {
         self.written().clear();

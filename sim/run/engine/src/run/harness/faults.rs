@@ -180,7 +180,7 @@ impl Harness<'_> {
         self.schedule_rest_of_plan(injection, &plan, world);
         self.begin_runbook(injection, &plan.steps, world);
         if let Some(plans) = self.plans {
-            plans.borrow_mut().push((fault, plan, Vec::new()));
+            plans.borrow_mut().push((fault, plan));
         }
 
         self.times_injected[fault] += 1;

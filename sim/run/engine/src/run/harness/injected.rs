@@ -8,8 +8,8 @@ use crate::world::World;
 use firedrill_checkers::record::{Records, SimTime};
 use std::cell::RefCell;
 
-/// The plans of a run so far, each with the index of its fault in the scenario and the answers to its orders.
-pub(super) type Plans = RefCell<Vec<(usize, Plan, Vec<Result<String, String>>)>>;
+/// The plans of a run so far, each with the index of its fault in the scenario.
+pub(super) type Plans = RefCell<Vec<(usize, Plan)>>;
 
 /// One occurrence of a fault.
 #[derive(Clone, Debug)]
@@ -22,9 +22,6 @@ pub struct Injected {
     pub until: SimTime,
     /// The targets and actions of the fault.
     pub plan: Plan,
-    /// The last answer or error of each order that its runbook has reached.
-    #[doc(hidden)]
-    pub answers: Vec<Result<String, String>>,
 }
 
 /// Runs one seed on the kernel, and returns its records and the faults that began, in their order. Returns `None` for the system `own`.
@@ -59,9 +56,9 @@ pub(crate) fn drive_with_plans(
     let records = harness.run_to_end(world);
     // The journal has the same order, and ends with the faults that never began.
     let mut injected = Vec::new();
-    for ((fault, plan, answers), record) in plans.take().into_iter().zip(&records.journal.faults) {
+    for ((fault, plan), record) in plans.take().into_iter().zip(&records.journal.faults) {
         let until = record.healed.map_or(records.end, |healed| healed.at);
-        injected.push(Injected { fault, began: record.began.at, until, plan, answers });
+        injected.push(Injected { fault, began: record.began.at, until, plan });
     }
     (records, injected)
 }

@@ -2,14 +2,16 @@
 
 use super::commands::describe_failure;
 use super::{Harness, request_ids};
-use crate::faults::{Fault, Order, RunbookStep};
+use crate::faults::{Answer, Fault, OperatorSession, RunbookStep};
 use crate::run::alarms::Alarm;
 use crate::run::time::{Moment, moment};
+use crate::view::View;
 use crate::world::World;
 use firedrill_checkers::record::runbooks::Runbook;
 use firedrill_checkers::record::{NodeIndex, SimTime};
 use firedrill_protocols::contract::{Op, Outcome, RequestId};
 use std::collections::VecDeque;
+use std::rc::Rc;
 use std::time::Duration;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
@@ -24,6 +26,9 @@ pub(super) struct ActiveRunbook {
     /// The remaining steps. The first is the present one.
     steps: VecDeque<RunbookStep>,
     step_began: SimTime,
+    /// The operator who chooses the next step when none remains, and the answer that is still to be reported.
+    session: Option<Rc<OperatorSession>>,
+    answer: Option<Answer>,
     pub(super) record: Runbook,
 }
 
@@ -35,19 +40,26 @@ fn export_restore_time(ago: Duration) -> String {
     )
 }
 
-/// Returns the answer to an order, or the reason why the order has not succeeded.
-fn answer_to(order: &Order, outcome: &Outcome, refusal: Option<&str>) -> Result<String, String> {
-    let text = match outcome {
+fn answer_of(outcome: &Outcome, refusal: Option<&str>) -> Answer {
+    match outcome {
         Outcome::Fail(failure) | Outcome::Unknown(failure) => {
             let error = refusal.map_or(describe_failure(*failure), |it| it.trim_start_matches(Op::REFUSED));
-            return Err(error.trim().to_owned());
+            Err(error.trim().to_owned())
         }
-        Outcome::Text(text) => text.as_str(),
-        _ => "",
-    };
-    match order.until.iter().find(|awaited| !text.contains(*awaited)) {
-        Some(awaited) => Err(format!("it never showed `{awaited}`")),
-        None => Ok(text.to_owned()),
+        Outcome::Text(text) => Ok(text.clone()),
+        _ => Ok(String::new()),
+    }
+}
+
+impl ActiveRunbook {
+    fn present_step(&mut self, view: &View, now: SimTime) -> Option<RunbookStep> {
+        if self.steps.is_empty()
+            && let Some(session) = &self.session
+        {
+            let answer = self.answer.take().unwrap_or(Ok(String::new()));
+            self.steps.extend(session.next_step(answer, view, now));
+        }
+        self.steps.front().cloned()
     }
 }
 
@@ -73,21 +85,28 @@ impl Harness<'_> {
             record.point = restore.back.map(|back| record.began.earlier_by(back.0));
         }
         let steps = steps.iter().cloned().collect();
-        self.runbooks.push(ActiveRunbook { injection, steps, step_began: world.now(), record });
+        self.runbooks.push(ActiveRunbook {
+            injection,
+            steps,
+            step_began: world.now(),
+            session: None,
+            answer: None,
+            record,
+        });
         self.continue_runbook(self.runbooks.len() - 1, world);
     }
 
     /// Carries out steps until one must wait for an answer or an alarm. After the last step, the fault heals.
     pub(super) fn continue_runbook(&mut self, index: usize, world: &mut dyn World) {
         let injection = self.runbooks[index].injection;
-        while let Some(step) = self.runbooks[index].steps.front().cloned() {
+        while let Some(step) = self.runbooks[index].present_step(&self.view, world.now()) {
             match step {
                 // A command stays the present step until it is answered, so that it can be repeated.
-                RunbookStep::Run(node, words)
-                | RunbookStep::RunWhileDown(node, words)
-                | RunbookStep::Order(node, Order { words, .. }) => {
-                    self.send_runbook_command(index, node, words, world);
-                    return;
+                RunbookStep::Run(node, words) | RunbookStep::RunWhileDown(node, words) => {
+                    return self.send_runbook_command(index, node, words, COMMAND_TIMEOUT, world);
+                }
+                RunbookStep::Ask(node, words, within) => {
+                    return self.send_runbook_command(index, node, words, within.0, world);
                 }
                 RunbookStep::Wait(pause) => {
                     let runbook = &mut self.runbooks[index];
@@ -97,7 +116,9 @@ impl Harness<'_> {
                     return;
                 }
                 RunbookStep::Act(action) => world.act(self.injections[injection].id, &action),
-                _ => {}
+                RunbookStep::Consult(operator) => {
+                    self.runbooks[index].session = Some(Rc::new(operator.begin()))
+                }
             }
             self.runbooks[index].steps.pop_front();
         }
@@ -105,13 +126,20 @@ impl Harness<'_> {
         self.heal(injection, world);
     }
 
-    fn send_runbook_command(&self, index: usize, node: NodeIndex, mut words: String, world: &mut dyn World) {
+    fn send_runbook_command(
+        &self,
+        index: usize,
+        node: NodeIndex,
+        mut words: String,
+        within: Duration,
+        world: &mut dyn World,
+    ) {
         if let Some(restore_point) = self.runbooks[index].record.point {
             words.insert_str(0, &export_restore_time(world.now().time_since(restore_point)));
         }
         let op = Op::Command { node: self.view.address(node), words };
         let request = RequestId(request_ids::RUNBOOKS + index as u64);
-        world.request(self.operator, request, op, COMMAND_TIMEOUT + self.time_for_data());
+        world.request(self.operator, request, op, within + self.time_for_data());
     }
 
     /// Returns the index of the runbook that has sent this request, if one has.
@@ -128,35 +156,20 @@ impl Harness<'_> {
         let runbook = &mut self.runbooks[index];
         self.injections[runbook.injection].commands_executed += 1;
         match (outcome, runbook.steps.front()) {
-            (_, Some(RunbookStep::Order(_, order))) => {
-                let answer = answer_to(order, outcome, refusal.as_deref());
-                if answer.is_err() && !order.until.is_empty() && may_retry {
-                    Alarm::Runbook(index).set(now.later_by(RETRY_EVERY), world);
-                    return;
-                }
-                if answer.is_ok() || order.may_fail {
-                    runbook.steps.pop_front();
-                } else {
-                    runbook.steps.clear();
-                }
-                if let Some(plans) = self.plans {
-                    plans.borrow_mut()[runbook.injection].2.push(answer);
-                }
+            (_, Some(RunbookStep::Ask(..))) => {
+                runbook.answer = Some(answer_of(outcome, refusal.as_deref()));
+                runbook.steps.pop_front();
             }
             (Outcome::Fail(_), Some(RunbookStep::Run(..))) if may_retry => {
                 Alarm::Runbook(index).set(now.later_by(RETRY_EVERY), world);
                 return;
             }
             (
-                Outcome::Fail(failure) | Outcome::Unknown(failure),
+                Outcome::Fail(_) | Outcome::Unknown(_),
                 Some(RunbookStep::Run(node, _) | RunbookStep::RunWhileDown(node, _)),
             ) => {
-                let error = match &refusal {
-                    Some(refusal) => refusal.trim_start_matches(Op::REFUSED),
-                    None => describe_failure(*failure),
-                };
                 runbook.record.member = self.view.name(*node).to_owned();
-                runbook.record.error = Some(error.trim().to_owned());
+                runbook.record.error = answer_of(outcome, refusal.as_deref()).err();
                 // The data nodes still start, so that the run shows what is left.
                 runbook.steps.retain(|step| matches!(step, RunbookStep::Act(_)));
             }

@@ -8,8 +8,11 @@ mod delta;
 mod tests;
 mod unified;
 
-use crate::campaign::Store;
+use crate::campaign::{Store, StoreError};
+use crate::files::Content;
 use firedrill_secrets::{Passwords, is_private_file};
+use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
@@ -34,7 +37,7 @@ pub(super) enum PatchError {
 }
 
 /// Writes the patch that gives these files their new texts, and returns its path.
-pub(super) fn write(changed: &[(&Path, &str)], store: &Store) -> Result<PathBuf, PatchError> {
+pub(super) fn write(changed: &[(&Path, &str)], store: &Store, name: &str) -> Result<PathBuf, PatchError> {
     let results = resolved(store.folder())?;
     let folder = resolved(Path::new("."))?;
     // The drills keep a copy of input from a pipe, which the next command replaces.
@@ -42,9 +45,31 @@ pub(super) fn write(changed: &[(&Path, &str)], store: &Store) -> Result<PathBuf,
         return Err(PatchError::OfCopies);
     }
     let patch = patch(changed, &folder, firedrill_secrets::known())?;
-    store.write_patch(patch.as_bytes()).map_err(|error| {
+    store.write(name, Content::Exact(patch.as_bytes()))?;
+    Ok(store.folder().join(name))
+}
+
+impl From<StoreError> for PatchError {
+    fn from(error: StoreError) -> PatchError {
         PatchError::Unwritable(error.to_string().lines().next().unwrap_or_default().to_owned())
-    })
+    }
+}
+
+/// Returns the path by which a patch names a file.
+pub(super) fn name_of(path: &Path) -> Result<PathBuf, PatchError> {
+    let path = resolved(path)?;
+    let name = path.strip_prefix(resolved(Path::new("."))?).map(Path::to_owned);
+    name.map_err(|_| PatchError::Outside(path))
+}
+
+/// Returns the files whose modes `git apply` would not keep, each with its mode in octal digits.
+pub(super) fn unusual_modes<'a>(paths: impl Iterator<Item = &'a Path>) -> BTreeMap<String, String> {
+    let unusual = |path: &Path| {
+        let mode = path.metadata().ok()?.permissions().mode() & 0o777;
+        let is_usual = mode & 0o046 == 0o044;
+        (!is_usual).then_some((name_of(path).ok()?.display().to_string(), format!("{mode:o}")))
+    };
+    paths.filter_map(unusual).collect()
 }
 
 /// Git follows no symbolic link, so a patch must name the file itself.

@@ -41,7 +41,14 @@ struct Version {
     starts: BTreeSet<u64>,
     results: BTreeMap<usize, ScenarioResult>,
     /// The reason why it cannot run.
-    error: Option<String>,
+    error: Option<Unrunnable>,
+}
+
+/// The reason why no drill can run with some changes.
+pub(super) struct Unrunnable {
+    pub(super) message: String,
+    /// Whether the containers were created, and their servers then formed no working deployment.
+    pub(super) is_failed_start: bool,
 }
 
 impl<'a> Copies<'a> {
@@ -68,8 +75,8 @@ impl<'a> Copies<'a> {
         Some(&self.versions.get(made)?.written.as_ref()?.1)
     }
 
-    pub(super) fn error(&self, made: &[Change]) -> Option<&str> {
-        self.versions.get(made)?.error.as_deref()
+    pub(super) fn error(&self, made: &[Change]) -> Option<&Unrunnable> {
+        self.versions.get(made)?.error.as_ref()
     }
 
     /// Returns the names of the drills that a version has in addition to those of the deployment as it is.
@@ -139,10 +146,16 @@ impl<'a> Copies<'a> {
     }
 
     /// Copies the files and discovers the deployment. The first run continues from the start of that discovery.
-    fn write(&self, made: &[Change]) -> Result<(TemporaryFolder, Vec<Job>), String> {
-        let files = self.files(made).ok_or("the files have no place for it")?;
+    fn write(&self, made: &[Change]) -> Result<(TemporaryFolder, Vec<Job>), Unrunnable> {
+        let files = self.files(made).ok_or_else(|| Unrunnable {
+            message: "the files have no place for it".to_owned(),
+            is_failed_start: false,
+        })?;
         let jobs = self.drills.jobs.clone();
-        binary::keeping_discovery(move || files.jobs(&jobs)).map_err(|error| first_sentence(&error))
+        binary::keeping_discovery(move || files.jobs(&jobs)).map_err(|error| Unrunnable {
+            message: first_sentence(&error),
+            is_failed_start: matches!(error, CopyError::Import { logs: Some(_), .. }),
+        })
     }
 
     /// Writes the copies of a version, unless they exist or have failed before.

@@ -11,10 +11,12 @@ mod search;
 mod statement;
 
 use super::files::Files;
-use super::rehearsal::{Version, rehearse};
+use super::patch::PatchError;
+use super::rehearsal::{Rollout, Version, rehearse};
 use super::{Depth, Request, patch};
 use crate::backends::activity;
-use crate::campaign::{Interrupt, Job, Runs, Store};
+use crate::campaign::{Interrupt, Job, PATCH, ROLLOUT_PATCH, ROLLOUT_SCRIPT, Runs, Store};
+use crate::files::Content;
 use copies::Copies;
 use drills::Drills;
 use firedrill_reports::cover::advice::scenarios_by_cause;
@@ -49,14 +51,14 @@ pub(super) fn advice(
         Depth::Thorough => f64::INFINITY,
     };
     let mut search = Search::new(Copies::new(files, &drills, request), &findings, budget);
-    let rehearsals = activity::unless_stopped(|| {
-        let rehearsals = search_and_rehearse(&mut search, request.interrupt)?;
+    let rehearsed = activity::unless_stopped(|| {
+        let rehearsed = search_and_rehearse(&mut search, request.interrupt)?;
         if request.depth == Depth::Thorough {
             search.measure_each_step();
         }
-        Some(rehearsals)
+        Some(rehearsed)
     });
-    let Some(rehearsals) = rehearsals.flatten() else { return Ok(None) };
+    let Some((rehearsals, script)) = rehearsed.flatten() else { return Ok(None) };
     if request.interrupt.load(Ordering::Relaxed) {
         return Ok(None);
     }
@@ -65,7 +67,10 @@ pub(super) fn advice(
         outcome.cause = cause;
     }
     if let Some(store) = request.store {
-        write_patch(&search, store, &mut advice);
+        // The results of the drills matter more than the patch, so a patch that cannot be written is only reported.
+        if let Err(error) = write_files(&search, &rehearsals, script.as_deref(), store, &mut advice) {
+            advice.no_patch = Some(error.to_string());
+        }
     }
     Ok(Some(advice))
 }
@@ -99,52 +104,71 @@ fn typical_first(mut failed: Vec<usize>, drills: &Drills) -> Vec<usize> {
     failed
 }
 
-/// Searches until a patch passes its rehearsal. Each failed rehearsal rules a change out. Returns `None` after an interrupt.
-fn search_and_rehearse(search: &mut Search<'_, Copies<'_>>, interrupt: &Interrupt) -> Option<Rehearsals> {
+/// Searches until a patch has a safe rollout, and returns the rehearsals of all changes and the text of `rollout.sh`. Each failed
+/// rehearsal rules a change out. Returns `None` after an interrupt.
+fn search_and_rehearse(
+    search: &mut Search<'_, Copies<'_>>,
+    interrupt: &Interrupt,
+) -> Option<(Rehearsals, Option<String>)> {
     let mut all = Rehearsals::new();
     loop {
         search.run();
         let patch = search.patch();
-        let results = Rehearsals::from_iter(patch.iter().copied().zip(rehearse_patch(
-            &mut search.lab,
-            &patch,
-            interrupt,
-        )?));
-        let failed = Vec::from_iter(patch.into_iter().filter(|change| results[change].has_failed()));
-        all.extend(results);
+        let Rollout { results, script } = rehearse_patch(&mut search.lab, &patch, interrupt)?;
+        all.extend(patch.iter().copied().zip(results));
+        let failed = Vec::from_iter(patch.into_iter().filter(|change| all[change].has_failed()));
         if failed.is_empty() {
-            return Some(all);
+            return Some((all, script));
         }
         search.withdraw(&failed);
     }
 }
 
-/// Returns a result for each change of the patch, or `None` after an interrupt.
-fn rehearse_patch(lab: &mut Copies<'_>, patch: &[Change], interrupt: &Interrupt) -> Option<Vec<Rehearsal>> {
+/// Returns `None` after an interrupt.
+fn rehearse_patch(lab: &mut Copies<'_>, patch: &[Change], interrupt: &Interrupt) -> Option<Rollout> {
     if patch.is_empty() {
-        return Some(Vec::new());
+        return Some(Rollout::default());
     }
     lab.prepare(patch);
-    let Some((files, jobs)) = lab.files(patch).zip(lab.jobs(patch)) else {
-        return Some(vec![Rehearsal::impossible(lab.error(patch).unwrap_or_default()); patch.len()]);
-    };
     let changes = Vec::from_iter(patch.iter().map(|change| &lab.changes[*change]));
+    let Some((files, jobs)) = lab.files(patch).zip(lab.jobs(patch)) else {
+        return Some(Rollout::unrehearsed(&changes, lab.error(patch).map_or("", |error| &error.message)));
+    };
     let before = Version { files: &lab.original, jobs: &lab.drills.jobs };
     rehearse(&changes, before, Version { files: &files, jobs }, interrupt)
 }
 
-/// The results of the drills matter more than the patch, so a patch that cannot be written is only reported.
-fn write_patch(search: &Search<'_, Copies<'_>>, store: &Store, advice: &mut Advice) {
-    let Some(files) = search.lab.files(&search.patch()) else { return };
-    let written = match files.to_patch(&search.lab.original) {
-        Ok(changed) if changed.is_empty() => return,
-        Ok(changed) => {
-            patch::write(&Vec::from_iter(changed.iter().map(|(path, text)| (&**path, &**text))), store)
+/// Writes `fix.patch` with the changes that are safe to deploy in the usual way. If there are others, `rollout.patch` has all.
+fn write_files(
+    search: &Search<'_, Copies<'_>>,
+    rehearsals: &Rehearsals,
+    script: Option<&str>,
+    store: &Store,
+    advice: &mut Advice,
+) -> Result<(), PatchError> {
+    let write_patch = |changes: &[Change], name: &str| {
+        let Some(files) = search.lab.files(changes) else { return Ok(None) };
+        let changed = files.to_patch(&search.lab.original).map_err(|it| PatchError::Untraced(it.fields))?;
+        if changed.is_empty() {
+            return Ok(None);
         }
-        Err(untraced) => Err(patch::PatchError::Untraced(untraced.fields)),
+        let texts = Vec::from_iter(changed.iter().map(|(path, text)| (&**path, &**text)));
+        patch::write(&texts, store, name).map(|path| Some(path.display().to_string()))
     };
-    match written {
-        Ok(path) => advice.patch = Some(path.display().to_string()),
-        Err(error) => advice.no_patch = Some(error.to_string()),
+    let all = search.patch();
+    let safe = Vec::from_iter(all.iter().copied().filter(|change| !rehearsals[change].is_left_out));
+    advice.patch = write_patch(&safe, PATCH)?;
+    let changed = search.lab.files(&safe).and_then(|files| files.to_patch(&search.lab.original).ok());
+    advice.file_modes = patch::unusual_modes(changed.iter().flatten().map(|(path, _)| path.as_path()));
+    if safe.len() < all.len() {
+        write_patch(&all, ROLLOUT_PATCH)?;
     }
+    if let Some(script) = script {
+        store.write(ROLLOUT_SCRIPT, Content::Script(script.as_bytes()))?;
+        let path = store.folder().join(ROLLOUT_SCRIPT).display().to_string();
+        for rehearsal in advice.steps.iter_mut().filter_map(|step| step.rehearsal.as_mut()) {
+            rehearsal.script = Some(path.clone());
+        }
+    }
+    Ok(())
 }

@@ -49,7 +49,13 @@ impl<'s, 'a> Statement<'s, 'a> {
     }
 
     fn tried(&self) -> u64 {
-        let measured = self.search.rejected.iter().filter(|it| !matches!(it.reason, Reason::Unmeasured(_)));
+        let has_result = |rejected: &&Rejected| match &rejected.reason {
+            Reason::Unmeasured(made) => {
+                self.search.lab.error(made).is_some_and(|error| error.is_failed_start)
+            }
+            _ => true,
+        };
+        let measured = self.search.rejected.iter().filter(has_result);
         BTreeSet::from_iter(measured.flat_map(|it| &it.changes).chain(&self.recommended)).len() as u64
     }
 
@@ -175,7 +181,10 @@ impl<'s, 'a> Statement<'s, 'a> {
             }
             Reason::Harms(drills) => Objection::Harms(self.names(drills)),
             Reason::Unchecked => Objection::Unchecked,
-            Reason::Unmeasured(made) => Objection::Unmeasured(lab.error(made).unwrap_or_default().to_owned()),
+            Reason::Unmeasured(made) => match lab.error(made) {
+                Some(error) if error.is_failed_start => Objection::FailedStart(error.message.clone()),
+                error => Objection::Unmeasured(error.map(|it| it.message.clone()).unwrap_or_default()),
+            },
             Reason::Rollout => {
                 let own = rejected.changes.iter().filter_map(|change| self.rehearsals.get(change));
                 let failed = Vec::from_iter(own.filter(|it| it.has_failed()).map(|it| it.in_words()));

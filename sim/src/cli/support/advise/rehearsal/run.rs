@@ -1,19 +1,16 @@
-//! Makes a scenario of the stages of a rollout, and runs it on the real containers.
+//! Runs an operator's work on the simulated deployment, while the clients write.
 
-use super::plan::{Command, Stage, Switchover};
+use super::deployment::{Deployment, MemberIndex, Platform};
 use crate::backends::binary;
-use crate::campaign::Job;
-use crate::faults::{Fault, Order, Runbook, Upgrade};
-use crate::run::{Injected, measure};
+use crate::faults::{Answer, Fault, Operator, RunEnded, Runbook, Terminal};
+use crate::run::{Detail, measure};
 use crate::scenario::{Evidence, Rate, Scenario, Workload};
-use crate::systems::compose::{Config, Node};
-use crate::systems::{SystemConfig, servers};
-use crate::units::{At, HEALED, Span, WHOLE};
-use crate::world::REDIS_WORDS;
+use crate::systems::SystemConfig;
+use crate::units::{At, Span, WHOLE};
 use firedrill_checkers::measure::Measurement;
-use firedrill_servers::Catalog;
-use firedrill_servers::rollout::{Language, Procedure};
-use std::path::Path;
+use firedrill_checkers::record::{NodeIndex, SimTime};
+use firedrill_servers::rollout::Step;
+use std::sync::{Arc, Mutex};
 
 /// The drills' first seed, whose start is the likeliest to have a snapshot.
 const SEED: u64 = 1;
@@ -21,163 +18,126 @@ const SEED: u64 = 1;
 const FILLED_AFTER: Span = Span::secs(5);
 /// The deployment must stay healthy for this long after the last step.
 const WATCHED_FOR: Span = Span::secs(5);
-/// A stage gets this much time beside that for its recovery. The run ends much earlier if all goes well.
-const STAGE_WITHIN: Span = Span::secs(180);
+/// The operator's work may take this long. The run ends much earlier if all goes well.
+const WORK_WITHIN: Span = Span::secs(3_000);
+const COMMAND_WITHIN: Span = Span::secs(30);
+const POLL_EVERY: Span = Span::secs(1);
 
-/// The deployment before and after the changes.
-pub(super) struct Subject {
-    pub(super) old: Config,
-    pub(super) new: Config,
-    pub(super) switchover: Option<Switchover>,
-    /// A drill whose clients and network the rehearsal uses.
-    drill: Scenario,
-    catalog: Catalog,
+/// Runs commands in the containers of the members.
+pub(super) struct Console<'a> {
+    pub(super) terminal: &'a mut Terminal,
+    pub(super) deployment: &'a Deployment,
 }
 
-/// Returns the project of some drills. The standby that Firedrill gives to an application's database is left out,
-/// because the user's deployment has none.
-fn project_of(jobs: &[Job]) -> Result<Config, String> {
-    let Some(SystemConfig::Compose(config)) = jobs.first().map(|job| &job.loaded.scenario.system) else {
-        return Err("only Compose projects can be rehearsed".to_owned());
-    };
-    let mut config = Config::clone(config);
-    if let Some(managed) = config.managed.take() {
-        config.containers.retain(|it| Some(&it.name) != managed.standby.as_ref());
-        config.has_primary = true;
+impl Console<'_> {
+    pub(super) fn node(&self, member: MemberIndex) -> NodeIndex {
+        let name = self.deployment.members[member].name();
+        self.terminal.view().named(name).expect("each container is a node of the run")
     }
-    Ok(config)
+
+    pub(super) fn is_up(&self, member: MemberIndex) -> bool {
+        self.terminal.view().is_up(self.node(member))
+    }
+
+    /// Runs a command as it is.
+    pub(super) fn run_plain(&mut self, member: MemberIndex, command: &str) -> Result<Answer, RunEnded> {
+        let node = self.node(member);
+        self.terminal.run(node, command, COMMAND_WITHIN)
+    }
+
+    /// Runs `kubectl` on the control plane, where `$NAMESPACE` and `$POD` are those of the member.
+    pub(super) fn kubectl(&mut self, member: MemberIndex, arguments: &str) -> Result<Answer, RunEnded> {
+        let node = self.node(member);
+        self.terminal.run(node, &format!("kubectl {arguments}"), WORK_WITHIN)
+    }
+
+    /// Runs a command with the functions of the member's profile. The simulation sets the variables that these name.
+    pub(super) fn run(&mut self, member: MemberIndex, command: &str) -> Result<Answer, RunEnded> {
+        let tools = &self.deployment.members[member].procedure.shell;
+        let command = command.replace("{group}", "\"$FIREDRILL_GROUP\"");
+        self.run_plain(member, &format!("{tools}\n{command}"))
+    }
+
+    /// Runs a step once. It fails unless its answer has the texts for which it waits.
+    pub(super) fn check(&mut self, member: MemberIndex, step: &Step) -> Result<Answer, RunEnded> {
+        let answer = self.run(member, &step.command())?;
+        Ok(answer.and_then(|text| match step.until.iter().find(|awaited| !text.contains(*awaited)) {
+            Some(awaited) => Err(format!("it does not show `{awaited}`")),
+            None => Ok(text),
+        }))
+    }
 }
 
-impl Subject {
-    /// The error is the reason why there can be no rehearsal.
-    pub(super) fn of(before: &[Job], after: &[Job]) -> Result<Subject, String> {
-        let old = project_of(before)?;
-        let new = project_of(after)?;
-        let first = &before[0].loaded;
-        // The user may have selected other drills than these.
-        let drill =
-            |file| Some(crate::scenario::load(&Path::new(&first.path).with_file_name(file)).ok()?.scenario);
-        let switchover = drill("switchover.json").and_then(|it| match &it.faults[..] {
-            [Fault::Command(it)] => {
-                Some(Switchover::OfDrill { target: it.target.clone(), words: it.words.clone() })
-            }
-            _ => None,
-        });
-        let catalog = servers::catalog(&first.scenario.system)?;
-        let drill = drill("planned-restart.json").unwrap_or_else(|| first.scenario.clone());
-        Ok(Subject { old, new, switchover, drill, catalog })
+/// Repeats a test once a second until it passes or the time is over, and returns whether it has passed.
+pub(super) fn until(
+    console: &mut Console<'_>,
+    time: Span,
+    mut test: impl FnMut(&mut Console<'_>) -> Result<bool, RunEnded>,
+) -> Result<bool, RunEnded> {
+    let deadline = SimTime(console.terminal.now().0 + time.0.as_micros() as u64);
+    while !test(console)? {
+        if console.terminal.now() >= deadline {
+            return Ok(false);
+        }
+        console.terminal.wait(POLL_EVERY)?;
     }
+    Ok(true)
+}
 
-    /// A server without a `rollout.yaml` has no rules.
-    pub(super) fn procedure_of(&self, node: &Node) -> Result<Procedure, String> {
-        let Some(product) = self.catalog.by_name(&node.product) else { return Ok(Procedure::default()) };
-        let unreadable = |error: String| {
-            format!(
-                "a server profile is invalid: {}",
-                Vec::from_iter(error.lines().map(str::trim)).join("; ")
-            )
-        };
-        Procedure::of(product, &self.catalog)
-            .map(Option::unwrap_or_default)
-            .map_err(|it| unreadable(it.to_string()))
-    }
-
-    fn scenario(&self, stages: &[Stage], successor: &Config) -> Scenario {
-        let mut scenario = self.drill.clone();
-        let mut config = self.old.clone();
-        config.successor = Some(Box::new(successor.clone()));
-        scenario.name = "rollout".to_owned();
+fn scenario(deployment: &Deployment, operator: Operator) -> Scenario {
+    let mut scenario = deployment.drill.clone();
+    scenario.name = "rollout".to_owned();
+    if let Platform::Compose(compose) = &deployment.platform {
+        let mut config = compose.old.clone();
+        config.successor = Some(Box::new(compose.new.clone()));
         scenario.system = SystemConfig::Compose(config.into());
-        scenario.faults = stages.iter().enumerate().map(|(at, stage)| fault_of(stage, at == 0)).collect();
-        scenario.expect = vec![WHOLE.to_owned()];
-        scenario.linearizability_budget = 0;
-        scenario.probe.evidence = vec![Evidence::Inventory];
-        // The drills of an application write only once a second.
-        scenario.probe.every = scenario.probe.every.min(Span::millis(250));
-        let (Workload::Append(load) | Workload::Register(load) | Workload::Queue(load)) =
-            &mut scenario.workload;
-        load.rate = Rate { per_1000s: load.rate.per_1000s.max(10_000) };
-        let limits = load.until_whole.get_or_insert_default();
-        limits.stays = WATCHED_FOR;
-        limits.at_least = None;
-        limits.application = None;
-        limits.after_failover = None;
-        let each = limits.within.0 + STAGE_WITHIN.0;
-        let heal_at = each * (stages.len() as u32 + 1);
-        scenario.heal_at = Some(Span(heal_at));
-        scenario.duration = Span(heal_at + each);
-        scenario
     }
-}
-
-fn order(command: &Command, may_fail: bool) -> Order {
-    let Command { member, step, shell } = command;
-    let words = match step.language {
-        Language::Redis => format!("{REDIS_WORDS}{}", step.words),
-        Language::Sql => format!("{shell}\nsql '{}'", step.words.replace('\'', r"'\''")),
-        Language::Shell => format!("{shell}\n{}", step.words),
-    };
-    Order { target: member.clone(), words, until: step.until.clone(), may_fail }
-}
-
-fn fault_of(stage: &Stage, is_first: bool) -> Fault {
-    let after = |event: &str, plus| At::Event { on: event.to_owned(), plus };
-    let at = if is_first { At::Time(FILLED_AFTER) } else { after(WHOLE, Span::secs(1)) };
     let mut runbook = Runbook::new(Vec::new());
-    match stage {
-        Stage::Set { reads, commands } => {
-            runbook.orders = reads.iter().chain(commands).map(|it| order(it, false)).collect();
-        }
-        Stage::Read(reads) => runbook.orders = reads.iter().map(|it| order(it, true)).collect(),
-        Stage::Switchover { members, how } => {
-            runbook.before_upgrade_of = Some(members.join("+"));
-            runbook.orders = match how {
-                Switchover::OfProfile(commands) => commands.iter().map(|it| order(it, false)).collect(),
-                Switchover::OfDrill { target, words } => {
-                    vec![Order { target: target.clone(), words: words.clone(), ..Order::default() }]
-                }
-            };
-        }
-        Stage::Replace { members, grace, is_at_once } => {
-            let mut upgrade = Upgrade::new(members.join("+"), *grace, false);
-            upgrade.at = if *is_at_once { after(HEALED, Span::default()) } else { at };
-            return Fault::Upgrade(upgrade);
-        }
-    }
-    runbook.at = at;
-    Fault::Runbook(runbook)
+    runbook.at = At::Time(FILLED_AFTER);
+    runbook.operator = Some(operator);
+    scenario.faults = vec![Fault::Runbook(runbook)];
+    scenario.expect = vec![WHOLE.to_owned()];
+    scenario.linearizability_budget = 0;
+    scenario.probe.evidence = vec![Evidence::Inventory];
+    // The drills of an application write only once a second.
+    scenario.probe.every = scenario.probe.every.min(Span::millis(250));
+    let (Workload::Append(load) | Workload::Register(load) | Workload::Queue(load)) = &mut scenario.workload;
+    load.rate = Rate { per_1000s: load.rate.per_1000s.max(10_000) };
+    let limits = load.until_whole.get_or_insert_default();
+    limits.stays = WATCHED_FOR;
+    limits.at_least = None;
+    limits.application = None;
+    limits.after_failover = None;
+    scenario.heal_at = Some(WORK_WITHIN);
+    scenario.duration = Span(WORK_WITHIN.0 + limits.within.0 + WATCHED_FOR.0);
+    scenario
 }
 
-/// The output of a command, or the reason why it has failed.
-pub(super) type Answer = Result<String, String>;
-
-/// The result of a rehearsal's run.
-pub(super) struct Run {
-    pub(super) measurement: Measurement,
-    /// For each stage that has begun, the answers to the commands that it has reached.
-    pub(super) answers: Vec<Vec<Answer>>,
-}
-
-impl Run {
-    /// Runs the stages on the old deployment. Unless it `is_changed`, the new containers equal the old ones. The error
-    /// is the reason why the run shows nothing about the stages.
-    pub(super) fn of(subject: &Subject, stages: &[Stage], is_changed: bool) -> Result<Run, String> {
-        let scenario = subject.scenario(stages, if is_changed { &subject.new } else { &subject.old });
-        let (outcome, injected) = binary::rehearsed(&scenario, SEED);
-        let measurement = measure(&scenario, &outcome.records);
-        if let Some(problem) = measurement.problems().first() {
-            let first_line = problem.lines().next().unwrap_or_default();
-            return Err(format!("its run had a problem: {}", first_line.trim_end_matches(['.', ':'])));
-        }
-        if let Some(problem) = measurement.whole.iter().flat_map(|it| &it.flaws_at_start).next() {
-            return Err(format!("the deployment is not healthy before the change: {}", problem.what));
-        }
-        if injected.is_empty() {
-            return Err("the deployment accepted no writes before the change".to_owned());
-        }
-        Ok(Run {
-            measurement,
-            answers: injected.into_iter().map(|Injected { answers, .. }| answers).collect(),
+/// Returns the result of the work, and the figures of its run. The error is the reason why the run shows nothing.
+pub(super) fn rehearse<T: Send + 'static>(
+    deployment: &Arc<Deployment>,
+    work: impl Fn(&mut Console<'_>) -> Result<T, RunEnded> + Send + Sync + 'static,
+) -> Result<(T, Measurement), String> {
+    let shared = Arc::new(Mutex::new(None));
+    let operator = {
+        let shared = shared.clone();
+        let deployment = deployment.clone();
+        Operator::new(move |terminal| {
+            let result = work(&mut Console { terminal, deployment: &deployment });
+            *shared.lock().expect("no thread panics with the lock") = result.ok();
         })
+    };
+    let scenario = scenario(deployment, operator);
+    // Only runs that agree in their notes share a snapshot.
+    let outcome = binary::run(&scenario, SEED, &Detail { notes: true, ..Detail::default() });
+    let measurement = measure(&scenario, &outcome.records);
+    if let Some(problem) = measurement.problems().first() {
+        let first_line = problem.lines().next().unwrap_or_default();
+        return Err(format!("its run had a problem: {}", first_line.trim_end_matches(['.', ':'])));
     }
+    if let Some(problem) = measurement.whole.iter().flat_map(|it| &it.flaws_at_start).next() {
+        return Err(format!("the deployment is not healthy before the change: {}", problem.what));
+    }
+    let result = shared.lock().expect("no thread panics with the lock").take();
+    Ok((result.ok_or("its run ended too early")?, measurement))
 }

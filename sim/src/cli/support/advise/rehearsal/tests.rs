@@ -1,43 +1,33 @@
 use super::judge::{self, Harm};
-use super::plan::{Plan, Stage};
-use super::run::Run;
-use crate::units::Span;
 use firedrill_checkers::measure::{Measurement, Whole};
-use firedrill_reports::result::rehearsal::Verdict;
 
-fn measurement(lost: Option<u64>, is_everything: bool) -> Measurement {
+fn measurement(lost: Option<u64>, is_everything: bool, has_recovered: Option<bool>) -> Measurement {
     let mut whole = Whole::default();
-    whole.holds = Some(true);
+    whole.holds = has_recovered;
     let mut measurement = Measurement { whole: Some(whole), ..Measurement::default() };
     measurement.rpo.writes = lost;
     measurement.rpo.everything = is_everything;
     measurement
 }
 
-/// Judges the replacement of two containers, of which `begun` have begun.
-fn verdict(own: Measurement, begun: usize, control: Option<Measurement>) -> Verdict {
-    let members = vec!["a".to_owned(), "b".to_owned()];
-    let stages = vec![Stage::Replace { members, grace: Span::secs(10), is_at_once: false }; 2];
-    let plan = Plan { stages, has_container: vec![true], ..Plan::default() };
-    judge::result(0, &plan, &Run { measurement: own, answers: vec![Vec::new(); begun] }, control.as_ref())
-        .verdict
+#[test]
+fn a_pass_needs_a_recovery_and_a_count_of_the_lost_writes() {
+    assert_eq!(judge::require_evidence(&measurement(Some(0), false, Some(true))), Ok(()));
+    assert!(judge::require_evidence(&measurement(Some(0), false, None)).is_err());
+    assert!(judge::require_evidence(&measurement(None, false, Some(true))).is_err());
 }
 
 #[test]
-fn a_pass_needs_all_steps_and_a_count_of_the_lost_writes() {
-    assert_eq!(verdict(measurement(Some(0), false), 2, None), Verdict::Passed);
-    assert_eq!(verdict(measurement(Some(0), false), 1, None), Verdict::NotRehearsed);
-    assert_eq!(verdict(measurement(None, false), 2, None), Verdict::NotRehearsed);
+fn a_loss_counts_against_the_change_unless_any_restart_has_it() {
+    let harms = Harm::of(&measurement(Some(60), true, Some(true)));
+    let loss = |writes, is_everything| Harm::Loss { writes, is_everything };
+    assert_eq!(harms, [loss(60, true)]);
+    assert!(!harms[0].is_like(&loss(55, false)));
+    assert!(harms[0].is_like(&loss(40, true)));
+    assert!(loss(9, false).is_like(&loss(3, false)) && !loss(90, false).is_like(&loss(3, false)));
 }
 
 #[test]
-fn a_loss_counts_against_the_change_unless_any_replacement_has_it() {
-    let with_control = |lost, is_everything| {
-        verdict(measurement(Some(60), true), 2, Some(measurement(Some(lost), is_everything)))
-    };
-    assert_eq!(with_control(0, false), Verdict::Harmful);
-    assert_eq!(with_control(55, false), Verdict::Harmful);
-    assert_eq!(with_control(40, true), Verdict::UnsafeToRestart);
-    let partial = |writes| Harm::Loss { writes, is_everything: false };
-    assert!(partial(9).is_like(&partial(3)) && !partial(90).is_like(&partial(3)));
+fn lost_data_is_not_excused_by_another_problem_of_the_restart() {
+    assert!(!Harm::LostData(String::new()).is_like(&Harm::NoRecovery(String::new())));
 }

@@ -1,6 +1,4 @@
-# The options do not count as `stored`, so each container restarts with the changed file.
+# No step sets an option, so only the changed file could do that.
 separator: _
 options:
-  - names: .*
-    read: {command: patronictl -c /config/patroni.yml show-config, on: one}
-    finds: '(?m)^{option}: (\S+)'
+  - read: {command: "patronictl -c /config/patroni.yml show-config | grep ^{option}: | cut -d ' ' -f 2", on: one}

@@ -1,3 +1,2 @@
 options:
   - read: {redis: "CONFIG GET {option}"}
-    finds: '\n{option}\r\n\$\d+\r\n([^\r]*)'
