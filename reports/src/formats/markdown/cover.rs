@@ -110,7 +110,7 @@ fn results(account: &Account<'_>) -> String {
     let group = |own: &[Row<'_>]| {
         let heading = rows[0]
             .topic
-            .map(|_| format!("| **{}** |{}\n", text(&own[0].group()), " |".repeat(HEADINGS.len() - 1)));
+            .map(|_| format!("| **{}** |{}\n", text(own[0].group()), " |".repeat(HEADINGS.len() - 1)));
         String::from_iter(heading.into_iter().chain(own.iter().map(row)))
     };
     format!(

@@ -181,7 +181,7 @@ fn card(s: &ScenarioSummary) -> String {
 }
 
 fn compared(comparison: &Comparison) -> String {
-    let mut out = format!("### Against the baseline: {}\n\n", text(&comparison.phrase()));
+    let mut out = format!("### Against the baseline: {}\n\n", text(comparison.phrase()));
     for line in comparison.lines() {
         let _ = writeln!(out, "- {}", text(&line));
     }
