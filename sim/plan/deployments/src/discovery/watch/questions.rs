@@ -46,12 +46,17 @@ impl Watch<'_> {
                     .map(|it| (self.known_account(server).settings(it), self.address(server))),
             };
             let mut console = recovery_check::console(&member);
-            console.variables = vec![
-                ("FIREDRILL_PORT", member.port.to_string()),
-                ("FIREDRILL_USER", member.login.user.clone()),
-                ("FIREDRILL_PASSWORD", member.login.password.clone()),
-                ("FIREDRILL_GROUP", member.group.clone()),
-            ];
+            // A container has one set of variables, and those of its database take precedence over a manager or a sentinel beside it.
+            let has_database =
+                asked.iter().any(|other| other.node == server.node && other.protocol().is_some());
+            if server.protocol().is_some() || !has_database && server.role == NodeRole::Arbiter {
+                console.variables = vec![
+                    ("FIREDRILL_PORT", member.port.to_string()),
+                    ("FIREDRILL_USER", member.login.user.clone()),
+                    ("FIREDRILL_PASSWORD", member.login.password.clone()),
+                    ("FIREDRILL_GROUP", member.group.clone()),
+                ];
+            }
             consoles.push(console);
             questions.extend(recovery_check::questions(&server.product, &member)?);
             if let Some(cluster) = cluster

@@ -173,6 +173,12 @@ impl Writer<'_> {
             }
             Platform::Kubernetes(_) => Vec::new(),
         };
+        for member in self.live.accepted.iter().flat_map(|group| &self.deployment.groups[*group].members) {
+            let described = &self.deployment.members[*member];
+            if described.procedure.ready.is_some() && !self.survey.members[*member].is_ready {
+                return Err(format!("the check of its health fails on {}", described.name()));
+            }
+        }
         let mut stages = vec![self.preconditions(&services)];
         stages.extend(
             self.live.accepted.iter().map(|group| self.live_setting(&self.deployment.groups[*group])),
