@@ -19,7 +19,7 @@ pub struct Rehearsal {
     pub omissions: Vec<String>,
     /// The longest time without an acknowledged write.
     pub write_gap_ms: Option<f64>,
-    /// What went wrong when the patch was deployed in the usual way. If this is not empty, `steps` are those of `rollout.sh`.
+    /// The problem that the usual deployment of the patch has shown. If this is not empty, `steps` are those of `rollout.sh`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub needs_steps: String,
     /// The path of `rollout.sh`, if the command has written it.

@@ -6,7 +6,7 @@ use flate2::write::GzEncoder;
 use std::borrow::Cow;
 use std::io::Write;
 
-/// The contents of a file. Whoever chooses a variant without masking must keep the secrets out.
+/// The contents of a file. A caller that chooses a variant without masking must keep the secrets out.
 #[derive(Clone, Copy)]
 pub enum Content<'a> {
     /// Text, whose secrets are masked.

@@ -67,7 +67,7 @@ const SIGNATURES: [(Kind, &str, &str); 15] = [
 /// Returns the first bytes of a file as text, without white space, and without the marks and zero bytes of UTF-16.
 pub fn beginning(path: &Path) -> String {
     let mut bytes = Vec::new();
-    // A pipe would lose what is read. If a file cannot be read, whoever opens it next reports the reason.
+    // A pipe would lose what is read. If a file cannot be read, the code that opens it next reports the reason.
     if path.is_file() {
         let _ = File::open(path).and_then(|file| file.take(BEGINNING_BYTES).read_to_end(&mut bytes));
     }

@@ -28,7 +28,7 @@ use tempfile::NamedTempFile;
 /// The name of the list in each output folder.
 pub const LIST: &str = ".firedrill-files";
 
-/// What a folder has under a name.
+/// The state of one name in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     Free,
@@ -112,7 +112,7 @@ impl OutputFolder {
         self.list().entries.contains_key(name)
     }
 
-    /// Returns the names of all that lies directly in a subfolder, whoever has written it. The folder itself is `""`.
+    /// Returns the names of all entries of a subfolder, including the user's. The folder itself is `""`.
     pub fn names_in(&self, subfolder: &str) -> Vec<String> {
         let entries = fs::read_dir(self.path.join(subfolder).join(".")).into_iter().flatten().flatten();
         let name =

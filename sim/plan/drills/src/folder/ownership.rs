@@ -70,7 +70,7 @@ impl Changes {
         let is_of_run = record.written_by() == WrittenBy::Run;
         let mut backups = Vec::new();
         for (name, backup, text) in &self.backups {
-            // A run stores its manifests anew whenever they change, and nobody wants the earlier ones.
+            // A run stores its manifests anew whenever they change, so the earlier ones need no backup.
             if !(is_of_run && self.private.contains(name) && folder.state(name) == State::Ours) {
                 backups.push((backup, text, self.private.contains(name)));
             }

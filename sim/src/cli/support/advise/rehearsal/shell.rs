@@ -1,6 +1,6 @@
 //! Runs `rollout.sh` in a real shell, whose commands `docker`, `kubectl`, `git` and `sleep` act on the simulation.
 //!
-//! Those four are functions that pass their arguments on, and wait for the answer. The shell has an empty `PATH`, so it can
+//! Each of these commands is a function. The functions pass their arguments on, and wait for the answer. The shell has an empty `PATH`, so it can
 //! start no program of the host. No real file is patched, so the commands that restore a file's mode do nothing.
 
 use super::deployment::MemberIndex;
