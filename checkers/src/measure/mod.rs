@@ -18,6 +18,9 @@ use serde::{Deserialize, Serialize};
 /// Everything measured in one run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Measurement {
+    /// Everything that went wrong.
+    #[serde(default)]
+    pub account: crate::account::Account,
     /// Recovery as clients saw it.
     pub rto: Rto,
     /// The outages that clients noticed, whether or not their writes survived.

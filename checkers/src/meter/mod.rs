@@ -167,6 +167,7 @@ pub(crate) fn measure_with_survivors(
     let stopped_node = full_recovery::missing_data_node(records).map(|name| format!("{name} is not running"));
     let disagreement = run.finals.disagreement(&run).or(stopped_node.clone());
     let measured = Measurement {
+        account: Default::default(),
         concurrent: None,
         transactions: None,
         steady_state: None,
