@@ -15,7 +15,25 @@ use std::cell::RefCell;
 
 /// The passwords that the input contains.
 #[derive(Default)]
-pub struct Secrets(RefCell<Passwords>);
+pub struct Secrets {
+    passwords: RefCell<Passwords>,
+    /// The secrets that a copy of a configuration has replaced. The position gives the number of the stand-in.
+    replaced: RefCell<Vec<String>>,
+}
+
+fn stand_in(index: usize) -> String {
+    format!("private-{}", index + 1)
+}
+
+/// Splits the text of a configuration after each word. Spaces between double quotes end no word.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    text.split_inclusive(move |c: char| {
+        is_quoted = c != '\n' && is_quoted != (c == '"' && !is_escaped);
+        is_escaped = c == '\\' && !is_escaped;
+        c.is_whitespace() && !is_quoted
+    })
+}
 
 /// Whether a field of a manifest or a chart gives the name of a Secret, as `tlsSecret: shop-tls` does. Pods often share that name.
 fn names_object(field: &str, value: &str) -> bool {
@@ -28,19 +46,19 @@ impl Secrets {
     pub fn learn(&self, value: &str) {
         let value = value.trim().trim_matches(['"', '\'']);
         if is_password(value) && is_distinctive(value) && !unknown::is_in(value) {
-            self.0.borrow_mut().insert(value);
+            self.passwords.borrow_mut().insert(value);
         }
     }
 
     /// Keeps the name of a service or an image readable, even if a password occurs in it.
     #[doc(hidden)]
     pub fn keep_name(&self, name: &str) {
-        self.0.borrow_mut().keep_name(name);
+        self.passwords.borrow_mut().keep_name(name);
     }
 
     /// Keeps a name, an image or a path readable, even if a private source has it as a value.
     pub fn keep_public(&self, text: &str) {
-        self.0.borrow_mut().keep_public(text);
+        self.passwords.borrow_mut().keep_public(text);
     }
 
     /// Learns a value of `.env`, the shell or a Secret, which is a secret under any name if it is long. A path of this
@@ -48,12 +66,12 @@ impl Secrets {
     pub fn learn_private(&self, value: &str) {
         let is_path = value.contains('/') && std::path::Path::new(value).exists();
         if !is_path && !unknown::is_in(value) {
-            self.0.borrow_mut().learn_private(value);
+            self.passwords.borrow_mut().learn_private(value);
         }
     }
 
     pub fn add_all(&self, secrets: &Passwords) {
-        self.0.borrow_mut().add_all(secrets);
+        self.passwords.borrow_mut().add_all(secrets);
     }
 
     /// Learns the value of a key or variable if its name says that it is a secret.
@@ -77,7 +95,7 @@ impl Secrets {
 
     /// Returns a message without secrets.
     pub fn hide(&self, text: &str) -> String {
-        unknown::shown(&self.0.borrow().hide(text))
+        unknown::shown(&self.passwords.borrow().hide(text))
     }
 
     /// Removes secrets from each text of a report.
@@ -87,16 +105,47 @@ impl Secrets {
 
     /// Removes secrets from each text of a scenario file. A short password may equal a word of the format, which must stay.
     pub fn hide_in_file(&self, value: &mut Value) {
-        each_text(value, &|text| self.hide_in_text(text));
+        each_text(value, &|text| self.hide_in_text(&self.with_known_stand_ins(text)));
     }
 
-    /// Removes secrets from a configuration file in the same way.
+    /// Replaces each secret in a configuration that a server must read with a valid name, such as `private-1`. The same
+    /// secret always gets the same name, so the runs stay the same. A private value that spans several words is a setting.
+    pub fn replace_in_copy(&self, text: &str) -> String {
+        self.with_stand_ins(text, true)
+    }
+
+    /// The settings of a model must name a user as the copies do.
+    fn with_known_stand_ins(&self, text: &str) -> String {
+        self.with_stand_ins(text, false)
+    }
+
+    fn with_stand_ins(&self, text: &str, may_add: bool) -> String {
+        let mut replaced = self.replaced.borrow_mut();
+        let mut shown = String::new();
+        for word in words(text) {
+            let mut end = 0;
+            for range in self.passwords.borrow().long_ranges_in(word) {
+                let secret = &word[range.clone()];
+                if may_add && !replaced.iter().any(|it| it == secret) {
+                    replaced.push(secret.to_owned());
+                }
+                if let Some(index) = replaced.iter().position(|it| it == secret) {
+                    shown.extend([&word[end..range.start], &stand_in(index)]);
+                    end = range.end;
+                }
+            }
+            shown += &word[end..];
+        }
+        shown
+    }
+
+    /// Removes the long secrets from a text that no server reads.
     pub fn hide_in_text(&self, text: &str) -> String {
-        unknown::shown(&self.0.borrow().hide_long(text))
+        unknown::shown(&self.passwords.borrow().hide_long(text))
     }
 
     pub fn passwords(&self) -> Passwords {
-        self.0.borrow().clone()
+        self.passwords.borrow().clone()
     }
 }
 

@@ -37,6 +37,7 @@ pub struct Passwords {
 struct Matchers {
     all: OnceLock<Box<Matcher>>,
     long: OnceLock<Box<Matcher>>,
+    not_public: OnceLock<Box<Matcher>>,
     unmistakable: OnceLock<Box<Matcher>>,
 }
 
@@ -204,6 +205,15 @@ impl Passwords {
         let matcher =
             self.matchers.long.get_or_init(|| self.matcher(self.iter().filter(is_wanted), |_| true));
         masked(text, &in_any_spelling(matcher, text, &|text| found(matcher, text, &|_, state| state.long)))
+    }
+
+    /// Returns the parts of a value that are long secrets, even if these are plain words or have spaces.
+    pub fn long_ranges_in(&self, value: &str) -> Vec<Range<usize>> {
+        let matcher = self
+            .matchers
+            .not_public
+            .get_or_init(|| self.matcher(self.iter().filter(|it| !is_public(it, &self.public)), |_| true));
+        in_any_spelling(matcher, value, &|text| found(matcher, text, &|_, state| state.long))
     }
 
     /// Masks only the secrets that cannot be a part of a file's format, such as a key or a number in JSON.

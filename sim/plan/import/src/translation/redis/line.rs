@@ -1,6 +1,6 @@
 //! One option of a server with its values.
 
-use super::options::is_option;
+use super::options::{is_option, keywords};
 use crate::Error;
 use crate::translation::input::{Entry, Ledger, Place, unknown};
 use std::cmp::Ordering;
@@ -68,6 +68,8 @@ impl Line {
             let values = words.remove(1);
             words.extend(values.split_whitespace().map(str::to_owned));
         }
+        // A setting that came from `.env` must reach the runs as it is.
+        ledger.secrets().keep_public(&keywords(&words).join(" "));
         let entry = ledger.add(place, &name(&words))?;
         Ok(Line { words, entry: Some(entry), origin })
     }

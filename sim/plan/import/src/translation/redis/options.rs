@@ -137,7 +137,31 @@ const BOOKKEEPING: &str = "acl-pubsub-default acllog-max-len always-show-logo ao
     watchdog-period zset-max-* array-* io-threads-always-active key-memory-histograms lazyexpire-nested-arbitrary-keys \
     loading-process-events-interval-bytes lookahead stream-idmp-* use-exit-on-panic vset-force-single-threaded-execution";
 
-/// Options of a sentinel that are such, too.
+/// The options whose values can be any text, such as names, paths and hosts. All others take only numbers and keywords.
+const WITH_FREE_TEXT: &str = "aclfile appenddirname appendfilename availability-zone bind bind-source-addr cluster-announce-* \
+    cluster-config-file dbfilename debug-context dir hash-seed include loadmodule logfile masteruser pidfile proc-title-template \
+    rdma-bind rename-command replica-announce-ip replicaof sentinel syslog-ident tls-* unixsocket* user";
+
+/// Returns the words of a line that are the server's own keywords, and so can be no secrets.
+pub(crate) fn keywords(line: &[String]) -> Vec<&str> {
+    let name = present(&line[0]);
+    let words = line.iter().map(String::as_str);
+    match &*name {
+        _ if !is_option(&name) || name == LISTED || super::printed::is_field(&name) => Vec::new(),
+        "sentinel" if line.len() > 2 => words.take(2).collect(),
+        // The other rules of a user have a password or a pattern.
+        "user" => {
+            words.skip(2).filter(|rule| rule.starts_with(['+', '-']) || is_listed(ACL_FLAGS, rule)).collect()
+        }
+        _ if SECRETS.contains(&&*name) || is_listed(WITH_FREE_TEXT, &name) => words.take(1).collect(),
+        _ => words.collect(),
+    }
+}
+
+/// The keywords of ACL rules that are long enough to be taken for secrets.
+const ACL_FLAGS: &str = "resetchannels clearselectors sanitize-payload skip-sanitize-payload";
+
+/// The options of a sentinel that are only counted.
 const OF_SENTINEL: &[&str] =
     &["myid", "config-epoch", "leader-epoch", "current-epoch", "deny-scripts-reconfig", "announce-port"];
 

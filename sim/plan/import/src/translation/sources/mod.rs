@@ -53,7 +53,11 @@ pub(crate) fn draft(ledger: &Ledger, request: &Request, sorted: Sorted) -> Resul
         false => sorted.documents.read_patroni(ledger, inputs, sorted.texts, sorted.env_files)?,
     };
     deployment.set_size(request)?;
-    Ok(deployment.into_draft(&ledger.account()))
+    let mut draft = deployment.into_draft(&ledger.account());
+    for (_, text) in &mut draft.copies {
+        *text = ledger.secrets().replace_in_copy(text);
+    }
+    Ok(draft)
 }
 
 /// Translates experiments of Chaos Mesh for manifests that run as they are.
