@@ -180,6 +180,63 @@ fn every_command_writes_reproducers_that_only_refer_to_a_password() {
 }
 
 #[test]
+fn a_reproducer_refers_to_the_password_in_the_earlier_one_from_which_it_is_derived() {
+    let folder = crate::user::Folder::new("capsule-derived");
+    let system = json!({"sentinel": {
+        "auth-pass": "hunter2", "client": {"password": "hunter2"}, "data": {"requirepass": "hunter2", "masterauth": "hunter2"},
+    }});
+    folder.scenario("a", &json!({"system": system, "expect": ["rto.max <= 1ms"]}));
+    folder.run("replay a.json --seed 1 --capsule new.capsule", 3);
+    // Earlier releases stored the password itself.
+    let capsule = firedrill::campaign::Capsule::read(&folder.0.join("new.capsule")).expect("a.json is there");
+    folder.write("old.capsule", &serde_json::to_string(&capsule).expect("it is JSON"));
+    assert!(folder.read("old.capsule").contains("hunter2"));
+    std::fs::remove_file(folder.0.join("a.json")).expect("it exists");
+
+    folder.run("replay old.capsule --capsule derived.capsule", 3);
+    assert!(!folder.read("derived.capsule").contains("hunter2"));
+    assert!(!folder.run("replay derived.capsule", 3).contains("differs from the original"));
+}
+
+#[test]
+fn a_model_gets_the_settings_of_a_private_file_and_stand_ins_for_its_names() {
+    let folder = crate::user::Folder::new("private-settings");
+    let secrets = ["correct horse battery", "Tangerinelamp", "orders-group-7", "replicator-77"];
+    let [ident, file, group, user] = secrets;
+    let settings = "BEHAVIOUR=panic-on-replicas\nLIMIT=replica 256mb 64mb 60\nRULES=~* resetchannels +@all\n";
+    folder.write(".env", &format!("IDENT={ident}\nFILE={file}\nGROUP={group}\nLOGIN={user}\n{settings}"));
+    let server = r#"redis-server --syslog-ident "${IDENT}" --dbfilename ${FILE} --propagation-error-behavior ${BEHAVIOUR}
+        --client-output-buffer-limit ${LIMIT} --user ${LOGIN} on nopass ${RULES} --masteruser ${LOGIN} --masterauth any"#
+        .replace('\n', " ");
+    let sentinel = r#"printf "sentinel resolve-hostnames yes\nsentinel monitor ${GROUP} a 6379 2\n" > /s.conf; redis-sentinel /s.conf"#;
+    let services = json!({"services": {
+        "a": {"image": "redis:7", "command": server},
+        "b": {"image": "redis:7", "command": format!("{server} --replicaof a 6379")},
+        "s": {"image": "redis:7", "deploy": {"replicas": 3}, "command": ["sh", "-c", sentinel]},
+    }});
+    folder.write("compose.yaml", &services.to_string());
+    let output = folder.command("run compose.yaml --drill process-killed --seeds 1 --out results").output();
+    let output = output.expect("the program is built");
+    let printed = ("the terminal".into(), [output.stdout, output.stderr].concat());
+    for (name, bytes) in crate::campaigns::content(&folder.0.join("results")).into_iter().chain([printed]) {
+        let text = String::from_utf8_lossy(&bytes);
+        assert!(!secrets.iter().any(|secret| text.contains(secret)), "{}: {text}", name.display());
+    }
+
+    let copy = folder.read("results/drills/real/data-1.conf");
+    for line in [
+        "syslog-ident \"private-1\"\n",
+        "dbfilename private-2\n",
+        "propagation-error-behavior panic-on-replicas\n",
+        "client-output-buffer-limit replica 256mb 64mb 60\n",
+        "user private-3 on nopass ~* resetchannels +@all\n",
+    ] {
+        assert!(copy.contains(line), "{line}is not in {copy}");
+    }
+    assert!(folder.read("results/drills/deployment.json").contains(r#""masteruser": "private-3""#));
+}
+
+#[test]
 fn no_password_is_found_in_a_built_in_file_unless_it_speaks_of_one() {
     let mut warned = Vec::new();
     for path in firedrill::gallery::scenarios(firedrill::gallery::BUILT_IN.as_ref()) {

@@ -58,6 +58,14 @@ pub(super) fn add_source(path: &Path, text: &str) {
     }
 }
 
+/// Lets a reproducer provide the passwords of its scenario. Those of earlier releases have them, and no other file may.
+pub fn add_reproducer(path: &Path, scenario: &Value) {
+    let text = scenario.to_string();
+    if !are_in(&text) {
+        add_source(path, &text);
+    }
+}
+
 fn placeholder(index: usize) -> String {
     format!("{MASK}({})", index + 1)
 }
@@ -140,11 +148,17 @@ fn password(reference: &Reference, holder: &Path) -> Option<Value> {
     let folders = [Path::new("")].into_iter().chain(holder.ancestors().skip(1));
     let path = folders.map(|folder| folder.join(&reference.file)).find(|path| path.is_file())?;
     let mut text = decode(&std::fs::read(&path).ok()?, "").ok()?;
-    // A search also takes the file of a deployment in the place of a scenario.
-    if serde_json::from_str::<Value>(&text).ok()?.get("system").is_none() {
-        text = json!({"system": path.file_name()?.to_str()?}).to_string();
+    let json: Value = serde_json::from_str(&text).ok()?;
+    if json.get("capsule").is_some() {
+        // A derived reproducer may have taken the place of the one with the password.
+        text = Some(json["scenario"].to_string()).filter(|text| !are_in(text))?;
+    } else {
+        // A search also takes the file of a deployment in the place of a scenario.
+        if json.get("system").is_none() {
+            text = json!({"system": path.file_name()?.to_str()?}).to_string();
+        }
+        text = inserted(text, &path).ok()?;
     }
-    let text = inserted(text, &path).ok()?;
     add_source(&path, &text);
     match serde_json::from_str::<Value>(&text).ok()?.pointer(&reference.field)? {
         Value::String(field) => {

@@ -87,7 +87,10 @@ impl Capsule {
     /// # Errors
     /// Fails if the file cannot be read, is truncated, or is not a capsule.
     pub fn read(path: &Path) -> Result<Self, CapsuleError> {
-        Capsule::read_with(path, |scenario| references::resolve(scenario, path))
+        Capsule::read_with(path, |scenario| {
+            references::add_reproducer(path, scenario);
+            references::resolve(scenario, path)
+        })
     }
 
     /// Reads a capsule whose seed will run with the present scenario, so that it may lack its passwords.
