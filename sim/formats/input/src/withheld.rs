@@ -21,6 +21,15 @@ const OWNER: &str = "drills";
 /// The texts by their references.
 static TEXTS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
+static PENDING: Mutex<Vec<Pending>> = Mutex::new(Vec::new());
+
+/// The texts of one folder of drills that are not saved yet.
+struct Pending {
+    drills: PathBuf,
+    name: String,
+    texts: Vec<(String, String)>,
+}
+
 /// Keeps a text for this process, and returns the line that stands for it. The reference must be a plain file name.
 pub fn keep(reference: &str, text: &str) -> String {
     TEXTS.lock().unwrap_or_else(PoisonError::into_inner).insert(reference.to_owned(), text.to_owned());
@@ -49,17 +58,28 @@ pub fn is_missing(path: &Path) -> bool {
     fs::read_to_string(path).is_ok_and(|text| resolved(text).is_none())
 }
 
-/// Replaces the saved texts of a folder of drills, and removes those of folders that no longer exist. `name` tells this
-/// folder from all others, and each text comes with its reference.
+/// Notes the texts that [`save_pending`] must save for a folder of drills. `name` tells this folder from all others, and
+/// each text comes with its reference.
+pub fn save_later(drills: &Path, name: &str, texts: Vec<(String, String)>) {
+    let pending = Pending { drills: drills.to_owned(), name: name.to_owned(), texts };
+    PENDING.lock().unwrap_or_else(PoisonError::into_inner).push(pending);
+}
+
+/// Replaces the saved texts of the drills that this process has written, and removes those of folders that no longer exist.
+/// A command calls this once it will not be refused any more, because the earlier results need their texts until then.
 ///
 /// # Errors
 /// The user has no folder for the state of programs, or it cannot be written.
-pub fn save(drills: &Path, name: &str, texts: &[(String, String)]) -> io::Result<()> {
+pub fn save_pending() -> io::Result<()> {
+    let all = std::mem::take(&mut *PENDING.lock().unwrap_or_else(PoisonError::into_inner));
+    all.iter().try_for_each(save)
+}
+
+fn save(Pending { drills, name, texts }: &Pending) -> io::Result<()> {
     for folder in saved_folders() {
         let owner =
             fs::read(folder.join(OWNER)).map(|path| PathBuf::from(std::ffi::OsStr::from_bytes(&path)));
-        // The first command in a folder of results writes its drills only after this.
-        if owner.is_ok_and(|owner| owner == drills || !owner.parent().is_some_and(Path::exists)) {
+        if owner.is_ok_and(|owner| owner == *drills || !owner.parent().is_some_and(Path::exists)) {
             fs::remove_dir_all(folder)?;
         }
     }

@@ -37,7 +37,14 @@ impl DrillsFolder {
     pub(crate) fn keep(&mut self) {
         match self {
             DrillsFolder::Temporary(folder) => drop(folder.take().map(TemporaryFolder::keep)),
-            DrillsFolder::OfResults { before, .. } => *before = None,
+            DrillsFolder::OfResults { before, .. } => {
+                *before = None;
+                if let Err(error) = firedrill_import::withheld::save_pending() {
+                    eprintln!(
+                        "warning: a replay may fail, because the rendered manifests cannot be saved outside the results: {error}"
+                    );
+                }
+            }
         }
     }
 }

@@ -141,7 +141,7 @@ impl Stored {
         self.files.extend((!digests.is_empty()).then(|| (SECRET_DIGESTS, digests.clone())));
         self.files.extend(request.helm.private_text().map(|text| (PRIVATE_VALUES, text)));
         if request.written_by() == WrittenBy::Run && !is_temporary(&request.out) {
-            self.withhold(deployment, derived, &request.out);
+            self.withhold(derived, &request.out);
         } else {
             self.keep_from_git(deployment);
         }
@@ -151,7 +151,7 @@ impl Stored {
     }
 
     /// Replaces the text of each file with a reference.
-    fn withhold(&mut self, deployment: &mut Draft, derived: &Derived, drills: &Path) {
+    fn withhold(&mut self, derived: &Derived, drills: &Path) {
         let drills = without_links(drills);
         let folder = digest_of(drills.as_os_str().as_encoded_bytes());
         // A copy of earlier results must not get the manifests of a later command.
@@ -169,11 +169,7 @@ impl Stored {
             let text = std::mem::replace(text, replacement);
             to_save.extend((!can_render_again).then_some((reference, text)));
         }
-        if let Err(error) = withheld::save(&drills, &folder, &to_save) {
-            deployment.warnings.push(format!(
-                "a replay may fail, because the rendered manifests cannot be saved outside the results: {error}"
-            ));
-        }
+        withheld::save_later(&drills, &folder, to_save);
     }
 
     fn keep_from_git(&self, deployment: &mut Draft) {
