@@ -1,7 +1,7 @@
 //! Tests campaigns that are interrupted, that write to a folder in use, or whose output nobody reads.
 
 use crate::program::{ends, program, text};
-use firedrill::files::LIST;
+use firedrill::files::{LIST, VISIBLE_LIST};
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
@@ -94,7 +94,8 @@ fn a_stopped_campaign_leaves_the_complete_one_in_its_folder() {
         content(&out).into_iter().partition(|(name, _)| name.starts_with("unfinished"));
     assert!(kept.keys().eq(complete.keys()));
     assert!(
-        kept.iter().all(|(name, bytes)| name == Path::new(LIST) || *bytes == complete[name]),
+        kept.iter().all(|(name, bytes)| [LIST, VISIBLE_LIST].map(Path::new).contains(&&**name)
+            || *bytes == complete[name]),
         "{:?}",
         kept.keys()
     );

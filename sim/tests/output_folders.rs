@@ -2,7 +2,7 @@
 
 use crate::campaigns::content;
 use crate::user::Folder;
-use firedrill::files::{LIST, OutputFolder};
+use firedrill::files::{LIST, OutputFolder, VISIBLE_LIST};
 use serde_json::json;
 use std::path::Path;
 
@@ -84,7 +84,9 @@ fn results_without_a_list_are_replaced_except_for_what_the_user_has_added() {
     let released =
         ["campaign", "32454ee9/compose/results", "4bd4d89a/compose/results", "e39322c5/compose/results"];
     folder.run("run a.json --out copied", 3);
-    std::fs::remove_file(folder.0.join("copied").join(LIST)).expect("it is there");
+    for list in [LIST, VISIBLE_LIST] {
+        std::fs::remove_file(folder.0.join("copied").join(list)).expect("it is there");
+    }
     let own = ["capsules/process-killed-99.json", "scenarios/process-killed.html", "records/notes.json.gz"];
     for earlier in
         released.map(|name| Path::new(RELEASED).join(name)).into_iter().chain([folder.0.join("copied")])
@@ -105,6 +107,34 @@ fn results_without_a_list_are_replaced_except_for_what_the_user_has_added() {
             assert!(!out.join(name).exists(), "{} stays from {}", name.display(), earlier.display());
         }
         std::fs::remove_dir_all(out).expect("it was made");
+    }
+}
+
+#[test]
+fn an_edit_shows_in_results_that_were_copied_without_their_hidden_files() {
+    let folder = project("folders-copied");
+    folder.run("run a.json --out out", 3);
+    let remove_list = || std::fs::remove_file(folder.0.join("out").join(LIST)).expect("it is there");
+    remove_list();
+    folder.run("run a.json --seeds 2 --out out", 3);
+    remove_list();
+    folder.write("out/report.md", &(folder.read("out/report.md") + MINE));
+    for line in ["run a.json --out out", "report out --output out/report.md"] {
+        assert_refused(&folder, line, &["out/report.md, which was edited"]);
+    }
+}
+
+#[test]
+fn a_single_report_is_replaced_until_it_is_edited() {
+    let folder = project("folders-single");
+    folder.run("run a.json --out out", 3);
+    for name in ["summary.md", "page.html", "junit.xml", "summary.txt"] {
+        let line = format!("report out --output {name}");
+        folder.run(&line, 3);
+        folder.write(name, &folder.read(name).replace('\n', "\r\n"));
+        folder.run(&line, 3);
+        folder.write(name, &(folder.read(name) + MINE));
+        assert_refused(&folder, &line, &[&format!("{name}, which was edited")]);
     }
 }
 

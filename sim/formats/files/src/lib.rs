@@ -10,9 +10,10 @@ mod content;
 mod draft;
 mod folder;
 mod named;
+pub mod seal;
 mod temporary;
 
 pub use content::Content;
-pub use folder::{FolderError, LIST, OutputFolder, Snapshot, State};
+pub use folder::{FolderError, LIST, OutputFolder, Snapshot, State, VISIBLE_LIST};
 pub use named::{is_device, must_be_replaceable, replace, replace_with};
 pub use temporary::{TemporaryFolder, remove_abandoned};

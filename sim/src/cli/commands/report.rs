@@ -10,7 +10,7 @@ use crate::cli::support::keep::{capsule_name, shelf};
 use crate::cli::support::outputs::{file_name, must_be_free};
 use crate::cli::support::seed_choice::Choice;
 use crate::cli::{Exit, Failure};
-use crate::files::{Content, FolderError, Kind, LIST, OutputFolder};
+use crate::files::{Content, FolderError, Kind, LIST, OutputFolder, VISIBLE_LIST, seal};
 use crate::gallery::RUNS;
 use crate::scenario::load_recorded;
 use clap::ValueEnum;
@@ -88,6 +88,16 @@ impl Form {
         }
     }
 
+    /// Programs read the other formats, and would stumble over a checksum.
+    fn place_of_checksum(self) -> Option<seal::Place> {
+        match self {
+            Form::Markdown | Form::Junit => Some(seal::Place::CommentAtTop),
+            Form::Html => Some(seal::Place::CommentAtEnd),
+            Form::Human => Some(seal::Place::LastLine),
+            Form::Json | Form::Jsonl | Form::Hgrm | Form::Trace => None,
+        }
+    }
+
     fn write(self, campaign: &Campaign, out: &mut dyn Write) -> std::io::Result<()> {
         match self {
             Form::Human => Format::Human.write(campaign, out),
@@ -148,7 +158,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         Some(path) => {
             let mut bytes = Vec::new();
             write(&mut bytes)?;
-            write_file(path, String::from_utf8_lossy(&bytes).into_owned())?;
+            write_file(path, form, String::from_utf8_lossy(&bytes).into_owned())?;
         }
         None if form == Form::Human => show(Format::Human, args.full, &campaign, || None)?,
         None => write(&mut crate::cli::support::stdout::masked())?,
@@ -173,13 +183,16 @@ fn histograms(campaign: &Campaign) -> Result<Vec<(String, String)>, Failure> {
 }
 
 /// In an output folder, the file goes into the folder's list. Otherwise the next command there would take it for the user's.
-fn write_file(path: &Path, text: String) -> Result<(), Failure> {
-    let is_in_output_folder = path.with_file_name(LIST).exists();
+fn write_file(path: &Path, form: Form, text: String) -> Result<(), Failure> {
+    let is_in_output_folder = [LIST, VISIBLE_LIST].iter().any(|list| path.with_file_name(list).exists());
     match (path.parent(), path.file_name().and_then(|name| name.to_str())) {
         (Some(folder), Some(name)) if is_in_output_folder && REPORTS.contains(&name) => {
             write_into(folder, &[(name.to_owned(), text)])
         }
-        _ => crate::cli::write(path, Content::Text(&text)),
+        _ => match form.place_of_checksum().filter(|_| !crate::files::is_device(path)) {
+            Some(place) => crate::cli::write(path, Content::Exact(seal::sealed(&text, place).as_bytes())),
+            None => crate::cli::write(path, Content::Text(&text)),
+        },
     }
 }
 

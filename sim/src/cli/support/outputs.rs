@@ -1,7 +1,7 @@
 //! Checks the output paths of commands, so that no command overwrites a file that the user may still want.
 
 use crate::cli::Failure;
-use crate::files::{Content, FolderError, Kind, OutputFolder, State, is_device, must_be_replaceable};
+use crate::files::{Content, FolderError, Kind, OutputFolder, State, is_device, must_be_replaceable, seal};
 use std::path::{Path, PathBuf};
 
 pub(crate) use crate::campaign::stem_of as file_name;
@@ -15,6 +15,12 @@ pub(crate) fn must_be_free(flag: &str, path: &Path, kind: Kind) -> Result<(), Fa
     // The report of a test run without failures can be an empty list.
     let is_empty = path.metadata().is_ok_and(|file| file.len() < 4)
         && std::fs::read(path).is_ok_and(|bytes| matches!(bytes.trim_ascii(), b"" | b"[]"));
+    if matches!(kind, Kind::Report | Kind::Page) && seal::is_broken(path) {
+        return Err(Failure::Usage(format!(
+            "{flag} would overwrite {}, which was edited after Firedrill wrote it\n  help: name a new file after {flag}, or remove this one",
+            path.display()
+        )));
+    }
     if is_empty || Kind::of(path) == Some(kind) {
         return must_be_replaceable(path)
             .map_err(|source| Failure::Unwritable { path: path.to_owned(), source });

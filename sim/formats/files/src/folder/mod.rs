@@ -28,6 +28,9 @@ use tempfile::NamedTempFile;
 /// The name of the list in each output folder.
 pub const LIST: &str = ".firedrill-files";
 
+/// The name of the list's copy in a folder of results. CI services and `cp results/*` leave hidden files out.
+pub const VISIBLE_LIST: &str = "firedrill-files.txt";
+
 /// The state of one name in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
@@ -51,6 +54,7 @@ struct List {
     entries: Entries,
     /// The list's file, from the first change on. Until then, the folder is untouched.
     journal: Option<File>,
+    has_visible_copy: bool,
 }
 
 /// A new file that has not replaced the old one yet.
@@ -88,10 +92,17 @@ impl OutputFolder {
                 list::parse(&String::from_utf8_lossy(&fs::read(&list).map_err(FolderError::io(&list))?))
             }
             Ok(_) => None,
-            Err(_) => Some(Entries::new()),
+            Err(_) => Some(visible_entries(path).unwrap_or_default()),
         };
         let entries = entries.ok_or(FolderError::Foreign { path: list })?;
-        Ok(OutputFolder { path: path.to_owned(), list: Mutex::new(List { entries, journal: None }), lock })
+        let has_visible_copy = entries.contains_key(VISIBLE_LIST);
+        let list = Mutex::new(List { entries, journal: None, has_visible_copy });
+        Ok(OutputFolder { path: path.to_owned(), list, lock })
+    }
+
+    /// Adds the [`VISIBLE_LIST`] once the folder has changed, so that an edit still shows in a copy of the folder.
+    pub fn keep_visible_list(&self) {
+        self.list().has_visible_copy = true;
     }
 
     pub fn path(&self) -> &Path {
@@ -349,6 +360,18 @@ impl OutputFolder {
         draft.persist(path).map_err(|refused| refused.error)
     }
 
+    /// The copy lists itself, so a folder that has only the copy can replace it.
+    fn store_visible_list(&self) -> Result<(), FolderError> {
+        let mut entries = self.list().entries.clone();
+        entries.retain(|name, _| name != VISIBLE_LIST && self.path.join(name).symlink_metadata().is_ok());
+        if entries.is_empty() {
+            return self.remove(VISIBLE_LIST);
+        }
+        entries.insert(VISIBLE_LIST.to_owned(), BTreeSet::from([Digest::Any]));
+        let text = list::to_text(&entries);
+        self.write_growing(VISIBLE_LIST, |mut file| file.write_all(text.as_bytes())).map(drop)
+    }
+
     fn list(&self) -> MutexGuard<'_, List> {
         self.list.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -357,11 +380,23 @@ impl OutputFolder {
 impl Drop for OutputFolder {
     /// Sorts the list, so that equal results give equal folders. If that fails, the longer list is still right.
     fn drop(&mut self) {
+        let has_changed = self.list().journal.is_some();
+        let has_visible_copy = self.list().has_visible_copy;
+        if has_changed && has_visible_copy {
+            // Without it, a copy of the folder counts as one of an earlier release.
+            let _ = self.store_visible_list();
+        }
         let mut list = self.list();
         if list.journal.is_some() && self.store_list(&mut list.entries).is_ok() && list.entries.is_empty() {
             let _ = fs::remove_file(self.path.join(LIST));
         }
     }
+}
+
+fn visible_entries(folder: &Path) -> Option<Entries> {
+    let path = folder.join(VISIBLE_LIST);
+    path.symlink_metadata().ok().filter(fs::Metadata::is_file)?;
+    list::parse(&fs::read_to_string(path).ok()?)
 }
 
 /// Returns the name of a draft that lies beside the file `name`.

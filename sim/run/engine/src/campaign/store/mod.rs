@@ -74,6 +74,7 @@ impl Store {
     pub fn lock(folder: &Path) -> Result<Arc<OutputFolder>, StoreError> {
         let output = OutputFolder::open(folder)?;
         adopt_unlisted(&output);
+        output.keep_visible_list();
         for place in Place::ALL {
             // The list has no digest of this file, because it grows.
             let runs = beginning(&place.below(folder).join(RUNS));

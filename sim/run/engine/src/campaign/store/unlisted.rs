@@ -1,5 +1,5 @@
-//! Recognises the files of a campaign that the folder's list lacks. An earlier release has written it, or it was copied without
-//! its hidden files, as CI services do with artefacts.
+//! Recognises the files of a campaign that the folder's list lacks. An earlier release has written it, or only some of its
+//! files were copied.
 
 use super::names::{
     COVER, PATCH, PLAN, Place, ROLLOUT_PATCH, ROLLOUT_SCRIPT, SEED_CHOICE, SUBFOLDERS, Subject,
