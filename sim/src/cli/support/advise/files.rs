@@ -26,9 +26,12 @@ pub(super) enum CopyError {
     NoFolder(io::Error),
     #[error("cannot copy {}: {source}", path.display())]
     NotCopied { path: PathBuf, source: io::Error },
-    /// No drills can be written for the copies. If their containers have started, `logs` is the folder with their output.
-    #[error("{message}")]
-    Import { message: String, logs: Option<String> },
+    /// No drills can be written for the copies.
+    #[error("{0}")]
+    Import(String),
+    /// The containers were created, and their servers then formed no working deployment.
+    #[error("{0}")]
+    FailedStart(String),
     #[error("the drill {0} does not apply then")]
     DrillIsGone(String),
     #[error("{} is mounted by its absolute path, so a copy cannot take its place", .0.display())]
@@ -41,9 +44,11 @@ impl CopyError {
         let message = error.to_string().replace(&*root.to_string_lossy(), "");
         match error {
             firedrill_import::Error::NoCluster { logs, .. } => {
-                CopyError::Import { message, logs: Some(logs) }
+                // The finding quotes the last lines. Results are published, so they name no temporary folder.
+                let _ = fs::remove_dir_all(logs);
+                CopyError::FailedStart(message)
             }
-            _ => CopyError::Import { message, logs: None },
+            _ => CopyError::Import(message),
         }
     }
 }
@@ -430,21 +435,6 @@ fn excerpts(lines: [String; 2]) -> [String; 2] {
 
 #[cfg(test)]
 mod tests {
-    #[test]
-    fn a_failed_start_of_the_copies_keeps_the_folder_of_its_logs() {
-        let error = firedrill_import::Error::NoCluster {
-            message: "/copies/a.yaml: no primary".to_owned(),
-            logs: "/logs".to_owned(),
-        };
-        let super::CopyError::Import { message, logs } =
-            super::CopyError::of_import(error, "/copies".as_ref())
-        else {
-            panic!("the import has failed")
-        };
-        assert_eq!(message, "/a.yaml: no primary");
-        assert_eq!(logs.as_deref(), Some("/logs"));
-    }
-
     #[test]
     fn words_at_the_start_of_a_long_line_are_shown_with_their_successors() {
         let old = format!("--save 60{}", " --other 1".repeat(10));

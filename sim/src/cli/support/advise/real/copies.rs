@@ -153,8 +153,8 @@ impl<'a> Copies<'a> {
         })?;
         let jobs = self.drills.jobs.clone();
         binary::keeping_discovery(move || files.jobs(&jobs)).map_err(|error| Unrunnable {
-            message: first_sentence(&error),
-            is_failed_start: matches!(error, CopyError::Import { logs: Some(_), .. }),
+            message: summary_of(&error),
+            is_failed_start: matches!(error, CopyError::FailedStart(_)),
         })
     }
 
@@ -229,15 +229,18 @@ fn undoes(other: &Candidate, change: &Candidate, files: &Files) -> bool {
         && matches!(files.with(&lines).locate(change), Located::Lines(_))
 }
 
-/// Returns the first sentence of an error, and the place of the containers' logs if they have started.
-fn first_sentence(error: &CopyError) -> String {
+/// Returns the first sentence of an error, and the end of the log that a failed start quotes below it.
+fn summary_of(error: &CopyError) -> String {
+    const QUOTED_MAX: usize = 3;
     let text = error.to_string();
-    let line = text.lines().next().unwrap_or_default();
-    let sentence = line.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
-    match error {
-        CopyError::Import { logs: Some(folder), .. } => format!("{sentence} (the logs are in {folder})"),
-        _ => sentence.to_owned(),
+    let mut lines = text.lines().map(str::trim);
+    let first = lines.next().unwrap_or_default();
+    let sentence = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
+    let logged = Vec::from_iter(lines.take_while(|line| !line.starts_with("help:")));
+    if !matches!(error, CopyError::FailedStart(_)) || logged.is_empty() {
+        return sentence.to_owned();
     }
+    format!("{sentence}: “{}”", logged[logged.len().saturating_sub(QUOTED_MAX)..].join(" "))
 }
 
 impl Lab for Copies<'_> {
