@@ -29,6 +29,8 @@ pub struct Container {
     /// The lines that `/etc/hosts` and `/etc/resolv.conf` have in addition to Docker's own.
     pub hosts_lines: Vec<String>,
     pub resolver_lines: Vec<String>,
+    /// Its host name is the id of a container, so a new container gets another one.
+    pub has_generated_host_name: bool,
     /// An empty text means that its host name has no domain.
     pub domain: String,
     /// The time from the decision to start it until its process runs.
@@ -97,6 +99,7 @@ impl Container {
             links: Vec::new(),
             hosts_lines: Vec::new(),
             resolver_lines: Vec::new(),
+            has_generated_host_name: false,
             domain: String::new(),
             start_time: Container::START_TIME,
             failed_look_up: Container::FAILED_LOOKUP,

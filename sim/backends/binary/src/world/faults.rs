@@ -31,6 +31,7 @@ impl BinaryWorld {
             }
             Action::Start { node, data } => self.start_in_any_order(usize::from(node.0), *data),
             Action::Recreate(node) => self.recreate(node.0.into()),
+            Action::Replace(node) => self.replace(node.0.into()),
             Action::Keep(survivors) => linux.survivors = *survivors,
             Action::LoseHost(host) => self.lose_host(fault, *host),
             Action::Suspend(host) => {

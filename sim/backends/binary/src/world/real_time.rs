@@ -199,6 +199,8 @@ impl BinaryWorld {
                 self.cut_in_real_time(fault, pairs);
                 return true;
             }
+            // The host's page cache survives a container, so there is nothing to choose.
+            Action::Keep(_) => return true,
             _ => {
                 self.refused.insert(fault, "Docker cannot produce this fault");
                 return true;

@@ -642,6 +642,7 @@ impl<S: System> World for Kernel<S> {
             | Action::Keep(_)
             | Action::DelayThreads(..)
             | Action::Recreate(_)
+            | Action::Replace(_)
             | Action::Wipe(_) => {}
             Action::Terminate(node) => {
                 self.effects[fault.0 as usize] += u64::from(self.processes[usize::from(node.0)].is_up());

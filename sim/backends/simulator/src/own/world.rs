@@ -497,6 +497,7 @@ impl World for OwnWorld {
             | Action::Keep(_)
             | Action::DelayThreads(..)
             | Action::Recreate(_)
+            | Action::Replace(_)
             | Action::Wipe(_)
             | Action::HideNames(_)
             | Action::LookUps(..)

@@ -137,6 +137,7 @@ impl Part {
             | Action::Keep(_)
             | Action::DelayThreads(..)
             | Action::Recreate(_)
+            | Action::Replace(_)
             | Action::Wipe(_)
             | Action::Certificates(..)
             | Action::Clock(..)

@@ -86,6 +86,7 @@ impl<S: System> World for Tcp<S> {
             | Action::Keep(_)
             | Action::DelayThreads(..)
             | Action::Recreate(_)
+            | Action::Replace(_)
             | Action::Wipe(_) => false,
             Action::Block(_)
             | Action::HideNames(_)

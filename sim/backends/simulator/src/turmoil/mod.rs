@@ -830,6 +830,7 @@ impl<S: System> World for Turmoil<S> {
             | Action::Keep(_)
             | Action::DelayThreads(..)
             | Action::Recreate(_)
+            | Action::Replace(_)
             | Action::Wipe(_) => false,
             Action::HideNames(ip) => {
                 self.names.borrow_mut().hide(fault, *ip);

@@ -238,6 +238,8 @@ pub enum Action {
     },
     /// Starts a real program as for the first time. A container of a Compose file waits for its dependencies.
     Recreate(NodeIndex),
+    /// Starts a stopped container of a Compose file as a new one with the same volumes. It waits for its dependencies.
+    Replace(NodeIndex),
     /// Chooses what the disks of real programs keep in the following power losses.
     Keep(Survivors),
     /// Holds single threads of a real program back, until the fault heals.
@@ -257,6 +259,8 @@ pub enum Survivors {
     /// All changes survive, except for a part of the last write.
     #[doc(hidden)]
     Torn(Tear),
+    /// All changes survive, except for a part of the last write to each file. A write that can tear in several ways draws one.
+    EachTorn,
 }
 
 /// The damage that a power loss does to the last write.

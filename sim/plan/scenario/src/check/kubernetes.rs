@@ -52,6 +52,9 @@ fn unsupported(fault: &Fault) -> Option<(&'static str, &'static str)> {
         }
         _ => return None,
     };
+    if data == Keeps::NewContainer {
+        return Some(("`new_container`", DELETE_POD));
+    }
     let loses_data = matches!(data, Keeps::FirstStart | Keeps::Wiped | Keeps::VolumeLost)
         .then_some(("`data`", "delete the claims with `kubectl`, as the drill `volume-lost` does"));
     loses_data.or((name_vanishes || fault.readdresses())

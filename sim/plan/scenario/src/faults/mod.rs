@@ -310,6 +310,12 @@ pub enum Keeps {
     LastWriteCutLate,
     /// The first piece of the last write is lost, and the rest survives.
     LastWriteWithGap,
+    /// A power loss tears the last unsynced write of each file, in one of the ways that the disk's mode allows. It needs `host_crash`,
+    /// and is the same as `kept` for models and on Docker.
+    Torn,
+    /// A service of a Compose file gets a new container with the same volumes, as with `docker compose up --force-recreate`. It starts
+    /// when all containers that were asked to stop have exited, and `depends_on` applies.
+    NewContainer,
 }
 
 impl Keeps {
@@ -323,13 +329,19 @@ impl Keeps {
             Keeps::LastWriteCutInHalf => Some(Survivors::Torn(Tear::Half)),
             Keeps::LastWriteCutLate => Some(Survivors::Torn(Tear::End)),
             Keeps::LastWriteWithGap => Some(Survivors::Torn(Tear::Gap)),
-            Keeps::Kept | Keeps::Wiped | Keeps::VolumeLost | Keeps::FirstStart => None,
+            Keeps::Torn => Some(Survivors::EachTorn),
+            Keeps::Kept | Keeps::Wiped | Keeps::VolumeLost | Keeps::FirstStart | Keeps::NewContainer => None,
         }
     }
 
     #[doc(hidden)]
     pub fn needs_simulated_disks(self) -> bool {
-        self == Keeps::FirstStart || self.survivors().is_some()
+        match self {
+            Keeps::FirstStart | Keeps::NewContainer => true,
+            // The drill `all-restart` has it, and must run on every backend.
+            Keeps::Torn => false,
+            _ => self.survivors().is_some(),
+        }
     }
 
     /// Returns an error and its help, if a fault that leaves the power on cannot have this value.
@@ -352,6 +364,8 @@ impl Keeps {
             Keeps::LastWriteCutInHalf => ", the last write cut in half",
             Keeps::LastWriteCutLate => ", the last write cut near its end",
             Keeps::LastWriteWithGap => ", the start of the last write lost",
+            Keeps::Torn => ", the last write of each file torn",
+            Keeps::NewContainer => " in order to get a new container",
         }
     }
 
@@ -363,6 +377,7 @@ impl Keeps {
     fn start(self, view: &View, node: NodeIndex) -> Action {
         let data = match self {
             Keeps::FirstStart => return Action::Recreate(node),
+            Keeps::NewContainer => return Action::Replace(node),
             Keeps::Wiped => Data::Wiped,
             Keeps::VolumeLost if view.is_data_node(node) => Data::VolumeLost,
             _ => Data::Kept,

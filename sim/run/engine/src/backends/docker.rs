@@ -29,6 +29,9 @@ pub fn why_unfit(scenario: &Scenario) -> Option<String> {
         Fault::Restore(restore) if !restore.before_start.is_empty() => {
             Some("on Docker, a restore can have only `commands`, and no `before_start`".to_owned())
         }
+        Fault::Terminate(stop) if stop.data == crate::faults::Keeps::NewContainer => {
+            Some("`new_container` needs the simulation".to_owned())
+        }
         Fault::Crash(_)
         | Fault::Restore(_)
         | Fault::Runbook(_)

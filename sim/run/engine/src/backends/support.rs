@@ -40,7 +40,7 @@ impl Backend {
         }
         if self != Backend::Binary && scenario.faults.iter().any(needs_simulated_disks) {
             return Err(Unsupported::NeedsRealPrograms(
-                "`only_synced`, `synced_and_names`, `last_write_...` and `first_start` need real programs on simulated disks: use --real",
+                "`only_synced`, `synced_and_names`, `last_write_...`, `first_start` and `new_container` need real programs on simulated disks: use --real",
             ));
         }
         match self {

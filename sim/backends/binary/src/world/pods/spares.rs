@@ -48,6 +48,7 @@ impl Exchanges {
             | Action::Promote(node)
             | Action::Wipe(node)
             | Action::Recreate(node)
+            | Action::Replace(node)
             | Action::Damage { node, .. }
             | Action::Release { node, .. }
             | Action::Start { node, .. }

@@ -438,7 +438,7 @@ impl Volume {
             Survivors::Random => (None, None),
             Survivors::None => (Some(Luck::None), Some(Luck::None)),
             Survivors::Names => (Some(Luck::All), Some(Luck::None)),
-            Survivors::Torn(_) => (Some(Luck::All), Some(Luck::All)),
+            Survivors::Torn(_) | Survivors::EachTorn => (Some(Luck::All), Some(Luck::All)),
         };
         self.files.values_mut().for_each(|history| history.settle(self.committed));
         // Other programs on the same file system can make the journal commit at any moment.
@@ -449,9 +449,14 @@ impl Volume {
         let lost = self.names.lose_power(journal, of_names, random);
         for (file, cache) in caches {
             if let Some(history) = self.files.get_mut(&file) {
-                if let Survivors::Torn(tear) = survivors
-                    && self.last_written == Some(file)
-                {
+                let tear = match survivors {
+                    Survivors::Torn(tear) => (self.last_written == Some(file)).then_some(tear),
+                    Survivors::EachTorn => {
+                        history.unsent_write().and_then(|it| it.draw_tear(self.mode, random))
+                    }
+                    Survivors::Random | Survivors::None | Survivors::Names => None,
+                };
+                if let Some(tear) = tear {
                     history.tear(cache, tear, self.mode)?;
                 }
                 history.lose_power(cache, journal, of_data, random)?;

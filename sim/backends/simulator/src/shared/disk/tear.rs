@@ -4,6 +4,7 @@
 
 use super::{DiskMode, PAGE, SECTOR};
 use crate::world::Tear;
+use firedrill_contract::{ChaCha8Rng, Random};
 use std::ops::Range;
 
 /// A write that has not been sent to the device.
@@ -26,6 +27,13 @@ pub(super) struct Damage {
 }
 
 impl Write {
+    /// Draws one of the tears that the mode allows, if there is any.
+    pub fn draw_tear(&self, mode: DiskMode, random: &mut ChaCha8Rng) -> Option<Tear> {
+        let allowed = Vec::from_iter(Tear::ALL.into_iter().filter(|tear| self.damage(*tear, mode).is_some()));
+        let last = allowed.len().checked_sub(1)?;
+        Some(allowed[random.between(0, last as u64) as usize])
+    }
+
     /// Returns `None` if the mode does not allow this tear, or if another kind gives the same result.
     pub fn damage(&self, tear: Tear, mode: DiskMode) -> Option<Damage> {
         let Range { start, end } = self.range;

@@ -620,6 +620,22 @@ fn each_tear_is_distinct_and_is_an_outcome_of_the_random_power_loss() {
 }
 
 #[test]
+fn every_seed_tears_the_last_write_of_each_file_and_the_seeds_reach_all_tears() {
+    let overwritten = 4 * SECTOR as usize;
+    let mut outcomes = BTreeSet::new();
+    for seed in 0..40 {
+        let mut machine = Machine::new(DiskMode::Ext4);
+        machine.write(LOG, 6, b"new");
+        machine.write(DATA, 0, &vec![b'n'; overwritten]);
+        machine.lose_power_but(Survivors::EachTorn, seed);
+        assert_eq!(machine.files[LOG as usize], b"synced\0\0\0", "seed {seed}");
+        outcomes.insert(machine.files[DATA as usize].clone());
+    }
+    let allowed = torn(DiskMode::Ext4, DATA, 0, overwritten).into_iter().map(|(_, bytes)| bytes);
+    assert_eq!(outcomes, BTreeSet::from_iter(allowed));
+}
+
+#[test]
 fn a_synced_write_does_not_tear() {
     for mode in MODES {
         let mut machine = Machine::new(mode);

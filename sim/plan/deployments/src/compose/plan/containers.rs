@@ -123,6 +123,8 @@ impl Plan {
         let owner = &self.instances[self.namespace_of(node)?];
         let service = &instance.service;
         let mut container = Container::new(self.sandbox(node, owner.host_name())?);
+        container.has_generated_host_name =
+            service.hostname.is_none() && service.network_mode != NetworkMode::Host;
         for dependency in &service.depends_on {
             let condition = match dependency.condition {
                 compose::Condition::Started => Condition::Started,

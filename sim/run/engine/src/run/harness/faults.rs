@@ -104,8 +104,9 @@ fn time_of_last_restart(fault: &Fault, plan: &Plan, now: SimTime) -> Option<SimT
     if kills && fault.stays() {
         return Some(NEVER);
     }
-    let restarts =
-        plan.later.iter().filter(|(_, action)| matches!(action, Action::Start { .. } | Action::Recreate(_)));
+    let restarts = plan.later.iter().filter(|(_, action)| {
+        matches!(action, Action::Start { .. } | Action::Recreate(_) | Action::Replace(_))
+    });
     restarts.map(|(after, _)| now.later_by(after.0)).max()
 }
 

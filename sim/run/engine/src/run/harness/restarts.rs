@@ -45,7 +45,7 @@ impl Harness<'_> {
     /// Returns the processes that must exit before this action can be performed.
     fn processes_blocking(&self, injection: usize, action: &Action) -> Vec<NodeIndex> {
         let mut affected = match action {
-            Action::Start { node, .. } | Action::Recreate(node) => {
+            Action::Start { node, .. } | Action::Recreate(node) | Action::Replace(node) => {
                 // If the machine gets another address, all of its processes are replaced together.
                 let hosts = self.view.hosts_of(&[*node]);
                 let gets_new_address = self.actions_awaiting_exit.iter().any(|(owner, waiting)| {
@@ -70,6 +70,18 @@ impl Harness<'_> {
         affected
     }
 
+    /// Whether an action must wait for any process to exit. Compose stops all old containers before it starts the new ones, and
+    /// those with different grace periods belong to different faults.
+    fn awaits_exit(&self, injection: usize, action: &Action) -> bool {
+        let is_stopping = |other: usize| {
+            let stop = &self.injections[other];
+            stop.grace.is_some()
+                && stop.targets.iter().any(|target| self.is_still_exiting(other, target.node))
+        };
+        !self.processes_blocking(injection, action).is_empty()
+            || matches!(action, Action::Replace(_)) && (0..self.injections.len()).any(is_stopping)
+    }
+
     /// Postpones the action if a process must exit first, and returns whether it did. That process is killed when its grace
     /// period ends.
     pub(super) fn postpone_until_exit(
@@ -80,13 +92,12 @@ impl Harness<'_> {
     ) -> bool {
         // Faults without a grace period restart only processes that they have already killed.
         let Some(grace) = self.injections[injection].grace else { return false };
-        let blocking = self.processes_blocking(injection, action);
-        if blocking.is_empty() {
+        if !self.awaits_exit(injection, action) {
             return false;
         }
         self.actions_awaiting_exit.push((injection, action.clone()));
         let kill_at = self.injections[injection].began.later_by(grace.0).max(world.now());
-        for node in blocking {
+        for node in self.processes_blocking(injection, action) {
             self.schedule_action(injection, Action::Kill(node), kill_at, world);
         }
         true
@@ -104,10 +115,10 @@ impl Harness<'_> {
     /// Performs the postponed actions and healings that no running process blocks any longer.
     pub(super) fn resume_after_exit(&mut self, world: &mut dyn World) {
         for (injection, action) in std::mem::take(&mut self.actions_awaiting_exit) {
-            if self.processes_blocking(injection, &action).is_empty() {
-                self.perform_delayed_action(injection, &action, world);
-            } else {
+            if self.awaits_exit(injection, &action) {
                 self.actions_awaiting_exit.push((injection, action));
+            } else {
+                self.perform_delayed_action(injection, &action, world);
             }
         }
         for injection in std::mem::take(&mut self.healings_awaiting_exit) {
