@@ -4,6 +4,7 @@ programs: [kvrocks]
 port: 6666
 release: {flag: --version}
 asynchronous: true
+checkpoint: "redis:COMPACT"
 without:
   slow-disk: unless `rocksdb.write_options.sync` is on, the primary does not wait for its disk
 whole:

@@ -23,6 +23,9 @@ burst: >-
   export PGPASSWORD="${PGPASSWORD:-${PATRONI_SUPERUSER_PASSWORD:-${POSTGRES_PASSWORD:-}}}" PGUSER="${POSTGRES_USER:-postgres}";
   switch() { timeout 3 psql -w "$@" -c "select pg_logical_emit_message(true, current_user, current_user), pg_switch_wal()"; };
   for round in 1 2 3 4 5 6 7 8; do switch -h 127.0.0.1 || switch || break; done; true
+# The login may lack the right to it. That loses little, because an orderly stop ends with a checkpoint too.
+checkpoint: >-
+  PGPASSWORD="$FIREDRILL_PASSWORD" psql -w -h 127.0.0.1 -p "$FIREDRILL_PORT" -U "$FIREDRILL_USER" -d template1 -c checkpoint; true
 whole:
   - statement: select 'slot' from pg_replication_slots where not temporary
     lists: slot

@@ -8,13 +8,11 @@ release: {flag: --version}
 logins: {schemes: [redis]}
 asynchronous: true
 settings: {appendonly: "no", appendfsync: everysec, min-replicas-to-write: 0, min-replicas-max-lag: 10}
-# With `everysec`, a write may wait for the sync before its own. Without syncs, Linux writes a page back within 35 s.
-unsynced: "1 if appendonly == 'no' or appendfsync == 'always' else 2 if appendfsync == 'everysec' else 35"
-# The lag counts in whole seconds, and is checked once a second.
-fencing: "min_replicas_max_lag + 2 if min_replicas_to_write > 0 and 0 < min_replicas_max_lag and min_replicas_max_lag < 3600 else 0"
 consistency:
   promises: [{model: serializable, source: Redis' documentation of transactions}]
 fills_disk: true
+# The server does this by itself once its log has grown. `SAVE` would leave a snapshot even where the settings ask for none.
+checkpoint: "redis:BGREWRITEAOF"
 dialect:
   ask_info: INFO
   is_primary: 'role:master'

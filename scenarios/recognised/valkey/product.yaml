@@ -7,11 +7,10 @@ release: {flag: --version}
 logins: {schemes: [redis, valkey]}
 asynchronous: true
 settings: {appendonly: "no", appendfsync: everysec, min-replicas-to-write: 0, min-replicas-max-lag: 10}
-unsynced: "1 if appendonly == 'no' or appendfsync == 'always' else 2 if appendfsync == 'everysec' else 35"
-fencing: "min_replicas_max_lag + 2 if min_replicas_to_write > 0 and 0 < min_replicas_max_lag and min_replicas_max_lag < 3600 else 0"
 consistency:
   promises: [{model: serializable, source: Valkey's documentation of transactions}]
 fills_disk: true
+checkpoint: "redis:BGREWRITEAOF"
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}

@@ -47,7 +47,7 @@ const STEPS: [&str; 6] = ["suspected", "declared", "elected", "promoting", "abor
 const ROLES_IN_LOG: [&str; 4] = ["primary", "replica", "candidate", "refuses_writes"];
 
 /// The fields of a `server.yaml` that are no formulas, and do not name the nodes of one deployment.
-const OF_DRILLS: [&str; 14] = [
+const OF_DRILLS: [&str; 15] = [
     "workload",
     "consistency",
     "switchover",
@@ -58,6 +58,7 @@ const OF_DRILLS: [&str; 14] = [
     "fills_disk",
     "long_outage",
     "burst",
+    "checkpoint",
     "repairs",
     "without",
     "drills",

@@ -161,8 +161,16 @@ impl Plan {
 /// Returns the fields of a user's folder, without those that it inherits and that a released built-in folder lacked. These would change
 /// the digests in stored drills.
 fn fields_in_basis(product: &Product) -> Option<serde_json::Map<String, serde_json::Value>> {
-    const ADDED: [&str; 7] =
-        ["long_outage", "unsynced", "fencing", "linearizable", "manager", "usual_switchover", "consistency"];
+    const ADDED: [&str; 8] = [
+        "long_outage",
+        "unsynced",
+        "fencing",
+        "linearizable",
+        "manager",
+        "usual_switchover",
+        "consistency",
+        "checkpoint",
+    ];
     let mut fields = product.usual_drills().ok()?;
     let is_added = |name: &str| {
         ADDED.contains(&name)

@@ -1,1 +1,0 @@
-x-firedrill: {drills: {checkpoint: redis-cli bgrewriteaof}}
