@@ -51,6 +51,8 @@ pub struct Conversation {
     pub is_local: bool,
     /// The time at which bytes last arrived at either end.
     pub last_at: Duration,
+    /// The number of times that bytes have arrived at the server.
+    pub requests: u64,
     /// The last refusal. Encrypted connections show none.
     pub refusal: Option<Refusal>,
 }

@@ -24,6 +24,7 @@ fn between_nodes(seen: &net::Conversation) -> Option<Conversation> {
         port: seen.port,
         is_local: seen.is_local,
         last_at: Duration::from_micros(seen.last_at),
+        requests: seen.requests,
         refusal: seen.last_error.map(refusal),
     })
 }

@@ -23,7 +23,7 @@ pub struct Profile {
     pub(crate) workload: Workload,
     /// The shortest silence after which a node can be suspected. The short cut is shorter.
     pub detection: Span,
-    /// The time that a failover may take. It is the default objective, and the long faults outlast it.
+    /// The time that a failover needs. The long faults outlast it. If it is a constant, it is also the default RTO.
     pub recovery: Span,
     /// The time for which writes may stop without a failure of the primary, as in a switchover.
     pub pause: Span,
@@ -35,10 +35,10 @@ pub struct Profile {
     pub round: Span,
     /// Whether the server acknowledges writes that no replica has yet. The default objectives then allow a small loss.
     pub asynchronous: bool,
-    /// The age of the oldest write that a failure may then take.
+    /// The default limit on the loss in a failure, if replication is asynchronous.
     #[doc(hidden)]
     pub unsynced: Span,
-    /// The time after which an isolated primary refuses writes. It is 0 if no setting promises that.
+    /// The same limit for an isolated primary.
     #[doc(hidden)]
     pub fencing: Span,
     /// Whether the server promises linearizability to the clients of the drills.
@@ -54,6 +54,10 @@ pub struct Profile {
     pub coordinator: Option<String>,
     /// The node through which clients connect.
     pub proxy: Option<String>,
+    /// The members that proxies or applications use more than their peers, with the busiest first. The first start of containers finds them.
+    pub(crate) busiest: Vec<String>,
+    /// The data node that gets the writes, if all accept them. The first start of containers finds it.
+    pub(crate) writer: Option<String>,
     /// The command that hands the primary's role over. It runs on the primary.
     pub switchover: Option<String>,
     /// The server's own way of a switchover. It may lose writes, so an upgrade does not use it.
@@ -203,8 +207,8 @@ impl Default for Profile {
             settles: Span::secs(3),
             round: Span::secs(1),
             asynchronous: false,
-            unsynced: Span::secs(1),
-            fencing: Span::secs(0),
+            unsynced: Span::secs(2),
+            fencing: Span::secs(30),
             linearizable: false,
             consistency: Consistency::default(),
             fills_disk: false,
@@ -212,6 +216,8 @@ impl Default for Profile {
             burst: None,
             coordinator: None,
             proxy: None,
+            busiest: Vec::new(),
+            writer: None,
             switchover: None,
             usual_switchover: None,
             manager: None,

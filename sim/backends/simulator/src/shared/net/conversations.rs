@@ -22,6 +22,8 @@ pub struct Conversation {
     pub is_local: bool,
     /// The time at which bytes last arrived at either end.
     pub last_at: u64,
+    /// The number of times that bytes have arrived at the server.
+    pub requests: u64,
     pub last_error: Option<ErrorReply>,
 }
 
@@ -74,9 +76,10 @@ impl Net {
         };
         let port = address.map_or(0, |address| address.port());
         let is_local = stream.path.is_some_and(|path| path.hosts.0 == path.hosts.1);
-        let new = Conversation { client, server, port, is_local, last_at: 0, last_error: None };
+        let new = Conversation { client, server, port, is_local, last_at: 0, requests: 0, last_error: None };
         let conversation = recorder.all.entry((client, server, port)).or_insert(new);
         conversation.last_at = self.now;
+        conversation.requests += u64::from(stream.was_accepted);
         conversation.is_local &= is_local;
         if !stream.was_accepted
             && bytes.len() <= ERROR_BYTES_MAX

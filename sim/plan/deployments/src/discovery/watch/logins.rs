@@ -273,7 +273,10 @@ impl Watch<'_> {
                     self.memory.accounts.insert((server.node, server.port), account);
                     return Ok(match reply {
                         Reply::Role(role, _) => Some(role),
-                        Reply::FirstOfGroup => Some(firedrill_clients::Role::Primary),
+                        Reply::FirstOfGroup => {
+                            self.memory.all_accept_writes = true;
+                            Some(firedrill_clients::Role::Primary)
+                        }
                         _ => None,
                     });
                 }

@@ -10,7 +10,8 @@
 //!
 //! When the cluster has settled, `reads` finds the further addresses for reads.
 //! `application` tries the checks of the user's application, whose single database gets a `standby`.
-//! `path` then follows the connections to further containers, and `refusals` finds the writes that reach read-only servers.
+//! `path` then follows the connections to further containers, `traffic` finds the members that get more requests than their peers,
+//! and `refusals` finds the writes that reach read-only servers.
 //! Before a run, `sample` writes data that stands for that of production, `observe` installs the monitors of the roles, `questions`
 //! prepares the recovery checks, `libraries` informs the client programs, and `setup` collects the facts that causes state.
 
@@ -39,6 +40,7 @@ mod servers;
 mod setup;
 mod software;
 mod standby;
+mod traffic;
 mod witnesses;
 
 pub(crate) use formation::Formation;
@@ -49,7 +51,7 @@ pub(crate) use servers::Server;
 
 use super::{NodeRole, Subject};
 use firedrill_binary::activity::{self, Phase};
-use firedrill_binary::{ContainerState, Exit, Startup};
+use firedrill_binary::{ContainerState, Conversation, Exit, Startup};
 use firedrill_terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -153,6 +155,10 @@ pub(crate) struct Memory {
     denials: u32,
     /// The containers that were started once more for the checks of the application.
     restarted: BTreeSet<usize>,
+    /// Whether every data node accepts writes, so that the primary is only the first of its group.
+    all_accept_writes: bool,
+    /// The traffic up to the last change of the cluster, which says little about its present use.
+    earlier_traffic: Vec<Conversation>,
 }
 
 impl<'a> Watch<'a> {
@@ -256,7 +262,10 @@ impl Watch<'_> {
         };
         let unchanged_since = match &waiting.unchanged {
             Some((before, since)) if *before == state => *since,
-            _ => now,
+            _ => {
+                self.memory.earlier_traffic = self.world.conversations();
+                now
+            }
         };
         waiting.unchanged = Some((state, unchanged_since));
         // A container without a server may be a job that is still changing the cluster.

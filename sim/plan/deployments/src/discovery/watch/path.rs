@@ -29,7 +29,8 @@ impl Watch<'_> {
         }
         let kinds = self.kinds(formation);
         self.warn_of_refused_writes(formation, &kinds);
-        formation.dependencies = self.dependencies(formation, kinds, checks_began);
+        formation.dependencies = self.dependencies(formation, kinds.clone(), checks_began);
+        self.note_busiest_members(formation, &kinds);
         Ok(())
     }
 

@@ -151,7 +151,7 @@ mod tests {
         let conversation = |&(client, server, second): &(Option<usize>, usize, u64)| {
             let last_at = Duration::from_secs(second);
             let refusal = Some(Refusal { at: last_at, error: "READONLY", dialled: None });
-            Conversation { client, server, port: 1, is_local: false, last_at, refusal }
+            Conversation { client, server, port: 1, is_local: false, last_at, requests: 1, refusal }
         };
         let all = Vec::from_iter(refusals.iter().map(conversation));
         let found = refused_since(&all, kinds, Duration::from_secs(10)).into_iter();

@@ -110,6 +110,7 @@ fn a_conversation_knows_who_has_dialled_and_finds_an_error_only_in_a_reply() {
     };
     assert_eq!(seen_after(client), [(0, 1, 7, None)]);
     assert_eq!(seen_after(accepted), [(0, 1, 7, Some("refused"))]);
+    assert_eq!(Vec::from_iter(net.conversations().map(|it| it.requests)), [1], "a reply is no request");
 }
 
 #[test]
