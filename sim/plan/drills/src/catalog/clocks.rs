@@ -4,7 +4,7 @@ use super::Planner::{One, Variants};
 use super::{Drill, Evidence, Group, Need, OnModels, Topic};
 use crate::expect::Expect::Recovery;
 use crate::expect::Loss;
-use crate::fault::{self, Target, Timed, at};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::model::ModelFacts;
 use crate::platform::{Injection, Victim};
@@ -18,7 +18,7 @@ pub(super) const GROUP: Group = Group {
     title: "Clocks",
     about: "A jump is larger than the time that a failover usually takes, and at least 30 s.",
     needs: &[Need::OwnDatabase],
-    drills: &[CLOCK_JUMP, CLOCK_JUMP_IN_FAILOVER, CLOCK_DRIFT],
+    drills: &[CLOCK_JUMP, CLOCK_JUMP_IN_FAILOVER, CLOCK_BACK_IN_CUT, CLOCK_DRIFT],
 };
 
 /// A jump must exceed every timeout of the deployment, whatever the user's objective is.
@@ -69,9 +69,9 @@ const CLOCK_JUMP: Drill = Drill {
             None => (Need::Failover.check(fit).is_ok(), fit.separate_arbiter().map(Victim::member)),
         };
         let plan = if fit.model.is_some() { ahead_and_back } else { ahead_and_behind };
-        let mut plans = vec![plan(fit, fit.primary())];
+        let mut plans = vec![plan(fit, fit.writer())];
         if has_replica {
-            plans.push(plan(fit, Victim::new(Target::Replica, "a replica")).named(Some("replica")));
+            plans.push(plan(fit, fit.one_replica("a replica")).named(Some("replica")));
         }
         plans.extend(arbiter.map(|arbiter| plan(fit, arbiter).named(Some("arbiter"))));
         Ok(plans)
@@ -89,7 +89,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     evidence: &[],
     pitfalls: &[],
     plan: One(|fit| {
-        let injection = fit.platform.power_off(&Victim::primary());
+        let injection = fit.platform.power_off(&fit.writer());
         let delay = fit.objectives.first_detection_ms / 2;
         let target = Target::Several(
             [Target::Data].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
@@ -105,6 +105,40 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     }),
 };
 
+const CLOCK_BACK_IN_CUT: Drill = Drill {
+    name: "clock-back-in-cut",
+    title: "A clock jumps back during a partition",
+    topic: Topic::Clocks,
+    failure_rank: None,
+    about: "The primary is partitioned, as in `long-cut`, and its clock jumps back at that moment. A primary that measures its lease or \
+            the silence of its replicas with the wall clock then takes writes beside its successor. Redis and Valkey do.",
+    needs: &[Need::Failover, Need::UnattendedRejoin],
+    on_models: OnModels::Never,
+    evidence: &[Evidence::Writer],
+    pitfalls: &[],
+    plan: One(|fit| {
+        let victim = fit.writer();
+        let jump = jump(fit);
+        let mut partition = fit.isolation(&victim);
+        // The partition also outlasts a lease that the jump has extended, so that the loss has a bound.
+        let lasts = partition.lasts + jump;
+        if let Fault::Cut(cut) = &mut partition.fault {
+            cut.span = Some(fault::length(lasts));
+        }
+        let description = format!(
+            "A partition separates {} from the other members for {}, while writes still reach it. Meanwhile its clock is {} behind.",
+            victim.words,
+            in_words(lasts),
+            in_words(jump)
+        );
+        let faults = vec![
+            partition.fault.starting(fit.start()),
+            fault::clock_behind(&victim.target, jump, lasts).starting(at::after_start(0)),
+        ];
+        Ok(fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
+    }),
+};
+
 const CLOCK_DRIFT: Drill = Drill {
     name: "clock-drift",
     title: "Clocks drift during a partition",
@@ -116,11 +150,11 @@ const CLOCK_DRIFT: Drill = Drill {
     evidence: &[Evidence::Writer],
     pitfalls: &[],
     plan: One(|fit| {
-        let victim = if fit.model.is_some() { Target::Same.into() } else { Victim::primary() };
+        let victim = if fit.model.is_some() { Target::Same.into() } else { fit.writer() };
         let isolation = fit.isolation(&victim);
         let lead = millis(fit.profile.round) + 2_000;
         let lasts = lead + isolation.lasts;
-        let slow = fault::clock_drift(&Target::Primary, -2 * DRIFT_PPM, lasts);
+        let slow = fault::clock_drift(&fit.writer().target, -2 * DRIFT_PPM, lasts);
         let (mut faults, description) = if fit.model.is_some() {
             let description = format!(
                 "The primary's clock runs 8 % slow, and it is partitioned with one client for {}.",

@@ -27,7 +27,7 @@ pub(super) const SLOW_DISK: Drill = Drill {
     evidence: &[],
     pitfalls: &[],
     plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
+        let Victim { target, words } = fit.writer();
         let (lasts, description, outage) = match fit.model.map(ModelFacts::disk_test) {
             Some(DiskTest::SlowFailover) => return Ok(slow_failover(fit, fit.models()?)),
             Some(DiskTest::SlowRestart) => return Ok(slow_restart(fit, fit.models()?.facts)),
@@ -60,7 +60,7 @@ pub(super) const DISK_FULL: Drill = Drill {
     evidence: &[],
     pitfalls: &[Pitfall::LateFailure],
     plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
+        let Victim { target, words } = fit.writer();
         let (lasts, description, loss) = match fit.model.map(ModelFacts::disk_test) {
             Some(DiskTest::FailedSnapshot { due_s }) => {
                 let description = "The primary's disk is full until after the next snapshot is due. A server that cannot write it refuses writes.";
@@ -93,7 +93,7 @@ pub(super) const DISK_HANGS: Drill = Drill {
     evidence: &[],
     pitfalls: &[],
     plan: One(|fit| {
-        let primary = fit.primary();
+        let primary = fit.writer();
         let lasts = fit.long();
         let disk = fit.platform.part_of(&primary, "disk");
         let description = format!("The {disk} hangs for {}, while its process runs on.", in_words(lasts));

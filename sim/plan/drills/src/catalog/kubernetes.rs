@@ -4,7 +4,7 @@ use super::Planner::{One, Variants};
 use super::drains::{self, DRAIN};
 use super::needs::require;
 use super::placement::{self, Lost};
-use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
+use super::{Drill, Group, Need, OnModels, Pitfall, Topic, returns};
 use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin, RunbookSucceeds};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed, at};
@@ -32,7 +32,7 @@ pub(super) const GROUP: Group = Group {
 
 /// Returns the first fault of a drill, in which `$POD` and `$NODE` refer to the primary.
 fn command(fit: &Fit<'_>, words: &str) -> Fault {
-    fault::command(&fit.primary().target, words).starting(fit.start())
+    fault::command(&fit.writer().target, words).starting(fit.start())
 }
 
 /// Deletes the primary's pod, and leaves time for a failover as well.
@@ -40,7 +40,7 @@ fn deletion(fit: &Fit<'_>) -> Result<Injection, Reason> {
     let cluster = fit.cluster()?;
     Ok(Injection {
         lasts: fit.recovery + cluster.stopping() + cluster.start(),
-        ..fit.platform.stop(&fit.primary())
+        ..fit.platform.stop(&fit.writer())
     })
 }
 
@@ -72,9 +72,9 @@ const POD_FORCE_DELETED: Drill = Drill {
     plan: One(|fit| {
         let description = format!(
             "The {} is deleted by force, so its successor starts without waiting for its end.",
-            fit.primary().own("pod")
+            fit.writer().own("pod")
         );
-        let delete = fault::command(&fit.primary().target, &format!("{DELETE} pod $POD --force"));
+        let delete = fault::command(&fit.writer().target, &format!("{DELETE} pod $POD --force"));
         let injection = Injection::lasting(fit.recovery + fit.cluster()?.start(), delete, description);
         Ok(fit.once(injection, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
@@ -108,7 +108,7 @@ const NODE_DRAINED: Drill = Drill {
         let back = fault::follow_up(&back).starting(fit.after(fit.recovery + fit.cluster()?.stopping()));
         let description = format!(
             "The {} is drained within the disruption budgets, and later accepts pods again.",
-            fit.primary().own("node")
+            fit.writer().own("node")
         );
         Ok(fit.plan(
             &description,
@@ -151,8 +151,10 @@ const ZONE_LOST: Drill = Drill {
     pitfalls: &[],
     plan: Variants(|fit| {
         let expect = [Recovery, fit.lost(Loss::Failures(1))];
-        let lose = |victim: &Victim| Ok(fit.once(fit.platform.lose_zone(victim)?, None, &expect));
-        placement::variants(fit, Lost::Zone, &|| lose(&fit.primary()), &lose)
+        let lose = |victim: &Victim| {
+            Ok(fit.once(returns::uneven(fit, fit.platform.lose_zone(victim)?), None, &expect))
+        };
+        placement::variants(fit, Lost::Zone, &|| lose(&fit.writer()), &lose)
     }),
 };
 
@@ -235,7 +237,7 @@ const DNS_DOWN: Drill = Drill {
         let outage = fault::dns(&Target::all(&cluster.pods.nodes), DnsHarm::Failing, lasts);
         let description = format!(
             "The {} is deleted while the DNS lookups of all pods fail for {}.",
-            fit.primary().own("pod"),
+            fit.writer().own("pod"),
             in_words(lasts)
         );
         // A start script that has failed meanwhile is in its back-off.

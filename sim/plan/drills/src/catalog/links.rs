@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::{Drill, Group, Need, OnModels, Topic};
-use crate::expect::Expect::{self, Recovery, RecoveryWithin};
+use crate::expect::Expect::Recovery;
 use crate::expect::Loss;
 use crate::fault::{Target, Timed};
 use crate::fit::{Fit, Plan};
@@ -20,17 +20,10 @@ const FLAPS_MIN: u64 = 4;
 
 pub(super) const GROUP: Group = Group {
     title: "Single links",
-    about: "The primary keeps its clients. If Firedrill cannot tell which node is the primary, the first data node takes its place.",
+    about: "The primary keeps its clients. If Firedrill cannot tell which node is the primary, the busiest or the first data node takes its place.",
     needs: &[Need::Peer, Need::UnattendedRejoin],
     drills: &[PARTIAL_CUT, ONE_WAY_CUT, FLAPPING_LINK],
 };
-
-fn one_replica(fit: &Fit<'_>) -> Victim {
-    match fit.topology.has_primary {
-        true => Victim::new(Target::Replica, "one replica"),
-        false => Victim::new(Target::named(fit.names(NodeRole::Data)[1]), "another one"),
-    }
-}
 
 /// Returns the arbiters that can be cut off without a data node.
 fn separate_arbiters(fit: &Fit<'_>) -> Option<Victim> {
@@ -47,8 +40,8 @@ fn separate_arbiters(fit: &Fit<'_>) -> Option<Victim> {
     (!separate.is_empty()).then(|| Victim::new(Target::all(&separate), &words))
 }
 
-fn plan(fit: &Fit<'_>, description: &str, link: Cut, lasts: u64, outage: Expect) -> Plan {
-    fit.plan(description, vec![link.starting(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
+fn plan(fit: &Fit<'_>, description: &str, link: Cut, lasts: u64) -> Plan {
+    fit.plan(description, vec![link.starting(fit.start())], lasts, &[Recovery, fit.lost(Loss::Isolation)])
 }
 
 const PARTIAL_CUT: Drill = Drill {
@@ -63,7 +56,7 @@ const PARTIAL_CUT: Drill = Drill {
     evidence: &[],
     pitfalls: &[],
     plan: Variants(|fit| {
-        let primary = fit.primary();
+        let primary = fit.writer();
         let lasts = fit.long();
         // A proxy or an application chooses the primary for all its clients.
         let with_client = fit.topology.route == Route::Direct;
@@ -77,12 +70,12 @@ const PARTIAL_CUT: Drill = Drill {
                 }
             };
             let link = fit.link(target, primary.target.clone(), lasts);
-            plan(fit, &description, Cut { with_clients: with_client.into(), ..link }, lasts, Recovery)
+            plan(fit, &description, Cut { with_clients: with_client.into(), ..link }, lasts)
         };
         let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1)
-            .then(|| cut(Victim::new(Target::Replicas, "all replicas")).named(Some("replicas")));
+            .then(|| cut(Victim::new(fit.all_replicas(), "all replicas")).named(Some("replicas")));
         let arbiters = separate_arbiters(fit).map(|arbiters| cut(arbiters).named(Some("arbiters")));
-        Ok([cut(one_replica(fit))].into_iter().chain(replicas).chain(arbiters).collect())
+        Ok([cut(fit.one_replica("one replica"))].into_iter().chain(replicas).chain(arbiters).collect())
     }),
 };
 
@@ -91,23 +84,22 @@ const ONE_WAY_CUT: Drill = Drill {
     title: "The network fails in one direction",
     topic: Topic::Network,
     failure_rank: None,
-    about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it. \
-            Without `--rto`, the first variant allows one more round of a manager, whose next renewal of its lease still arrives.",
+    about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it.",
     needs: &[],
     on_models: OnModels::If(ModelFacts::fails_over),
     evidence: &[],
     pitfalls: &[],
     plan: Variants(|fit| {
-        let Victim { target, words } = fit.primary();
+        let Victim { target, words } = fit.writer();
+        // A manager's next renewal of its lease still arrives, which delays the failover by one round.
         let has_lease = fit.profile.manager.is_some() && fit.objectives.rto_ms.is_none();
         let cut = |direction, what: &str| {
             let renewal =
                 if has_lease && direction == Direction::Inbound { millis(fit.profile.round) } else { 0 };
             let lasts = fit.long() + renewal;
-            let outage = RecoveryWithin(fit.objectives.recovery_ms() + renewal);
             let description = format!("For {}, {words} {what}.", in_words(lasts));
             let link = Cut { direction, ..fit.link(target.clone(), fit.servers(), lasts) };
-            plan(fit, &description, link, lasts, outage)
+            plan(fit, &description, link, lasts)
         };
         if fit.model.is_some() {
             return Ok(vec![cut(Direction::Inbound, "receives nothing from the other members")]);
@@ -131,8 +123,8 @@ const FLAPPING_LINK: Drill = Drill {
     evidence: &[],
     pitfalls: &[],
     plan: One(|fit| {
-        let primary = fit.primary();
-        let other = one_replica(fit);
+        let primary = fit.writer();
+        let other = fit.one_replica("one replica");
         let detection = fit.objectives.first_detection_ms;
         let down = detection + 2_000;
         let up = (detection / 2).max(1_000);
@@ -151,6 +143,6 @@ const FLAPPING_LINK: Drill = Drill {
         );
         let link = fit.link(other.target, primary.target, down);
         let flaps = Cut { times: times as u32, every: Some(Span::millis(down + up)), ..link };
-        Ok(plan(fit, &description, flaps, times * (down + up), Recovery))
+        Ok(plan(fit, &description, flaps, times * (down + up)))
     }),
 };

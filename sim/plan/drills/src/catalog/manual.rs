@@ -17,8 +17,8 @@ In a drill's name, `cut` means a network partition. An *arbiter* or *coordinator
 Examples are a Redis sentinel and Patroni's etcd.
 
 Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
-[healthy](recovery.md) before the first fault, and must fully recover after the last. A *long* fault lasts at least 10 s more than the
-recovery target, so a system cannot pass by waiting for the fault to end. Before the first fault, the load runs for longer than the RPO, up
+[healthy](recovery.md) before the first fault, and must fully recover after the last. A *long* fault lasts at least 10 s more than your
+RTO and than a failover with your settings, so a system cannot pass by waiting for the fault to end. Before the first fault, the load runs for longer than the RPO, up
 to five minutes, so that a larger loss can show.
 
 ## Evidence
@@ -31,20 +31,40 @@ got no drill under *Not tested*.
 Behind a proxy or an application, a writer counts only if one of its values arrives, and health checks do not. If the traffic never shows a
 value, as with TLS, any traffic counts, and the result says so.
 
+## The victims
+
+At the first start of containers, Firedrill counts the requests that each proxy and application sends to the data nodes and arbiters. If one
+member gets more than three times as many as a peer, the drills of its role hit that member. For example, `arbiter-lost` takes the sentinel
+that your application asks first. A member that another application prefers gets a drill of its own, such as `member-lost-sentinel-2`.
+
+If all data nodes accept writes, as in Galera, the drills of the primary hit the node to which your proxy or application sends them.
+The drills that must show a failover, such as `second-failover`, still hit the node that the group lists first. The
+[fields](profiles.md#fields-of-one-deployment) `busiest` and `writer` override both choices.
+
+## Power losses
+
+When several machines lose power, the seed lets about a third of them return late, by up to a quarter of your RTO and at most
+20 s. Without `--rto`, it is a quarter of the time for a failover, and the limits of `all-restart` and `restart-after-failover` include that delay.
+
+The seed also chooses which unsynced changes survive. The second power loss of `all-restart` does not leave a torn write to chance: it
+damages the last unsynced write of each file, in a way that ext4 allows. For example, a log then ends with zeros. If a write can tear in
+several ways, the seed draws one. Real Docker tears nothing.
+
 ## Limits
 
-`--rto` and `--rpo` apply to every drill. Without `--rto`, an outage may last as long as the deployment's settings need for a failover.
-`new` and `run` state that time, and a shorter one for a switchover or a short fault.
+`--rto` and `--rpo` apply to every drill. If no drill that ran has tested one of them, the test run is inconclusive. Without them, the drills have
+fixed limits, which no timeout of your servers changes. The results state them.
 
-Without `--rpo`, no write may be lost. With asynchronous replication, a loss may be as long as the settings allow, plus the interval between
-two probes, which is usually at most 250 ms:
+| Figure | Default limit |
+|---|---|
+| An outage with Sentinel, a Redis or Valkey cluster, Patroni, CloudNativePG or a model | 60 s, and 90 s in Kubernetes |
+| An outage with another server | the `recovery` of its [profile](profiles.md), such as 6 s for etcd |
+| An outage in a switchover or a short fault | the `pause` of the profile, usually 10 s |
+| A loss with synchronous replication | no write |
+| A loss with asynchronous replication, if a machine fails | 2 s (`unsynced`) |
+| The same, if the primary is isolated | 30 s (`fencing`), and 50 s with CloudNativePG |
 
-| Fault | Period whose writes may be lost | Examples |
-|---|---|---|
-| A machine fails. | The time until a write is on a disk or a replica (`unsynced`). | It is 2 s with `appendfsync everysec`, and 1 s by default. |
-| The primary is isolated. | The time until it refuses writes (`fencing`). | It follows from `min-replicas-max-lag`, `cluster-node-timeout` or Patroni's `ttl`. |
-
-If no setting fences an isolated primary, its loss may be as long as a failover takes. You can [accept](risks.md) a failure that you cannot fix.
+A limit on a loss also allows the interval between two probes, which is usually at most 250 ms. You can [accept](risks.md) a failure that you cannot fix.
 ";
 
 const FORMS: [(Form, &str); 3] =

@@ -2,10 +2,13 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
+use super::returns;
 use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic};
-use crate::expect::Expect::{NoFailover, OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
+use crate::expect::Expect::{
+    NoFailover, OneHolder, OneHolderDuringFailover, Recovery, RecoveryAfterLag, RecoveryWithin,
+};
 use crate::expect::Loss;
-use crate::fault::{self, Target, Timed, at};
+use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Plan};
 use crate::model::{DiskTest, ModelFacts};
 use crate::platform::{Injection, Reason, Victim};
@@ -14,11 +17,12 @@ use crate::standard::in_words;
 use firedrill_checkers::text::data_size;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::size::LogAdvance;
-use firedrill_scenario::faults::{Command, Reset};
+use firedrill_scenario::faults::{Command, Keeps, Reset};
 
 pub(super) const GROUP: Group = Group {
     title: "The other members",
-    about: "If several members have the same role, command, variables, files and neighbours, only one of them is tested.",
+    about: "If several members have the same role, command, variables, files and neighbours, only one of them is tested. It is the one \
+            that your proxies and applications [use most](#the-victims).",
     needs: &[Need::OwnDatabase],
     drills: &[
         REPLICA_LOST,
@@ -34,34 +38,9 @@ pub(super) const GROUP: Group = Group {
     ],
 };
 
-/// Returns the groups of alike members with a role, without the first primary. The first of the largest groups comes first.
-fn groups<'a>(fit: &Fit<'a>, role: NodeRole) -> Vec<Vec<&'a str>> {
-    let names = fit.names(role);
-    let primary = fit.topology.first_primary.as_deref();
-    let own = fit.topology.alike.iter().filter(|group| names.contains(&&*group[0]));
-    let mut groups: Vec<Vec<&str>> = own
-        .map(|group| group.iter().map(String::as_str).filter(|name| Some(*name) != primary).collect())
-        .collect();
-    if let Some(largest) = (0..groups.len()).rev().max_by_key(|at| groups[*at].len()) {
-        groups[..=largest].rotate_right(1);
-    }
-    groups
-}
-
 /// Returns the member that stands for most members of a role.
 fn usual<'a>(fit: &Fit<'a>, role: NodeRole) -> Result<&'a str, Reason> {
-    groups(fit, role).first().and_then(|group| group.last().copied()).ok_or("no member has that role")
-}
-
-/// Returns one replica of each kind. Where they differ, each comes with the name of its variant.
-pub(super) fn kinds_of_replicas<'a>(fit: &Fit<'a>) -> Vec<(Option<&'a str>, Victim)> {
-    match &Vec::from_iter(groups(fit, NodeRole::Data).iter().filter_map(|group| group.last().copied()))[..] {
-        [usual, others @ ..] if !others.is_empty() => [(None, Victim::member(usual))]
-            .into_iter()
-            .chain(others.iter().map(|name| (Some(*name), Victim::member(name))))
-            .collect(),
-        _ => vec![(None, Victim::new(Target::Replica, "a replica"))],
-    }
+    fit.representatives(role).first().copied().ok_or("no member has that role")
 }
 
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
@@ -91,9 +70,12 @@ pub(super) const REPLICA_LOST: Drill = Drill {
         if fit.model.is_some_and(ModelFacts::is_memgraph) {
             return Ok(unnoticed_loss(fit));
         }
-        let are_alike = fit.model.is_some() || groups(fit, NodeRole::Data).len() == 1;
+        let are_alike = match &fit.groups(NodeRole::Data)[..] {
+            [only] => fit.busiest_of(only).is_none(),
+            _ => fit.model.is_some(),
+        };
         let victim = if are_alike {
-            Victim::new(Target::Replica, "a replica")
+            fit.one_replica("a replica")
         } else {
             Victim::member(usual(fit, NodeRole::Data)?)
         };
@@ -118,7 +100,7 @@ const REPLICA_AWAY: Drill = Drill {
         require(fit.topology.has_primary, "nothing shows which data node is the primary")?;
         let advance = size.advance.as_ref().ok_or("no command is known that advances the server's log")?;
         let plan = |(variant, victim)| stays_away(fit, &victim, advance).named(variant);
-        Ok(kinds_of_replicas(fit).into_iter().map(plan).collect())
+        Ok(fit.kinds_of_replicas().into_iter().map(plan).collect())
     }),
 };
 
@@ -175,7 +157,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
                 ..plan.named(variant)
             })
         };
-        kinds_of_replicas(fit).into_iter().map(plan).collect()
+        fit.kinds_of_replicas().into_iter().map(plan).collect()
     }),
 };
 
@@ -207,20 +189,23 @@ pub(super) const MEMBER_LOST: Drill = Drill {
     title: "An unusual member's machine fails",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
+    about: "Each member whose settings or users differ from those of the others in its role loses power for a long time, as in `member-lost-db-3`.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
     pitfalls: &[],
     plan: Variants(|fit| {
-        let data = if Need::Failover.check(fit).is_ok() { groups(fit, NodeRole::Data) } else { Vec::new() };
-        let mut proxies = groups(fit, NodeRole::Proxy);
+        let data =
+            if Need::Failover.check(fit).is_ok() { fit.representatives(NodeRole::Data) } else { Vec::new() };
+        let mut proxies = fit.groups(NodeRole::Proxy);
         proxies.retain(|group| !fit.first_proxy().is_ok_and(|first| group.contains(&first)));
-        let unusual = data.into_iter().skip(1).chain(groups(fit, NodeRole::Arbiter).into_iter().skip(1));
+        let unusual =
+            data.into_iter().skip(1).chain(fit.representatives(NodeRole::Arbiter).into_iter().skip(1));
         let plan =
             |name: &str| Plan { variant: Some(name.to_owned()), ..loses_power(fit, &Victim::member(name)) };
-        let plans: Vec<Plan> = unusual.chain(proxies).filter_map(|mut group| group.pop()).map(plan).collect();
-        if plans.is_empty() && groups(fit, NodeRole::Data).len() > 1 {
+        let plans: Vec<Plan> =
+            unusual.chain(proxies.into_iter().filter_map(|mut group| group.pop())).map(plan).collect();
+        if plans.is_empty() && fit.groups(NodeRole::Data).len() > 1 {
             Need::Failover.check(fit)?;
         }
         require(!plans.is_empty(), "the other drills already fail each kind of member")?;
@@ -315,17 +300,29 @@ const ALL_RESTART: Drill = Drill {
     title: "All machines lose power",
     topic: Topic::Crashes,
     failure_rank: Some(4),
-    about: "All machines lose power at once, and restart after 2 s.",
+    about: "All machines lose power at once, and [return at uneven times](#power-losses). A second power loss then tears the last \
+            unsynced write of each file.",
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
     pitfalls: &[Pitfall::ShortRace, Pitfall::LateFailure],
     plan: One(|fit| {
-        Ok(fit.once(
-            fit.platform.power_cycle_all(),
-            fit.repair("all-restart"),
-            &[Recovery, fit.lost(Loss::Failures(1))],
-        ))
+        let repair = fit.repair("all-restart");
+        let expect = [RecoveryAfterLag(returns::spread(fit)), fit.lost(Loss::Failures(1))];
+        let first = returns::uneven(fit, fit.platform.power_cycle_all());
+        if fit.has_one_victim {
+            return Ok(fit.once(first, repair, &expect));
+        }
+        // The first power loss tears a write only now and then. The second always does, but keeps all earlier writes.
+        let mut second = fit.platform.power_cycle_all();
+        if let Fault::HostCrash(crash) = &mut second.fault {
+            crash.data = Keeps::Torn;
+        }
+        let description = format!(
+            "{} After a full recovery, a second power loss tears the last writes.",
+            first.description
+        );
+        Ok(fit.sequence(&description, vec![fit.step(first, repair), fit.step(second, repair)], &expect))
     }),
 };
 

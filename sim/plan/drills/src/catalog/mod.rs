@@ -6,6 +6,7 @@
 mod application;
 mod clocks;
 mod consistency;
+mod containers;
 mod control;
 mod dependencies;
 mod disks;
@@ -20,9 +21,11 @@ mod operators;
 mod placement;
 mod primary;
 mod restores;
+mod returns;
 mod sequences;
 mod sites;
 mod upgrades;
+mod victims;
 
 pub use manual::manual_page;
 pub(crate) use models::notes as notes_on_model;
@@ -37,9 +40,10 @@ use needs::Need;
 use serde::{Deserialize, Serialize};
 
 /// The drills of real programs, in the order of the manual.
-const GROUPS: [Group; 15] = [
+const GROUPS: [Group; 16] = [
     primary::GROUP,
     members::GROUP,
+    containers::GROUP,
     dependencies::GROUP,
     links::GROUP,
     clocks::GROUP,

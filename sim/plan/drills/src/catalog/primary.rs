@@ -19,7 +19,7 @@ use firedrill_scenario::faults::{Cut, Hang};
 pub(super) const GROUP: Group = Group {
     title: "The primary",
     about: "If Firedrill cannot tell which node is the primary, the drills that kill, freeze or isolate it do that to each \
-            data node in turn.",
+            data node in turn. If all data nodes accept writes, they hit [the one that gets them](#the-victims).",
     needs: &[Need::OwnDatabase],
     drills: &[
         PROCESS_KILLED,
@@ -40,7 +40,7 @@ pub(super) const GROUP: Group = Group {
 
 /// Takes the primary out, which must then rejoin its cluster.
 fn take_out(fit: &Fit<'_>, drill: &str, inject: &dyn Fn(&Victim) -> Injection, expect: &[Expect]) -> Plan {
-    let injections = fit.possible_primaries().iter().map(inject).collect();
+    let injections = fit.writers().iter().map(inject).collect();
     fit.in_turn("data node", injections, fit.rejoin(drill), expect)
 }
 
@@ -162,7 +162,7 @@ const SHORT_CUT: Drill = Drill {
     evidence: &[],
     pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
-        let Victim { target, words } = fit.primary();
+        let Victim { target, words } = fit.writer();
         let longest = if fit.model.is_some() { 2 * SHORT_MS } else { SHORT_MS };
         let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, longest);
         // A model has no profile with a pause. TCP doubles its timeouts, so it may send again only as long after the partition as that lasted.
@@ -234,7 +234,7 @@ const PLANNED_RESTART: Drill = Drill {
         let expect = [outage, fit.lost(Loss::None)];
         Ok(match fit.models().ok().and_then(|models| models.eviction()) {
             Some(eviction) => fit.procedure(eviction, &expect),
-            None => fit.once(fit.platform.stop(&fit.primary()), fit.rejoin("planned-restart"), &expect),
+            None => fit.once(fit.platform.stop(&fit.writer()), fit.rejoin("planned-restart"), &expect),
         })
     }),
 };
@@ -254,7 +254,7 @@ const VOLUME_LOST: Drill = Drill {
     evidence: &[Evidence::DataGone],
     pitfalls: &[],
     plan: One(|fit| {
-        let victims = fit.possible_primaries();
+        let victims = fit.writers();
         let repair = fit.rejoin("volume-lost");
         let mut injections =
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;

@@ -2,8 +2,8 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic};
-use crate::expect::Expect::{Recovery, RecoveryAfterLag};
+use super::{Drill, Evidence, Group, Need, OnModels, Pitfall, Topic, returns};
+use crate::expect::Expect::{self, Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed, at};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, SequenceStep};
@@ -36,10 +36,10 @@ pub(super) const GROUP: Group = Group {
     ],
 };
 
-fn after_failover(fit: &Fit<'_>, then: &str, step: SequenceStep, loss: Loss) -> Plan {
+fn after_failover(fit: &Fit<'_>, then: &str, step: SequenceStep, outage: Expect, loss: Loss) -> Plan {
     let description =
         format!("The primary loses power, and returns after the failover. After a full recovery, {then}.");
-    fit.sequence(&description, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
+    fit.sequence(&description, vec![fit.power_loss(&Victim::primary()), step], &[outage, fit.lost(loss)])
 }
 
 const ROLLING_RESTART: Drill = Drill {
@@ -113,14 +113,14 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     pitfalls: &[],
     plan: One(|fit| {
         // The arbiters may need an election of their own before they can decide on a failover.
-        let arbiter = fit.last_arbiter()?;
+        let arbiter = fit.busiest_of(&fit.names(NodeRole::Arbiter)).unwrap_or(fit.last_arbiter()?);
         let long = fit.long();
         let gap = 10_000;
         let lasts = gap + long + REPAIR_AFTER_MS;
         // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are killed.
         let mut faults = vec![
             fault::crash(&Target::named(arbiter), long + gap).starting(fit.start()),
-            fault::crash(&Target::Primary, long).starting(fit.after(gap)),
+            fault::crash(&fit.writer().target, long).starting(fit.after(gap)),
         ];
         faults.extend(
             fit.rejoin("machine-lost").map(|words| fault::follow_up(words).starting(fit.after(lasts))),
@@ -154,6 +154,7 @@ const SECOND_FAILOVER: Drill = Drill {
                 fit,
                 "the new primary loses power too",
                 fit.power_loss(&Victim::primary()),
+                Recovery,
                 Loss::Failures(2),
             ));
         }
@@ -185,7 +186,13 @@ const ARBITERS_RESTART: Drill = Drill {
             fit.restart(&Target::Arbiters.into())
         };
         let arbiters = if fit.model.is_some() { "sentinels" } else { "arbiters" };
-        Ok(after_failover(fit, &format!("all {arbiters} are restarted together"), step, Loss::Failures(1)))
+        Ok(after_failover(
+            fit,
+            &format!("all {arbiters} are restarted together"),
+            step,
+            Recovery,
+            Loss::Failures(1),
+        ))
     }),
 };
 
@@ -217,15 +224,23 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     title: "All machines lose power after a failover",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "The primary's machine is lost, and then all machines lose power at once.",
+    about: "The primary's machine is lost, and then all machines lose power at once. They [return at uneven times](#power-losses).",
     needs: &[Need::Failover, Need::UnattendedStart],
     on_models: OnModels::Never,
     evidence: &[Evidence::Failover],
     pitfalls: &[Pitfall::ShortRace, Pitfall::LateFailure],
     plan: One(|fit| {
         let injection = fit.platform.power_cycle_all();
-        let step = fit.step(fit.platform.setting().brief(injection.fault, injection.description), None);
-        Ok(after_failover(fit, "all machines lose power for a moment", step, Loss::Failures(2)))
+        let injection = fit.platform.setting().brief(injection.fault, injection.description);
+        let step = fit.step(returns::uneven(fit, injection), None);
+        let outage = RecoveryAfterLag(returns::spread(fit));
+        Ok(after_failover(
+            fit,
+            "all machines lose power, and return at uneven times",
+            step,
+            outage,
+            Loss::Failures(2),
+        ))
     }),
 };
 
@@ -244,7 +259,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
         // A manager must have had the time to notice the lag.
         let lag = millis(fit.profile.round) + 2_000;
         let injection = fit.platform.power_off(&Target::Same.into());
-        let stall = fit.link(Target::Primary, Target::Replicas, lag + 500);
+        let stall = fit.link(fit.writer().target, fit.all_replicas(), lag + 500);
         let description = format!(
             "The replicas get nothing for {}, and the primary then loses power for {}.",
             in_words(lag),
@@ -276,7 +291,7 @@ const STALE_REPLICA: Drill = Drill {
         let lag = fit.objectives.rpo_ms.unwrap_or(0).min(LAG_MAX_MS) + 10_000;
         let plan = |(variant, Victim { target, words })| {
             let injection = fit.platform.power_off(&Target::Same.into());
-            let stall = fit.link(Target::Primary, target, lag + 500);
+            let stall = fit.link(fit.writer().target, target, lag + 500);
             let description = format!(
                 "For {}, {words} gets nothing. The primary then loses power for {}.",
                 in_words(lag),
@@ -293,8 +308,8 @@ const STALE_REPLICA: Drill = Drill {
         };
         // A named member may win the first election, or belong to another shard.
         Ok(match fit.profile.asynchronous && fit.topology.shards < 2 && fit.profile.manager.is_none() {
-            true => super::members::kinds_of_replicas(fit).into_iter().map(plan).collect(),
-            false => vec![plan((None, Victim::new(Target::Replica, "a replica")))],
+            true => fit.kinds_of_replicas().into_iter().map(plan).collect(),
+            false => vec![plan((None, fit.one_replica("a replica")))],
         })
     }),
 };

@@ -1,12 +1,12 @@
 //! Lists the drills that affect a whole site.
 
 use super::Planner::Variants;
-use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
+use super::{Drill, Group, Need, OnModels, Pitfall, Topic, returns};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed};
 use crate::fit::{Fit, Plan};
-use crate::platform::Reason;
+use crate::platform::{Injection, Reason};
 use crate::profile::disasters::Sites;
 use crate::profile::millis;
 use crate::standard::in_words;
@@ -43,8 +43,10 @@ fn of_each_site(
         let reaction = commands.map_or(0, |_| millis(sites.reaction));
         let down = fit.platform.outage() + reaction;
         let lasts = fit.platform.power_off(&target.clone().into()).lasts + reaction;
-        let mut description = format!("The site {site} {what} for {}, and then returns.", in_words(down));
-        let mut faults = vec![failure(&target, down).starting(fit.after(0))];
+        let description = format!("The site {site} {what} for {}, and then returns.", in_words(down));
+        let injection = Injection { lasts, ..Injection::lasting(down, failure(&target, down), description) };
+        let Injection { fault, mut description, lasts, .. } = returns::uneven(fit, injection);
+        let mut faults = vec![fault.starting(fit.after(0))];
         let mut expect =
             vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(loss)];
         if let Some(commands) = commands {

@@ -120,7 +120,8 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     title: "An upgrade is rolled back",
     topic: Topic::Operations,
     failure_rank: None,
-    about: "All members are upgraded, and then return to the old release in the same order. \
+    about: "All members are upgraded, [rewrite their files](server-upgrades.md#test-the-rollback-with-rewritten-files), and return to the old \
+            release in the same order. \
             A [failover](recovery.md#the-final-failover) follows.",
     needs: &[],
     on_models: OnModels::Never,

@@ -58,6 +58,7 @@ pub(crate) fn host_crash(target: &Target, down: u64) -> HostCrash {
         every: None,
         target: target.to_string(),
         restart_after: Some(length(down)),
+        spread: None,
         data: Keeps::Kept,
         forever: false,
         new_address: false,

@@ -6,7 +6,7 @@ use firedrill_scenario::faults::{Direction, Fault, Keeps, Shape};
 use serde_json::{Map, Value, json};
 
 /// The fields that hold a time or a range. A drill writes 2 minutes there as `120s`, where a `Span` would write `2m`.
-const TIMES: [&str; 14] = [
+const TIMES: [&str; 15] = [
     "after",
     "at",
     "back",
@@ -20,6 +20,7 @@ const TIMES: [&str; 14] = [
     "jump_back",
     "plus",
     "restart_after",
+    "spread",
     "takes",
 ];
 

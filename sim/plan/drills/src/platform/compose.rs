@@ -1,14 +1,18 @@
 //! Injects faults into the containers of a Compose project, with their restart policies and grace periods.
 
-use super::{Injection, Platform, Setting, Victim, refused_upgrade, with_release};
+use super::{Injection, Platform, Reason, Setting, Victim, refused_upgrade, with_release};
 use crate::fault::{self, Fault, Target};
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::{Config, NodeRole};
 use firedrill_deployments::topology::Member;
 use firedrill_input::Error;
-use firedrill_scenario::faults::Crash;
+use firedrill_scenario::faults::{Crash, Keeps, Terminate};
 use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Compose needs about this long to create and remove the containers.
+const CREATION_MS: u64 = 500;
 
 pub(super) struct Compose<'a>(pub Setting<'a>);
 
@@ -66,6 +70,37 @@ impl Platform for Compose<'_> {
         let restart = fault::terminate(target, self.grace(target), RESTART_MS);
         let lasts = self.0.recovery.max(self.stop_grace(&Target::Primary) + RESTART_MS);
         Injection { lasts, ..self.0.brief(restart, description) }
+    }
+
+    fn recreate_all(&self) -> Result<(Vec<Fault>, Injection), Reason> {
+        let topology = self.0.topology;
+        let mut by_grace = BTreeMap::<u64, Vec<&str>>::new();
+        let roles =
+            [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy, NodeRole::Service, NodeRole::Operator];
+        // The standby of a managed database is no part of the user's project.
+        let standby = topology.managed.as_ref().and_then(|it| it.standby.as_deref());
+        for name in roles.into_iter().flat_map(|role| topology.names(role)).filter(|it| Some(*it) != standby)
+        {
+            by_grace.entry(self.grace(&Target::named(name))).or_default().push(name);
+        }
+        let replace = |(grace, names): (u64, Vec<&str>)| {
+            let stop = fault::terminate(&Target::all(&names), grace, CREATION_MS);
+            Fault::from(Terminate { data: Keeps::NewContainer, ..stop })
+        };
+        let longest = by_grace.keys().max().copied().unwrap_or_default();
+        let first = topology
+            .names(NodeRole::Data)
+            .into_iter()
+            .find(|it| Some(*it) != standby)
+            .ok_or("there is no data node")?;
+        let of_data =
+            by_grace.remove_entry(&self.grace(&Target::named(first))).expect("each member has an entry");
+        let description = "An operator runs `docker compose up --force-recreate`, which replaces all containers and keeps their volumes.";
+        let injection = self.0.brief(replace(of_data), description.to_owned());
+        Ok((
+            by_grace.into_iter().map(replace).collect(),
+            Injection { lasts: injection.lasts + longest, ..injection },
+        ))
     }
 
     fn grace(&self, target: &Target) -> u64 {

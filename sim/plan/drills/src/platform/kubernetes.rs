@@ -1,13 +1,13 @@
 //! Injects faults into pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
 
 use super::{Injection, Platform, Reason, Rollout, Setting, Victim, refused_upgrade};
-use crate::fault::{self, Target};
+use crate::fault::{self, Fault, Target};
 use crate::profile::{Upgrade, millis};
 use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words, ms};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
 use firedrill_input::Error;
-use firedrill_scenario::faults::Runbook;
+use firedrill_scenario::faults::{Command, Runbook};
 use serde_json::Value;
 
 /// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.
@@ -169,6 +169,31 @@ impl Platform for Kubernetes<'_> {
             fault::host_crash(&Target::all(&self.pods.nodes), RESTART_MS),
             "All nodes lose power for a moment, so all pods start together.".to_owned(),
         )
+    }
+
+    fn recreate_all(&self) -> Result<(Vec<Fault>, Injection), Reason> {
+        // The command runs once for each target, so one member stands for its pod.
+        let mut places = Vec::new();
+        let mut names = Vec::new();
+        for role in [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy] {
+            for member in self.setting.topology.members.iter().filter(|it| it.role == role) {
+                if !places.contains(&&member.place) {
+                    places.push(&member.place);
+                    names.push(member.name.as_str());
+                }
+            }
+        }
+        let delete =
+            Command { each: true, ..fault::command(&Target::all(&names), &format!("{DELETE} pod $POD")) };
+        let description =
+            "The pods of all members are deleted together, and their successors get the same claims.";
+        let injection = Injection {
+            fault: delete.into(),
+            description: description.to_owned(),
+            down: None,
+            lasts: self.rollout(),
+        };
+        Ok((Vec::new(), injection))
     }
 
     fn isolate(&self, victim: &Victim) -> Injection {

@@ -114,6 +114,12 @@ pub(crate) trait Platform {
         self.setting().brief(fault::host_crash(&Target::Several(all), RESTART_MS), description)
     }
 
+    /// Replaces all containers together, and keeps their volumes. The injection is for the data nodes, and the faults, which begin
+    /// with it, are for any containers that need other terms.
+    fn recreate_all(&self) -> Result<(Vec<Fault>, Injection), Reason> {
+        Err("the programs do not run in containers")
+    }
+
     /// Cuts the victim and one client off for longer than a failover takes.
     fn isolate(&self, victim: &Victim) -> Injection {
         Injection::isolation(victim, self.outage())

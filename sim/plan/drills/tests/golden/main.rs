@@ -199,3 +199,47 @@ fn an_unfit_time_is_blamed_on_the_setting_that_the_user_has_written() {
     let of_programs = firedrill_drills::Profile::of_product(patroni, fields).err().unwrap().to_string();
     assert!(of_programs.contains("`ttl`") && !of_programs.contains("product.yaml"), "{of_programs}");
 }
+
+/// Returns the faults of each drill of `compose-sentinel`, after a change of its discovery.
+fn faults_after(change: impl FnOnce(&mut Value)) -> std::collections::BTreeMap<String, Value> {
+    let mut case: Value = read(&Path::new(FOLDER).join("compose-sentinel.json"));
+    change(&mut case["compose"]);
+    let folder = tempfile::tempdir().expect("there is room");
+    let path = folder.path().join("case.json");
+    std::fs::write(&path, case.to_string()).expect("there is room");
+    let mut request = Request::default();
+    request.from.push(path);
+    request.out = folder.path().join("drills");
+    firedrill_drills::write(&request, draft).expect("the case is valid");
+    let drills = files_in(&request.out, "json").into_iter().map(|file| read::<Value>(&file));
+    drills.filter_map(|drill| Some((drill["name"].as_str()?.to_owned(), drill["faults"].clone()))).collect()
+}
+
+#[test]
+fn the_busiest_arbiter_is_the_victim_and_one_with_other_users_gets_its_own_drill() {
+    let faults = faults_after(|start| start["profile"]["busiest"] = json!(["sentinel-1", "sentinel-2"]));
+    assert_eq!(faults["arbiter-lost"][0]["host_crash"]["target"], "sentinel-1");
+    assert_eq!(faults["failover-without-arbiter"][0]["crash"]["target"], "sentinel-1");
+    assert_eq!(faults["member-lost-sentinel-2"][0]["host_crash"]["target"], "sentinel-2");
+    assert!(!faults.contains_key("member-lost-sentinel-3"));
+}
+
+#[test]
+fn the_node_that_gets_the_writes_takes_the_place_of_the_primary_unless_a_failover_must_follow() {
+    let faults = faults_after(|start| start["profile"]["writer"] = json!("redis-2"));
+    for drill in ["long-cut", "one-way-cut", "clock-back-in-cut"] {
+        assert_eq!(faults[drill][0]["cut"]["target"], "redis-2", "{drill}");
+    }
+    let link = &faults["partial-cut-replicas"][0]["cut"];
+    assert_eq!([&link["target"], &link["from"]], ["redis-1+redis-3", "redis-2"]);
+    assert_eq!(faults["second-failover"][0]["host_crash"]["target"], "primary");
+}
+
+#[test]
+fn each_recreated_container_keeps_its_grace_period() {
+    let faults = faults_after(|start| start["stop_graces"]["sentinel-2"] = json!("1s"));
+    let [first, second] = [0, 1].map(|at| &faults["recreated"][at]["terminate"]);
+    assert_eq!([&first["target"], &first["grace"]], ["sentinel-2", "1s"]);
+    assert_eq!([&second["grace"], &second["at"]["on"]], ["10s", "began"]);
+    assert_eq!(second["target"].as_str().map(|names| names.split('+').count()), Some(5));
+}
