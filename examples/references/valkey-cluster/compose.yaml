@@ -25,4 +25,12 @@ x-firedrill:
     long-cut: &late-stop
       reason: An isolated primary may notice that only after its replica has taken over (https://valkey.io/topics/cluster-spec/#write-safety)
       rpo: 6s
+      kinds: [split_brain]
     clock-drift: *late-stop
+    one-way-cut-outbound: *late-stop
+    clock-back-in-cut:
+      reason: >-
+        Valkey measures the silence of other nodes with the wall clock, so a step back delays the moment at which it refuses writes
+        (clusterCron in https://github.com/valkey-io/valkey/blob/unstable/src/cluster_legacy.c)
+      rpo: 37s
+      kinds: [split_brain]
