@@ -12,6 +12,10 @@ pub struct Loss {
     pub start_ms: f64,
     /// The acknowledgement of its last write, or the fault if that is later.
     pub end_ms: f64,
+    /// The acknowledgement of its first write.
+    pub first_write_ms: f64,
+    /// The acknowledgement of its last write.
+    pub last_write_ms: f64,
     /// The number of the writes, of the workload and the probes together.
     pub writes: u64,
     /// The node that acknowledged most of them, if the records show it.
@@ -30,7 +34,7 @@ pub struct Loss {
 impl Loss {
     /// Returns its length, which an RPO limits. A single write spans no time, but must exceed an RPO of 0.
     pub fn ms(&self) -> f64 {
-        (self.end_ms - self.start_ms).max(0.001)
+        ((self.end_ms - self.start_ms) * 1_000.0).round().max(1.0) / 1_000.0
     }
 }
 
@@ -51,6 +55,8 @@ pub struct Erasure {
 pub enum ErasureKind {
     /// Another node became the primary, and the writes had not reached it or were acknowledged afterwards.
     Promotion,
-    /// The primary started again without them.
+    /// An earlier primary led again, without having followed the node that acknowledged them.
+    OldPrimary,
+    /// A node started again without them.
     Restart,
 }

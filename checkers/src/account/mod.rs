@@ -3,11 +3,12 @@
 //!
 //! Times are milliseconds from the start of the run, and nodes have the names that the user knows.
 
-mod anomaly;
+pub(crate) mod anomaly;
 pub mod damage;
 mod loss;
 mod outage;
 mod split_brain;
+mod upgrade;
 
 pub use anomaly::{Anomaly, AnomalyKind};
 pub use damage::Damage;
@@ -31,6 +32,24 @@ pub struct Account {
     pub anomalies: Vec<Anomaly>,
     /// What is worse after the recovery than before the fault.
     pub damage: Vec<Damage>,
+    #[serde(skip)]
+    is_missing: bool,
+}
+
+impl Account {
+    /// Returns the outages of the database.
+    pub fn outages_of_shards(&self) -> impl Iterator<Item = (u16, &Outage)> + Clone {
+        self.outages.iter().filter_map(|outage| match outage.service {
+            Service::Shard(shard) => Some((shard, outage)),
+            Service::Check(_) => None,
+        })
+    }
+
+    /// Returns the loss that decides the RPO. One without a bound is worse than any other.
+    pub fn worst_loss(&self) -> Option<&Loss> {
+        let badness = |loss: &Loss| (loss.is_everything, loss.ending, loss.ms());
+        self.losses.iter().reduce(|worst, loss| if badness(loss) > badness(worst) { loss } else { worst })
+    }
 }
 
 /// How an outage or a loss ended, and so whether its length describes the deployment.

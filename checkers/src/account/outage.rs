@@ -30,6 +30,21 @@ pub struct Outage {
     pub only_new_connections: bool,
 }
 
+impl Outage {
+    /// A shorter wait for an answer is only the latency of a write.
+    pub const LISTED_FROM_MS: f64 = 100.0;
+
+    /// Returns its full length.
+    pub fn elapsed_ms(&self) -> f64 {
+        ((self.end_ms - self.start_ms) * 1_000.0).round() / 1_000.0
+    }
+
+    /// Returns a key by which a worse outage is greater. One without a bound is worse than any other.
+    pub fn badness(&self) -> (Ending, f64) {
+        (self.ending, self.counted_ms)
+    }
+}
+
 /// Something that can have an outage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

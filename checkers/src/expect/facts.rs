@@ -5,6 +5,7 @@ use super::Subject;
 use super::parse::leading_metric;
 use super::probes::ProbeCount;
 use super::registry::{self, Metric};
+use crate::measure::Measurement;
 use crate::symptoms::{MetricFamily, Symptom};
 
 /// A metric of the registry with its facts. They are no fields of [`Metric`], because users can write its literal.
@@ -21,6 +22,8 @@ pub(super) struct Facts {
     pub need: Option<Need>,
     /// The count of the same anomaly among the probes.
     pub of_probes: Option<ProbeCount>,
+    /// Tells whether the figure of a run lasted as long as its fault, and so has no bound.
+    pub lasts_with_fault: Option<fn(&Measurement) -> bool>,
     /// Whether it is a flag that reports harm. Other flags are true in a good run.
     pub is_harmful_if_true: bool,
     /// Whether it is a fraction, so that `< 1` still allows some of what it counts.
@@ -44,6 +47,7 @@ impl Facts {
         symptom: None,
         need: None,
         of_probes: None,
+        lasts_with_fault: None,
         is_harmful_if_true: false,
         is_fraction: false,
     };
@@ -82,6 +86,11 @@ impl Entry {
 
     pub const fn of_probes(mut self, count: ProbeCount) -> Entry {
         self.facts.of_probes = Some(count);
+        self
+    }
+
+    pub const fn without_bound_if(mut self, lasts_with_fault: fn(&Measurement) -> bool) -> Entry {
+        self.facts.lasts_with_fault = Some(lasts_with_fault);
         self
     }
 

@@ -33,6 +33,8 @@ pub struct Judged {
     pub measured: Option<f64>,
     /// Whether `measured` is only a lower bound, because the run ended before the true value was known.
     pub censored: bool,
+    /// Whether the figure lasted as long as the fault in some run, and so has no bound.
+    pub lasts_with_fault: bool,
     /// The exit class of a broken expectation, or `None` if it is not broken.
     pub class: Option<ExitClass>,
     /// The index of the worst run among the runs that were given.
@@ -51,6 +53,7 @@ impl Default for Judged {
             verdict: Verdict::Inconclusive,
             measured: None,
             censored: false,
+            lasts_with_fault: false,
             class: None,
             worst_run: None,
             runs_needed: None,
@@ -83,6 +86,10 @@ pub struct Judging<'a> {
     only_in_probes: OnlyInProbes,
     /// Whether the workload shows the anomaly in any run.
     in_workload: bool,
+    /// Tells whether the figure of a run has no bound, and so breaks this expectation.
+    lasts_with_fault: Option<fn(&Measurement) -> bool>,
+    /// Whether that was so in any run.
+    has_run_without_bound: bool,
 }
 
 /// The run that speaks most against the expectation.
@@ -130,6 +137,9 @@ struct Decision {
 /// breaks the expectation.
 const PROBE_PLACEHOLDER: Sample = Sample { value: 1.0, censored: false };
 
+/// The words for a figure that has no bound.
+pub const AS_LONG_AS_THE_FAULT: &str = "as long as the fault lasts";
+
 /// A median that misses its bound by more than this share of the bound is broken, however few the runs are.
 const NEAR_MISS: f64 = 0.1;
 
@@ -149,6 +159,8 @@ impl<'a> Judging<'a> {
             probes: expectation.probe_counterpart(),
             only_in_probes: OnlyInProbes::default(),
             in_workload: false,
+            lasts_with_fault: expectation.test_of_bound(),
+            has_run_without_bound: false,
         }
     }
 
@@ -162,17 +174,19 @@ impl<'a> Judging<'a> {
         if run.inert() && self.expectation.class() != ExitClass::Safety {
             return false;
         }
-        let Some(sample) = self.read_and_count_anomalies(run) else {
+        let Some(mut sample) = self.read_and_count_anomalies(run) else {
             self.unmeasured_runs += 1;
             return false;
         };
         self.measured_runs += 1;
+        let has_no_bound = self.lasts_with_fault.is_some_and(|lasts_with_fault| lasts_with_fault(run));
+        self.has_run_without_bound |= has_no_bound;
+        sample.censored |= has_no_bound;
+        let verdict = if has_no_bound { Verdict::Broken } else { self.expectation.compare(sample) };
         if self.expectation.share().is_some() {
-            let verdict = self.expectation.compare(sample);
             self.met += usize::from(verdict == Verdict::Ok);
             self.undecided += usize::from(verdict == Verdict::Inconclusive);
         } else if self.expectation.aggregation == Aggregation::EachRun {
-            let verdict = self.expectation.compare(sample);
             let per_run = self.per_run.get_or_insert(PerRunVerdicts { worst: verdict, broken_runs: 0 });
             per_run.worst = per_run.worst.max(verdict);
             per_run.broken_runs += usize::from(verdict == Verdict::Broken);
@@ -228,11 +242,16 @@ impl<'a> Judging<'a> {
             verdict: decision.verdict,
             measured: Some(self.reported_value(aggregate.sample)),
             censored: aggregate.sample.censored,
+            lasts_with_fault: self.has_no_bound(aggregate),
             class: (decision.verdict == Verdict::Broken).then(|| expectation.class()),
             worst_run: Some(worst.index),
             runs_needed: decision.runs_needed,
             text: self.describe(aggregate, decision),
         }
+    }
+
+    fn has_no_bound(&self, aggregate: Aggregate) -> bool {
+        self.has_run_without_bound && aggregate.sample.censored
     }
 
     /// Compares the runs with the bound. A met bound is inconclusive if a run lacks a metric that every run must have.
@@ -241,6 +260,7 @@ impl<'a> Judging<'a> {
         let expectation = self.expectation;
         let compared = match self.per_run {
             Some(per_run) => per_run.worst,
+            None if self.has_no_bound(aggregate) => Verdict::Broken,
             None => expectation.compare(aggregate.sample),
         };
         let is_missed = compared == Verdict::Broken;
@@ -334,6 +354,7 @@ impl<'a> Judging<'a> {
             verdict,
             measured: Some(self.met as f64 / runs as f64),
             censored: false,
+            lasts_with_fault: false,
             class: (verdict == Verdict::Broken).then(|| expectation.class()),
             worst_run: Some(worst_run),
             runs_needed: None,
@@ -375,6 +396,9 @@ impl<'a> Judging<'a> {
             Subject::Extra(_) => (Unit::Count, DefaultAggregation::EachRun),
         };
         let figure = match unit {
+            _ if self.has_no_bound(aggregate) => {
+                format!("{AS_LONG_AS_THE_FAULT} ({} here)", crate::text::duration(sample.value))
+            }
             Unit::Time if !sample.censored => {
                 crate::text::duration_beside(sample.value, self.expectation.bound)
             }
@@ -473,6 +497,13 @@ impl Expectation {
     fn reaches_bound(&self, run: &Measurement) -> bool {
         self.subject.read(run).is_some_and(|sample| sample.value >= self.bound)
             || self.probe_counterpart().is_some_and(|probes| (probes.count)(run) > 0)
+            || self.test_of_bound().is_some_and(|lasts_with_fault| lasts_with_fault(run))
+    }
+
+    /// Returns the test for a figure without a bound, if the expectation is an upper limit on such a figure.
+    fn test_of_bound(&self) -> Option<fn(&Measurement) -> bool> {
+        let is_upper = matches!(self.operator, Operator::AtMost | Operator::Below | Operator::Equal);
+        if is_upper { self.subject.facts().lasts_with_fault } else { None }
     }
 
     /// Returns the probes' count that matches the metric, if the probes can break this expectation.

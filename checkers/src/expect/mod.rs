@@ -42,7 +42,7 @@ mod tests;
 
 #[doc(hidden)]
 pub use facts::Need;
-pub use judge::{Judged, Judging, Verdict};
+pub use judge::{AS_LONG_AS_THE_FAULT, Judged, Judging, Verdict};
 pub use parse::{ParseError, parse};
 pub use share::Share;
 

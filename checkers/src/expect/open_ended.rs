@@ -28,7 +28,7 @@ pub(super) fn is_losing(run: &Measurement) -> bool {
 
 /// A recovery that has not ended has no phases yet, and each of them may take any time.
 pub(super) fn phase(run: &Measurement, known: Option<Sample>) -> Option<Sample> {
-    known.or(is_open(run.rto.first).then_some(Sample { value: 0.0, censored: true }))
+    known.or(is_open(run.rto.judged()).then_some(Sample { value: 0.0, censored: true }))
 }
 
 /// Returns 1 if an alert fires. An alert that has not fired may still do so while the outage lasts.

@@ -117,7 +117,8 @@ const ENTRIES: &[Entry] = &[
     metric("rto", &["rto.first", "rto_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.rto.first),
         "time from the fault to the first successful write after the first failed one, in the worst shard; isolated clients do not count").of_rto(),
     metric("rto.longest", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.longest.map(|it| it.counted)),
-        "longest time after a fault in which no probe of a shard was acknowledged and survived, as the verdict rule counts it").of_rto(),
+        "longest time after a fault in which no write to a shard was acknowledged, as the verdict rule counts it").of_rto()
+        .without_bound_if(|m| m.rto.longest.is_some_and(|longest| longest.lasts_with_fault)),
     metric("rto.elapsed", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.longest.map(|it| it.elapsed)),
         "like rto.longest, but including the time that the verdict rule excludes").of_rto(),
     metric("rto.client", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.client),
@@ -160,15 +161,15 @@ const ENTRIES: &[Entry] = &[
         .shows(Outage),
     metric("clients.unserved", &["clients.unserved_ms"], Time, Target, LeftOut, EachRun, |m| at_least_if(is_unanswered(m) || is_open(m.rto.read), m.clients.unserved_ms),
         "total time without answers to reads and writes, on average over several shards").shows(Outage),
-    metric("phases.detect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.detect)),
+    metric("phases.detect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.judged_phases().detect)),
         "time from the fault until the primary was declared down").shows(Outage),
-    metric("phases.elect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.elect)),
+    metric("phases.elect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.judged_phases().elect)),
         "time from the detection until the election was won").shows(Outage),
-    metric("phases.fence", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.fence)),
+    metric("phases.fence", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.judged_phases().fence)),
         "time from the election until the old primary was fenced").shows(Outage),
-    metric("phases.promote", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.promote)),
+    metric("phases.promote", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.judged_phases().promote)),
         "time from fencing until the new primary accepted writes").shows(Outage),
-    metric("phases.redirect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.phases.redirect)),
+    metric("phases.redirect", &[], Time, Target, LeftOut, EachRun, |m| phase(m, exact(m.rto.judged_phases().redirect)),
         "time from the promotion until a client's write was acknowledged").shows(Outage),
     metric("phases.stabilise", &[], Time, Target, LeftOut, EachRun, |m| phase(m, span(m.rto.stabilise)),
         "time from the first acknowledged write until service was stable; not part of rto").shows(Outage),
@@ -195,7 +196,7 @@ const ENTRIES: &[Entry] = &[
         "length of the period in which the lost writes were acknowledged").of_rpo(),
     metric("rpo.longest", &[], Time, Target, Inconclusive, EachRun, longest_loss,
         "longest time from the last surviving write before a loss to its last lost write or its fault, as the verdict rule counts it")
-        .of_rpo(),
+        .of_rpo().without_bound_if(|m| m.rpo.longest.is_some_and(|longest| longest.lasts_with_fault)),
     metric("rpo.survived_between", &[], Count, Target, LeftOut, EachRun, |m| lost(m, m.rpo.survived_between),
         "surviving writes acknowledged after the first lost one: the loss has holes").of_rpo(),
     metric("rpo.visible_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.visible_writes),
@@ -343,7 +344,8 @@ const ENTRIES: &[Entry] = &[
     metric("application.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.recovery),
         "longest time from a fault until the checks of the application no longer failed or waited").shows(Application),
     metric("application.outage", &[], Time, Target, Inconclusive, EachRun, |m| span(Some(m.application.as_ref()?.outage?.counted)),
-        "longest outage of the application's checks, as the verdict rule counts it").shows(Application),
+        "longest outage of the application's checks, as the verdict rule counts it").shows(Application)
+        .without_bound_if(|m| m.application.iter().flat_map(|application| application.outage).any(|longest| longest.lasts_with_fault)),
     metric("application.delay", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.delay),
         "like application.rto, but measured from the return of the database or DNS, or from the end of a quiet time").shows(Application),
     metric("application.recovers", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(!m.application.as_ref()?.recovery?.censored),
@@ -543,8 +545,7 @@ fn lost(measurement: &Measurement, writes: u64) -> Option<Sample> {
 
 fn linearizable(measurement: &Measurement) -> Option<Sample> {
     match measurement.linearizable {
-        // An earlier release has stored runs that it called linearizable without looking at their final reads.
-        Linearizability::Holds => count(!measurement.rpo.lost_any()),
+        Linearizability::Holds => count(true),
         Linearizability::Violated { .. } => count(false),
         Linearizability::NotChecked | Linearizability::Unknown { .. } => None,
     }

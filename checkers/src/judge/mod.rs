@@ -46,6 +46,17 @@ impl Terms {
         self.expectations.iter().any(|expectation| expectation.contains(text))
     }
 
+    /// The limit on the longest outage decides which faults are long.
+    fn meter_with_objective(&self) -> MeterOptions {
+        let expectations = self.expectations.iter().filter_map(|text| parse(text).ok());
+        let limits = expectations.filter(|expectation| {
+            expectation.is_limit()
+                && ["rto.longest", "application.outage"].contains(&expectation.subject.name())
+        });
+        let objective = limits.map(|limit| SimTime((limit.bound * 1_000.0) as u64)).max();
+        MeterOptions { objective: objective.unwrap_or(self.meter.objective), ..self.meter.clone() }
+    }
+
     fn uses_verdict_rule(&self) -> bool {
         VERDICT_RULE_METRICS.iter().any(|metric| self.mentions(metric))
     }
@@ -69,7 +80,7 @@ pub fn measure(
     if let Some(programs) = records.programs.as_ref().filter(|programs| !programs.problems.is_empty()) {
         return without_figures(programs.clone());
     }
-    let (mut measured, survivors) = meter::measure_with_survivors(records, &terms.meter);
+    let (mut measured, survivors) = meter::measure_with_survivors(records, &terms.meter_with_objective());
     assert!(!survivors.is_empty(), "every run has a shard");
     // The history of a queue has no reads, so it would pass these checks whatever the system did.
     if !records.is_queue {
@@ -88,6 +99,7 @@ pub fn measure(
     }
     // The transactions append to lists, so their stale reads must not pass for the trace of an overwritten register.
     stale_reads.add_to(&mut measured);
+    measured.account.anomalies = crate::account::anomaly::of(&measured);
     measured
 }
 

@@ -32,7 +32,7 @@ impl Reads {
     #[inline]
     pub fn include(&self, operation: &Operation) -> bool {
         match operation.purpose {
-            Purpose::Workload | Purpose::Probe => true,
+            Purpose::Workload | Purpose::Probe | Purpose::NewConnection => true,
             Purpose::FinalRead { node } => self.0[operation.key.0 as usize] == Some(node),
         }
     }

@@ -9,7 +9,7 @@ pub mod steady_state;
 #[doc(hidden)]
 pub mod transactions;
 
-pub use rule::{LeftOut, Loss, Outage};
+pub use rule::{LeftOut, LongestLoss, LongestOutage};
 
 use crate::linear::levels::Levels;
 use crate::record::roll_calls::{Flaw, Growth};
@@ -17,9 +17,11 @@ use serde::{Deserialize, Serialize};
 
 /// Everything measured in one run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+// The traits are implemented in `account::upgrade`, with the functions that this derives.
+#[serde(remote = "Self")]
 pub struct Measurement {
     /// Everything that went wrong.
-    #[serde(default)]
+    #[serde(default = "crate::account::Account::missing")]
     pub account: crate::account::Account,
     /// Recovery as clients saw it.
     pub rto: Rto,
@@ -252,7 +254,7 @@ pub struct Application {
     pub delay: Option<Span>,
     /// The longest time from a fault until no check failed any more, as the verdict rule counts it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub outage: Option<Outage>,
+    pub outage: Option<LongestOutage>,
     /// The number of the checks that began after `possible_ms` and failed.
     pub late_failures: u64,
     /// The error of the one in their middle, or else that of an earlier check.
@@ -393,7 +395,7 @@ pub struct Rto {
     pub stabilise: Option<Span>,
     /// The longest outage of any shard. It is `None` if no probe was sent after the first fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub longest: Option<Outage>,
+    pub longest: Option<LongestOutage>,
     /// The longest outage of a single client of the workload that was not isolated from the deployment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<Span>,
@@ -504,7 +506,7 @@ pub struct Rpo {
     pub span_ms: Option<f64>,
     /// The longest loss of any shard. It is `None` if the final state is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub longest: Option<Loss>,
+    pub longest: Option<LongestLoss>,
     /// Whether the scenario is judged by `longest`, as the standard drills are, and not by `span_ms`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub judges_longest: bool,
@@ -559,6 +561,12 @@ pub struct Rpo {
 }
 
 impl Rpo {
+    /// Returns the number of all lost writes, of the workload and the probes. Results show this count. It is `None` if the final
+    /// state is unknown.
+    pub fn lost_writes(&self) -> Option<u64> {
+        Some(self.writes? + self.probe_writes.unwrap_or(0))
+    }
+
     /// Whether an acknowledged write of the workload or of the probes is known to be lost.
     pub fn lost_any(&self) -> bool {
         self.writes > Some(0) || self.probe_writes > Some(0)

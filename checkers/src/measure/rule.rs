@@ -1,13 +1,14 @@
-//! Defines the figures of the verdict rule, by which every standard drill is judged.
+//! Defines the figures of the verdict rule, by which every standard drill is judged. They sum up the account of a run.
 
 use super::{Phases, Rpo, Rto, Span};
+use crate::account::{Ending, Loss, Outage, Service};
 use serde::{Deserialize, Serialize};
 
 /// The longest outage of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct Outage {
+pub struct LongestOutage {
     /// Its length without the time that the rule leaves out. This is the figure that an RTO limits.
     pub counted: Span,
     /// When it began, measured from the start of the run.
@@ -21,18 +22,42 @@ pub struct Outage {
     /// The reason why `elapsed` exceeds `counted`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub left_out: Option<LeftOut>,
+    /// Where its time went.
+    pub phases: Phases,
+    /// Whether any outage lasted as long as its fault, so that the figure has no bound.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lasts_with_fault: bool,
 }
 
-impl Outage {
+impl LongestOutage {
+    /// Sums up outages, or returns `None` if there are none.
+    pub(crate) fn of<'a>(outages: impl IntoIterator<Item = &'a Outage>) -> Option<LongestOutage> {
+        let of_one = |outage: &Outage| {
+            let censored = outage.ending == Ending::Never;
+            LongestOutage {
+                counted: Span { ms: outage.counted_ms, censored },
+                from_ms: outage.start_ms,
+                until_ms: outage.end_ms,
+                shard: if let Service::Shard(shard) = outage.service { shard } else { 0 },
+                elapsed: Span { ms: outage.elapsed_ms(), censored },
+                left_out: outage.left_out,
+                phases: outage.phases,
+                lasts_with_fault: outage.ending == Ending::WithFault,
+            }
+        };
+        outages.into_iter().map(of_one).reduce(LongestOutage::worse)
+    }
+
     /// Combines the outages of two runs. Each figure is the larger of the two.
     #[doc(hidden)]
-    pub fn worse(self, other: Outage) -> Outage {
+    pub fn worse(self, other: LongestOutage) -> LongestOutage {
         let longest = if other.counted.ms > self.counted.ms { other } else { self };
         let longest_in_full = if other.elapsed.ms > self.elapsed.ms { other } else { self };
         let counted = self.counted.longer(other.counted);
         let elapsed = self.elapsed.longer(other.elapsed);
         let left_out = if elapsed.ms > counted.ms { longest_in_full.left_out } else { None };
-        Outage { counted, elapsed, left_out, ..longest }
+        let lasts_with_fault = self.lasts_with_fault || other.lasts_with_fault;
+        LongestOutage { counted, elapsed, left_out, lasts_with_fault, ..longest }
     }
 }
 
@@ -73,13 +98,31 @@ impl LeftOut {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct Loss {
+pub struct LongestLoss {
     /// Its length, which an RPO limits. It is 0 only if no write was lost, and a lower bound if no earlier write survived.
     pub length: Span,
     /// When it began, measured from the start of the run.
     pub from_ms: f64,
     /// The shard that had it.
     pub shard: u16,
+    /// Whether any loss lasted as long as its fault, so that the figure has no bound.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lasts_with_fault: bool,
+}
+
+impl LongestLoss {
+    /// Sums up the losses of a run.
+    pub(crate) fn of(losses: &[Loss]) -> LongestLoss {
+        let longest =
+            losses.iter().reduce(|longest, loss| if loss.ms() > longest.ms() { loss } else { longest });
+        let Some(longest) = longest else { return LongestLoss::default() };
+        LongestLoss {
+            length: Span { ms: longest.ms(), censored: losses.iter().any(|loss| loss.is_everything) },
+            from_ms: longest.start_ms,
+            shard: longest.shard,
+            lasts_with_fault: losses.iter().any(|loss| loss.ending == Ending::WithFault),
+        }
+    }
 }
 
 impl Rto {
@@ -91,20 +134,12 @@ impl Rto {
         }
     }
 
-    /// Returns the phases of that recovery. They are measured for `first`, and so are unknown if a later outage is longer.
+    /// Returns the phases of that recovery.
     pub fn judged_phases(&self) -> Phases {
-        if self.other_than_first().is_none() { self.phases } else { Phases::default() }
-    }
-
-    /// Returns the outage by which the scenario is judged, unless it is that of `first`.
-    #[doc(hidden)]
-    pub fn other_than_first(&self) -> Option<Outage> {
-        let longest = if self.judges_longest { self.longest? } else { return None };
-        let first_ms = self.first.map_or(0.0, |first| first.ms);
-        let length_ms = longest.until_ms - longest.from_ms;
-        // Without an outage, `first` is 0, and the longest one is the latency of a write.
-        let tolerance_ms = if first_ms == 0.0 { self.resolution_ms.unwrap_or(0.0) } else { 0.001 };
-        ((length_ms - first_ms).abs() > tolerance_ms).then_some(longest)
+        match self.longest {
+            Some(longest) if self.judges_longest => longest.phases,
+            _ => self.phases,
+        }
     }
 }
 

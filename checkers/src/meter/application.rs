@@ -1,8 +1,11 @@
 //! Measures when the database and the application were back after each fault.
 
+use super::index::Run;
 use super::ms;
 use super::rule::left_out::{self, Period};
-use crate::measure::{Application, Outage, Span};
+use super::rule::outage::outage;
+use crate::account::{Outage, Service};
+use crate::measure::{Application, LongestOutage, Span};
 use crate::record::application::{Application as Recorded, Attempt, Check, Finding};
 use crate::record::{ClueKind, FaultKind, NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
 use std::ops::Range;
@@ -255,19 +258,27 @@ fn of_periods(records: &Records, recorded: &Recorded, periods: &[Range<SimTime>]
     all
 }
 
-/// Returns the longest outage by the verdict rule. `excused` has the times in which several failures left the database unable to work.
-fn longest_outage(records: &Records, recorded: &Recorded, excused: &[Period]) -> Option<Outage> {
-    let withheld = left_out::withheld_from_application(records);
-    let all = of_periods(records, recorded, &periods_of_outages(records, &recorded.checks));
-    let outage = |it: &Application| {
-        let began = SimTime((it.began_ms * 1_000.0).round() as u64);
-        Some(left_out::subtract(began, it.recovery?, excused.iter().chain(&withheld)))
+/// Returns the outage of each check after each fault, even if it has no length. `excused` has the times in which several failures left
+/// the database unable to work.
+pub(super) fn outages(run: &Run, excused: &[Period]) -> Vec<Outage> {
+    let records = run.records;
+    let Some(recorded) = records.programs.as_ref().and_then(|programs| programs.application.as_ref()) else {
+        return Vec::new();
     };
-    all.iter().filter_map(outage).reduce(Outage::worse)
+    let left_out = [excused, &left_out::withheld_from_application(records)].concat();
+    let at = |ms: f64| SimTime((ms * 1_000.0).round() as u64);
+    let of_period = |period: Application| {
+        let recovery = period.recovery?;
+        let began = at(period.began_ms);
+        let ended = SimTime(began.0 + at(recovery.ms).0);
+        Some(outage(run, Service::Check(period.service), began..ended, recovery.censored, &left_out))
+    };
+    let periods = of_periods(records, recorded, &periods_of_outages(records, &recorded.checks));
+    periods.into_iter().filter_map(of_period).collect()
 }
 
 /// Returns the figures of the check or the stall with the longest recovery. Its `delay` and its `outage` are the longest of all.
-pub(super) fn measure(records: &Records, excused: &[Period]) -> Option<Application> {
+pub(super) fn measure(records: &Records, outages: &[Outage]) -> Option<Application> {
     let recorded = records.programs.as_ref()?.application.as_ref()?;
     let all = of_periods(records, recorded, &periods(records));
     let invariants = recorded.checks.iter().filter(|it| it.is_invariant);
@@ -276,7 +287,7 @@ pub(super) fn measure(records: &Records, excused: &[Period]) -> Option<Applicati
     let never_recovered = worst.recovery.is_some_and(|it| it.censored);
     Some(Application {
         is_managed: recorded.is_managed,
-        outage: longest_outage(records, recorded, excused),
+        outage: LongestOutage::of(outages),
         violations: violations.reduce(|all, more| all + more),
         delay: worst.delay.and(all.iter().filter_map(|it| it.delay).reduce(Span::longer)),
         doubt: if never_recovered { None } else { all.iter().find_map(|it| it.doubt.clone()) },

@@ -4,7 +4,7 @@ use super::MeterOptions;
 use super::consequences::Consequences;
 use super::data::final_state::{Finals, Survival};
 use super::failover::timeline::Timeline;
-use crate::record::{Operation, Outcome, Purpose, Records, Returned, SimTime};
+use crate::record::{NodeIndex, Operation, Outcome, Purpose, Records, Returned, SimTime};
 use std::cell::OnceCell;
 
 /// The records of a run, with the derived data that all measurements share.
@@ -41,6 +41,11 @@ impl<'a> Run<'a> {
     #[inline]
     pub fn shard_of(&self, operation: &Operation) -> usize {
         self.records.history.keys[operation.key.0 as usize].shard.0 as usize
+    }
+
+    /// Returns the name of a node, as the account has it.
+    pub fn name_of(&self, node: NodeIndex) -> String {
+        self.records.topology.nodes[usize::from(node.0)].name.clone()
     }
 
     /// When each fault began, in order.
@@ -83,14 +88,14 @@ pub(crate) fn acknowledged_write(operation: &Operation) -> bool {
 /// Whether the meter itself sent the operation. Counts of what happened to the application leave these out.
 #[inline]
 pub(crate) fn is_probe(operation: &Operation) -> bool {
-    operation.purpose == Purpose::Probe
+    operation.purpose.is_probe()
 }
 
 /// Returns whether the operation belongs to the workload or the probes, as opposed to the final reads.
 #[inline]
 pub(crate) fn by_clients(operation: &Operation) -> bool {
     match operation.purpose {
-        Purpose::Workload | Purpose::Probe => true,
+        Purpose::Workload | Purpose::Probe | Purpose::NewConnection => true,
         Purpose::FinalRead { .. } => false,
     }
 }

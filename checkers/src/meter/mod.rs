@@ -5,7 +5,7 @@
 //!
 //! | Module | Question |
 //! |---|---|
-//! | `rule` | How long were the longest outage and the longest loss, and did split-brain lose a write? |
+//! | `rule` | Which outages, losses and split-brains does the account have? |
 //! | `rto` | How long did clients have no good write or read, per shard and per side of a partition? |
 //! | `clients` | How long did clients get no answers, or answers for writes that were later lost? |
 //! | `all_waited` | When were all clients of the workload waiting? |
@@ -28,8 +28,8 @@
 //!
 //! - A write is *acknowledged* if its client was told that it took effect.
 //! - A write *survives* if it is in the authoritative final state.
-//! - A probe is *good* if it was acknowledged within [`MeterOptions::deadline`] and, if it is a write,
-//!   survives. So acknowledgements from a primary whose writes are later lost do not end an outage.
+//! - Outside `rule`, a probe is *good* if it was acknowledged within [`MeterOptions::deadline`] and, if it is a write,
+//!   survives. So for the metric `rto`, acknowledgements from a primary whose writes are later lost do not end an outage.
 //!
 //! Everything is computed in whole microseconds and converted to milliseconds for the results.
 
@@ -50,6 +50,7 @@ pub(crate) mod unfinished;
 #[cfg(test)]
 mod tests;
 
+use crate::account::{Account, Outage};
 use crate::measure::{Linearizability, Measurement, Rpo, Voters};
 use crate::record::{Fact, NodeIndex, Operation, Purpose, Records, SENT_AGAIN, SimTime};
 pub use availability::windows;
@@ -58,6 +59,7 @@ use data::{reads, rpo};
 #[doc(hidden)]
 pub use failover::addresses::{AddressConflict, address_conflicts};
 use failover::{blocker, quality, split_brain};
+use firedrill_terms::CompactSort;
 use index::Run;
 #[doc(hidden)]
 pub use sentinels::FOLLOWED_PRIMARY;
@@ -100,6 +102,8 @@ pub struct MeterOptions {
     pub resolution: Option<SimTime>,
     /// The interval of the regular probes, if there are further ones during outages. By default all probes are regular.
     pub regular_interval: Option<SimTime>,
+    /// The scenario's RTO, which a long fault outlasts. The default is 30 s.
+    pub objective: SimTime,
 }
 
 impl Default for MeterOptions {
@@ -118,6 +122,7 @@ impl Default for MeterOptions {
             voters: None,
             resolution: None,
             regular_interval: None,
+            objective: SimTime(30_000_000),
         }
     }
 }
@@ -162,12 +167,23 @@ pub(crate) fn measure_with_survivors(
     rto.client = rule::client::longest_outage(&run);
     let (load, cost) = load::measure(&run);
     let unfinished::UnfinishedWork { under_way, given_up } = unfinished::find(&run, &rto);
-    let rpo = rpo::measure(&run, &reference_fault);
+    let (rpo, losses) = rpo::measure(&run, &reference_fault);
+    let (split_brains, lost_to_split_brain) = rule::split_brain::list(&run);
+    let of_checks = application::outages(&run, &outages.excused);
+    let application = application::measure(records, &of_checks);
+    let mut account = Account::default();
+    account.outages = outages.listed;
+    account
+        .outages
+        .extend(of_checks.into_iter().filter(|outage| outage.elapsed_ms() >= Outage::LISTED_FROM_MS));
+    account.outages.compact_sort_by(|earlier, later| earlier.start_ms.total_cmp(&later.start_ms));
+    account.losses = losses;
+    account.split_brains = split_brains;
     let clients = clients::measure(&run, &probes, &rpo);
     let stopped_node = full_recovery::missing_data_node(records).map(|name| format!("{name} is not running"));
     let disagreement = run.finals.disagreement(&run).or(stopped_node.clone());
     let measured = Measurement {
-        account: Default::default(),
+        account,
         concurrent: None,
         transactions: None,
         steady_state: None,
@@ -175,14 +191,14 @@ pub(crate) fn measure_with_survivors(
         limits_of_evidence: Vec::new(),
         data: None,
         strikes: crate::injections::strikes(records),
-        application: application::measure(records, &outages.excused),
+        application,
         restore: restore::measure(&run),
         runbooks_succeed: restore::runbooks_succeed(records),
         rpo,
         // This marks the stored format: the counts of writes and reads leave the probes out, which older results did not.
         probes_apart: true,
         programs: records.programs.as_ref().map(crate::record::programs::Programs::measured),
-        split_brain: split_brain::measure(&run),
+        split_brain: split_brain::measure(&run, lost_to_split_brain),
         clients_reported: clients::reported(&run, &probes, &clients),
         clients,
         failover: quality::measure(&run, &windows, &reference_fault),

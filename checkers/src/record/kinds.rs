@@ -115,6 +115,7 @@ stored_kinds! {
         AfterFailover = "after-failover",
         AfterReturn = "after-return",
         ClientError = "client-error",
+        NewConnectionsRefused = "new-connections-refused",
 
         // The state of a member.
         NotWhole = "not-whole",

@@ -203,12 +203,22 @@ pub enum Purpose {
     Workload,
     /// The operation is a probe, which measures availability on a fixed schedule and on separate keys.
     Probe,
+    /// The operation is a probe on a connection of its own, which shows whether a new client can write.
+    NewConnection,
     /// The operation reads one specific node at the end of the run, to show which writes survived. The
     /// linearizability check includes the reads of the node whose final state is authoritative.
     FinalRead {
         /// The node that was read, whatever its role. For a queue it is the reading client, which chooses the node.
         node: NodeIndex,
     },
+}
+
+impl Purpose {
+    /// Whether the operation only measures availability.
+    #[inline]
+    pub fn is_probe(self) -> bool {
+        matches!(self, Purpose::Probe | Purpose::NewConnection)
+    }
 }
 
 /// What an operation does to its key.

@@ -24,7 +24,12 @@ fn figures(measured: &Measurement) -> naive::Figures {
         outage: rto.longest.map(|outage| (micros(outage.counted), outage.counted.censored)),
         elapsed: rto.longest.map(|outage| micros(outage.elapsed)),
         loss: rpo.longest.map(|loss| (micros(loss.length), loss.length.censored)),
-        lost_writes: rpo.writes.zip(rpo.probe_writes).map(|(workload, probes)| workload + probes),
+        losses: measured.account.losses.len(),
+        ends_with_fault: [
+            rto.longest.is_some_and(|outage| outage.lasts_with_fault),
+            rpo.longest.is_some_and(|loss| loss.lasts_with_fault),
+        ],
+        lost_writes: rpo.writes.map(|_| measured.account.losses.iter().map(|loss| loss.writes).sum()),
         split_brain_lost_writes: measured.split_brain.lost_writes,
         is_linearizable: match measured.linearizable {
             Linearizability::NotChecked => None,

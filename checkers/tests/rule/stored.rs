@@ -2,6 +2,7 @@
 
 use super::harm::assert_no_improvement;
 use super::{figures, measure, naive};
+use firedrill_checkers::account::{Ending, ErasureKind};
 use firedrill_checkers::expect::{self, ExitClass, Verdict};
 use firedrill_checkers::judge::{Evidence, Terms};
 use firedrill_checkers::measure::{LeftOut, Measurement};
@@ -32,6 +33,15 @@ impl StoredRun {
         let file = std::fs::File::open(path).expect("a stored run");
         flate2::read::GzDecoder::new(file).read_to_end(&mut json).expect("a compressed file");
         serde_json::from_slice(&json).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    }
+
+    /// Returns the limit on the longest outage in microseconds.
+    fn rto(&self) -> Option<u64> {
+        let limit = self
+            .expectations
+            .keys()
+            .find(|text| text.starts_with("rto.longest") || text.starts_with("application.outage"))?;
+        Some(expect::parse(limit).expect("a valid expectation").bound as u64 * 1_000)
     }
 
     fn terms(&self) -> Terms {
@@ -65,19 +75,59 @@ static RUNS: LazyLock<Vec<(StoredRun, Measurement)>> = LazyLock::new(|| {
 #[test]
 fn the_second_implementation_agrees_on_real_runs() {
     for (run, measured) in RUNS.iter() {
-        assert_eq!(figures(measured), naive::figures(&run.records), "{}", run.name);
+        assert_eq!(figures(measured), naive::figures(&run.records, run.rto()), "{}", run.name);
     }
 }
 
 #[test]
 fn real_runs_keep_their_verdicts_and_figures() {
+    let mut differences = Vec::new();
     for (run, measured) in RUNS.iter() {
         for (text, stored) in &run.expectations {
             let judged =
                 expect::parse(text).expect("a valid expectation").judge(std::slice::from_ref(measured));
-            assert_eq!((judged.verdict, judged.measured), *stored, "{}: {text}", run.name);
+            let now = (judged.verdict, judged.measured);
+            if now != *stored {
+                differences.push(format!("{}: {text}: {stored:?} is now {now:?}", run.name));
+            }
         }
         assert_eq!(measured.missing_evidence, run.missing_evidence, "{}", run.name);
+    }
+    assert!(differences.is_empty(), "{differences:#?}");
+}
+
+fn measured(name: &str) -> &'static Measurement {
+    &RUNS.iter().find(|(run, _)| run.name == name).expect("a stored run").1
+}
+
+#[test]
+fn writes_that_a_later_fault_erased_are_a_loss_and_no_outage() {
+    let account = &measured("example-restart-after-failover").account;
+    let outages =
+        Vec::from_iter(account.outages.iter().map(|outage| (outage.fault, outage.counted_ms < 10_000.0)));
+    assert_eq!(outages, [(Some(0), true), (Some(1), true)]);
+    assert!(account.outages[0].phases.detect > Some(5_000.0));
+    let [loss] = &account.losses[..] else { panic!("{:?}", account.losses) };
+    assert_eq!((loss.fault, loss.ending, loss.is_everything), (Some(1), Ending::Recovered, true));
+}
+
+#[test]
+fn an_isolated_primary_without_fencing_loses_writes_as_long_as_the_fault_lasts() {
+    let account = &measured("example-long-cut").account;
+    let [loss] = &account.losses[..] else { panic!("{:?}", account.losses) };
+    let [split_brain] = &account.split_brains[..] else { panic!("{:?}", account.split_brains) };
+    let erasure = loss.erased_by.as_ref().expect("a failover");
+    assert_eq!((loss.ending, erasure.kind), (Ending::WithFault, ErasureKind::Promotion));
+    assert_eq!([loss.acknowledged_by.as_ref(), Some(&erasure.node)], split_brain.nodes.each_ref().map(Some));
+    assert_eq!(measured("valkey-long-cut").account.losses[0].ending, Ending::Recovered);
+}
+
+#[test]
+fn an_outage_that_ends_with_its_fault_meets_no_objective() {
+    let run = std::slice::from_ref(measured("fenced-partial-cut-replicas"));
+    for limit in ["rto.longest <= 1h", "rto.longest.max <= 1h", "rto.longest.p50 <= 1h"] {
+        let judged = expect::parse(limit).expect("a valid expectation").judge(run);
+        assert_eq!((judged.verdict, judged.lasts_with_fault), (Verdict::Broken, true), "{limit}");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::result::{ExpectationResult, Judgement};
 use crate::text::{measured, of_metric};
-use firedrill_checkers::expect::{Aggregation, Subject, parse};
+use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Subject, parse};
 
 /// The sentence for each metric that the standard drills judge, with `{}` in the place of its value.
 const SENTENCES: [(&str, &str); 36] = [
@@ -16,7 +16,7 @@ const SENTENCES: [(&str, &str); 36] = [
     ("rto.write_gap", "no write was kept for {}"),
     ("rto.after_heal", "the recovery took {} after the fault had ended"),
     ("last_fault.write_gap", "no write was acknowledged for {} during the last fault"),
-    ("rpo.writes", "acknowledged writes were lost: {}"),
+    ("rpo.writes", "acknowledged writes of the workload were lost: {}"),
     ("rpo.before_host_crash", "acknowledged writes were lost before any machine failed: {}"),
     ("rpo.bytes", "the lost writes had {}"),
     ("rpo.span", "the acknowledged writes of {} were lost"),
@@ -74,6 +74,19 @@ impl ExpectationResult {
             measured(&self.expect, self.measured)
         );
         Some(match own {
+            Some(_) if self.lasts_with_fault => format!(
+                "{} {AS_LONG_AS_THE_FAULT} ({} here)",
+                if metric.0.name == "rpo.longest" {
+                    "acknowledged writes are lost"
+                } else {
+                    "the outage lasts"
+                },
+                measured(&self.expect, self.measured)
+            ),
+            // The metric counts only the workload's writes, and the result states the number of all.
+            Some(_) if name == "rpo.writes" && limit.forbids_any() => {
+                "acknowledged writes were lost".to_owned()
+            }
             Some(sentence) if !sentence.contains("{}") => sentence.to_owned(),
             // Lost writes of the probes break an expectation that forbids any loss, and are not in its figure.
             Some(sentence) if self.measured > Some(0.0) && limit.forbids_any() => {
@@ -121,7 +134,7 @@ mod tests {
                 .unwrap_or_default()
         };
         assert_eq!(said("rto.max <= 10s"), "the recovery took 12.0 s, and the limit is 10.0 s");
-        assert_eq!(said("rpo.writes_max == 0"), "acknowledged writes were lost: 5");
+        assert_eq!(said("rpo.writes_max == 0"), "acknowledged writes were lost");
         assert!(said("rto.min >= 20s").starts_with("rto is not as expected ("));
         assert_eq!(said("rto.max <= 20s"), "");
     }

@@ -5,7 +5,7 @@
 
 use crate::result::{RpoSummary, ScenarioSummary, SplitBrainSummary, Verdict};
 use crate::text::{NOT_MEASURED, count, ms, plural};
-use firedrill_checkers::expect::{Expectation, Operator, parse};
+use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Expectation, Operator, parse};
 use firedrill_checkers::measure::{Rpo, SharedAddress};
 
 /// The kinds of damage, the gravest first, with the beginnings of the names of their metrics.
@@ -105,14 +105,11 @@ impl ScenarioSummary {
         Some(split.lost_writes_max)
     }
 
-    /// Returns words such as `, losing 93 writes (including those of the clients that measure availability)` if the scenario is judged by that count.
+    /// Returns words such as `, losing 93 writes` if the scenario is judged by that count.
     pub(crate) fn lost_to_split_brain(&self) -> String {
         match self.split_brain.lost_writes_max {
             lost @ 1.. if self.limits("split_brain.lost_writes") => {
-                format!(
-                    ", losing {} (including those of the clients that measure availability)",
-                    plural(lost, "write")
-                )
+                format!(", losing {}", plural(lost, "write"))
             }
             _ => String::new(),
         }
@@ -129,30 +126,32 @@ impl ScenarioSummary {
 
 /// The loss of one run, such as `writes acknowledged during 32.1 s were lost (820 writes)`. `None`: nothing is known to be lost.
 pub(crate) fn loss(rpo: &Rpo) -> Option<String> {
-    sentence(rpo.judged_ms(), rpo.writes?, rpo.probe_writes.unwrap_or(0))
+    let lasts_with_fault = rpo.longest.is_some_and(|longest| longest.lasts_with_fault);
+    sentence(rpo.judged_ms(), rpo.lost_writes()?, lasts_with_fault && rpo.judges_longest)
 }
 
 /// The same with the longest time and the largest count of many runs.
 pub(crate) fn largest_loss(rpo: &RpoSummary) -> Option<String> {
-    sentence(rpo.judged_ms_max(), rpo.writes_max?, rpo.probe_writes_max.unwrap_or(0))
+    sentence(rpo.judged_ms_max(), rpo.most_lost_writes()?, rpo.lasts_with_fault && rpo.judges_longest)
 }
 
-fn sentence(span_ms: Option<f64>, writes: u64, probe_writes: u64) -> Option<String> {
-    let how_many = match (writes, probe_writes) {
-        (0, 0) => return None,
-        (0, _) => format!("{}, none of the workload", plural(probe_writes, "probe write")),
-        _ => plural(writes, "write"),
-    };
+fn sentence(span_ms: Option<f64>, writes: u64, lasts_with_fault: bool) -> Option<String> {
+    if writes == 0 {
+        return None;
+    }
+    let how_many = plural(writes, "write");
     Some(match span_ms.filter(|span| *span > 0.0) {
+        Some(span) if lasts_with_fault => {
+            format!("acknowledged writes are lost {AS_LONG_AS_THE_FAULT} (here {}, {how_many})", ms(span))
+        }
         Some(span) => format!("writes acknowledged during {} were lost ({how_many})", ms(span)),
         None => format!("acknowledged writes were lost ({how_many})"),
     })
 }
 
-/// The most lost writes of a run for a table. Lost probe writes are marked, so that they do not read as no loss.
+/// The most lost writes of a run for a table.
 pub(crate) fn most_lost(rpo: &RpoSummary) -> Option<String> {
-    let only_probes = rpo.writes_max == Some(0) && rpo.runs_with_probe_loss_only > 0;
-    rpo.writes_max.map(|writes| if only_probes { "probes only".to_owned() } else { count(writes) })
+    rpo.most_lost_writes().map(count)
 }
 
 /// The same with the time of the loss: `820 during 32.1 s`.
@@ -249,9 +248,9 @@ mod tests {
         for grade in [0, 1, 2] {
             let campaign = lost_to_two_primaries(grade, NO_LOST_WRITES, 1);
             assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), Some(7));
-            let claim = "Two primaries acknowledged writes (split-brain) in the scenario switchover, losing 7 writes (including those of the clients that measure availability).";
+            let claim = "Two primaries acknowledged writes (split-brain) in the scenario switchover, losing 7 writes.";
             assert!(account(&campaign).contains(claim), "{}", account(&campaign));
-            let figure = "two primaries both acknowledged writes, and 7 of those were lost (including those of the clients that measure availability)";
+            let figure = "two primaries both acknowledged writes, and 7 of those were lost";
             assert!(screen(&campaign).contains(figure), "{}", screen(&campaign));
             let table = screen(&lost_to_two_primaries(grade, NO_LOST_WRITES, 5));
             assert!(table.contains(" 7 lost ") && table.contains(claim), "{table}");
@@ -262,7 +261,7 @@ mod tests {
     fn primaries_that_were_written_at_once_did_not_alternate() {
         let campaign = lost_to_two_primaries(4, NO_LOST_WRITES, 1);
         assert_eq!(campaign.scenarios[0].summary.lost_to_alternating_primaries(), None);
-        let claim = "Two primaries accepted writes (split-brain) for 3.0 s in the scenario switchover, losing 7 writes (including those of the clients that measure availability).";
+        let claim = "Two primaries accepted writes (split-brain) for 3.0 s in the scenario switchover, losing 7 writes.";
         assert!(account(&campaign).contains(claim), "{}", account(&campaign));
         assert!(screen(&campaign).contains("two primaries in 1 run, for up to 3.00 s"));
     }
@@ -287,14 +286,17 @@ mod tests {
     }
 
     #[test]
-    fn a_loss_is_stated_as_a_time_with_the_count_of_the_workload() {
-        let said = |span, writes, probes| sentence(span, writes, probes).unwrap_or_default();
+    fn a_loss_is_stated_as_a_time_with_its_count() {
+        let said =
+            |span, writes, lasts_with_fault| sentence(span, writes, lasts_with_fault).unwrap_or_default();
         assert_eq!(
-            said(Some(32_000.0), 1_463, 9),
+            said(Some(32_000.0), 1_463, false),
             "writes acknowledged during 32.0 s were lost (1,463 writes)"
         );
-        assert!(said(Some(100.0), 0, 3).ends_with("(3 probe writes, none of the workload)"));
-        assert_eq!(said(Some(0.0), 1, 0), "acknowledged writes were lost (1 write)");
-        assert_eq!(said(None, 0, 0), "");
+        assert!(
+            said(Some(32_000.0), 3, true).ends_with("as long as the fault lasts (here 32.0 s, 3 writes)")
+        );
+        assert_eq!(said(Some(0.0), 1, false), "acknowledged writes were lost (1 write)");
+        assert_eq!(said(None, 0, false), "");
     }
 }

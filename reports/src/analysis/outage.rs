@@ -2,7 +2,7 @@
 
 use super::cover::objectives::outage_in_words;
 use crate::result::ScenarioSummary;
-use firedrill_checkers::measure::{Outage, Span};
+use firedrill_checkers::measure::{LongestOutage, Span};
 
 /// A client's own outage is worth a remark if it exceeds that of the deployment by this many ms. Its writes are rarer than the probes,
 /// and its last attempt may run into a timeout.
@@ -10,7 +10,7 @@ const LATER_MS: f64 = 3_000.0;
 
 /// Returns words such as `40.3 s in all, but Firedrill does not count the time in which several failures left no majority`,
 /// if any time was left out.
-pub(crate) fn left_out(outage: &Outage) -> Option<String> {
+pub(crate) fn left_out(outage: &LongestOutage) -> Option<String> {
     let reason = outage.left_out?.in_words();
     Some(format!(
         "{} in all, but Firedrill does not count the time in which {reason}",
@@ -20,7 +20,7 @@ pub(crate) fn left_out(outage: &Outage) -> Option<String> {
 
 impl ScenarioSummary {
     /// Returns the outage that the scenario's objective applies to, if some of its time was left out.
-    pub(crate) fn shortened_outage(&self) -> Option<&Outage> {
+    pub(crate) fn shortened_outage(&self) -> Option<&LongestOutage> {
         let of_application = self.application.as_ref().and_then(|application| application.outage.as_ref());
         let of_database = self.judged_outage().map(|outage| &outage.worst);
         let judged = [("rto.longest", of_database), ("application.outage", of_application)];

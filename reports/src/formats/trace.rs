@@ -9,7 +9,7 @@
 use crate::Report;
 use crate::result::{Campaign, StoredRun};
 use crate::run::lanes::{Lane, Lanes, Seen, lanes, mark_word, node_name, role_word, seen};
-use firedrill_checkers::record::{Operation, Purpose, Records};
+use firedrill_checkers::record::{Operation, Records};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io;
@@ -154,7 +154,7 @@ fn write_operation(
     let at = (process, thread(op.client));
     let name = format!("{verb} {outcome}");
     let busy_until = busy.entry(at.1).or_default();
-    if from < *busy_until || op.purpose == Purpose::Probe {
+    if from < *busy_until || op.purpose.is_probe() {
         let name = format!("{} {name}", node_name(records, op.client));
         return out.span(at, "operation", &name, from, until);
     }

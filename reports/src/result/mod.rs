@@ -470,6 +470,9 @@ pub struct ExpectationResult {
     /// known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub censored: bool,
+    /// Whether the figure lasted as long as the fault, and so has no bound.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lasts_with_fault: bool,
     /// The bound in the same unit; `null` for a flag.
     #[serde(default)]
     pub bound: Option<f64>,
@@ -495,6 +498,7 @@ impl Default for ExpectationResult {
             verdict: Judgement::Inconclusive,
             measured: None,
             censored: false,
+            lasts_with_fault: false,
             bound: None,
             runs_needed: None,
             class: None,
@@ -513,6 +517,7 @@ impl ExpectationResult {
             verdict: judged.verdict,
             measured: judged.measured,
             censored: judged.censored,
+            lasts_with_fault: judged.lasts_with_fault,
             bound: (!flag).then_some(expectation.overall().1).or(expectation.share().map(Share::ratio)),
             runs_needed: judged.runs_needed.map(|runs| runs as u64),
             class: judged.class,
@@ -677,7 +682,13 @@ pub struct PhaseSummary {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RpoSummary {
-    /// Most acknowledged writes lost in a run.
+    /// Most acknowledged writes lost in a run, of the workload and the probes together.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost_writes_max: Option<u64>,
+    /// Whether a loss lasted as long as its fault, so that its length has no bound.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lasts_with_fault: bool,
+    /// Most acknowledged writes of the workload lost in a run.
     pub writes_max: Option<u64>,
     /// Most payload bytes lost in a run.
     pub bytes_max: Option<u64>,
@@ -692,7 +703,7 @@ pub struct RpoSummary {
     /// The largest loss in a sentence, such as `writes acknowledged during 32.1 s were lost (820 writes)`; empty without a loss.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
-    /// Most acknowledged writes of the probes lost in a run. All other counts of writes are those of the workload.
+    /// Most acknowledged writes of the probes lost in a run. The counts below are those of the workload.
     pub probe_writes_max: Option<u64>,
     /// Runs in which only writes of the probes were lost.
     pub runs_with_probe_loss_only: u64,

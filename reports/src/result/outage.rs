@@ -1,7 +1,7 @@
 //! Summarises the outages of a scenario by the verdict rule, and chooses the figures that results show.
 
 use super::{RpoSummary, RtoSummary, ScenarioSummary};
-use firedrill_checkers::measure::{Outage, Span};
+use firedrill_checkers::measure::{LongestOutage, Span};
 use serde::{Deserialize, Serialize};
 
 /// The longest outage of each run, over the runs whose faults all had an effect.
@@ -12,7 +12,7 @@ pub struct OutageSummary {
     /// The percentiles of `rto.longest`.
     pub longest_ms: RtoSummary,
     /// The longest outage of all runs, with its full length and the reason for any time that was left out.
-    pub worst: Outage,
+    pub worst: LongestOutage,
     /// The longest outage of a single client that could reach the deployment.
     pub client: Option<Span>,
     /// Whether the scenario is judged by these figures, as the standard drills are, and not by [`ScenarioSummary::rto_ms`].
@@ -37,19 +37,14 @@ impl ScenarioSummary {
             outage.longest_ms.target = target;
         }
     }
-
-    /// Whether the phases describe the recovery that results show. They belong to the first outage, which need not be the longest.
-    pub(crate) fn has_phases_of_recovery(&self) -> bool {
-        match self.recovery().max.zip(self.rto_ms.max) {
-            // Without an outage, the longest one is the latency of a write.
-            Some((_, 0.0)) => true,
-            Some((shown, first)) => (shown - first).abs() <= first / 20.0,
-            None => self.judged_outage().is_none(),
-        }
-    }
 }
 
 impl RpoSummary {
+    /// Returns the count of lost writes that results show, or `None` if no run has a final state.
+    pub fn most_lost_writes(&self) -> Option<u64> {
+        self.lost_writes_max.or(self.writes_max)
+    }
+
     /// Returns the time of the largest loss by which the scenario is judged, or `None` if no write is known to be lost.
     pub fn judged_ms_max(&self) -> Option<f64> {
         match self.judges_longest {

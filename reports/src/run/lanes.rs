@@ -3,6 +3,7 @@
 //! these lanes, so they cannot disagree.
 
 use firedrill_checkers::CompactSort;
+use firedrill_checkers::account::{Ending, Outage};
 use firedrill_checkers::measure::{Measurement, Span};
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,
@@ -118,16 +119,34 @@ pub fn node_name(records: &Records, node: NodeIndex) -> String {
 
 /// Returns the full length of the outage by which a run is judged. It begins at [`outage_fault`].
 pub(crate) fn outage_length(measured: &Measurement) -> Option<Span> {
-    match measured.rto.other_than_first() {
-        Some(outage) => Some(Span { ms: outage.until_ms - outage.from_ms, ..outage.counted }),
-        None => measured.rto.first,
+    match measured.rto.longest {
+        Some(_) if measured.rto.judges_longest => {
+            Some(judged_outage(measured).map_or(Span::default(), |outage| Span {
+                ms: outage.elapsed_ms(),
+                censored: outage.ending == Ending::Never,
+            }))
+        }
+        _ => measured.rto.first,
     }
 }
 
-/// Returns when the outage began by which a run is judged. That is usually the fault that the meter names, or else the first fault.
+/// Returns the entry of the account that decides the RTO, if the run is judged by the verdict rule.
+pub(crate) fn judged_outage(measured: &Measurement) -> Option<&Outage> {
+    let outages = measured.account.outages_of_shards().map(|(_, outage)| outage);
+    let worst =
+        outages.reduce(|worst, outage| if outage.badness() > worst.badness() { outage } else { worst });
+    if measured.rto.judges_longest { worst } else { None }
+}
+
+/// Converts a time of the account.
+pub(crate) fn moment(ms: f64) -> SimTime {
+    SimTime((ms * 1_000.0).round() as u64)
+}
+
+/// Returns when the outage began by which a run is judged. Without one, that is the fault that the meter names, or else the first fault.
 pub fn outage_fault(records: &Records, measured: Option<&Measurement>) -> Option<SimTime> {
-    if let Some(outage) = measured.and_then(|m| m.rto.other_than_first()) {
-        return Some(SimTime((outage.from_ms * 1_000.0).round() as u64));
+    if let Some(outage) = measured.and_then(judged_outage) {
+        return Some(moment(outage.start_ms));
     }
     let faults = &records.journal.faults;
     let named = measured.and_then(|m| m.rto.fault).and_then(|index| faults.get(index as usize));

@@ -190,7 +190,7 @@ pub fn grade(history: &History, report: &Report) -> Levels {
     let sorted = Sorted::of(history);
     let violated = |k: &usize| !matches!(report.keys[*k].verdict, Verdict::Holds);
     // The levels describe the sessions of the workload. A probe sends its operations without waiting, so it has none.
-    let is_probed = |k: &usize| sorted.by_key[*k].first().is_some_and(|it| it.purpose == Purpose::Probe);
+    let is_probed = |k: &usize| sorted.by_key[*k].first().is_some_and(|it| it.purpose.is_probe());
     let (of_probes, of_workload): (Vec<_>, Vec<_>) =
         (0..history.keys.len()).filter(violated).partition(is_probed);
     let levels = of_workload.into_iter().map(|k| (k, sorted.key(k)));

@@ -17,7 +17,6 @@
 //! stayed up then gets the phases of the other shard's failover that ended the outage. Without any promotion
 //! only `redirect` is known, and it begins when the primary accepts writes again.
 
-use super::rto::Probe;
 use crate::measure::Phases;
 use crate::meter::failover::timeline::{MarkAt, Promotion, ShardLine, Timeline};
 use crate::meter::ms;
@@ -30,17 +29,24 @@ pub(crate) struct Split {
     pub writable_at: Option<SimTime>,
 }
 
-/// The phases of an outage of `shard`, from the fault to the probe that ended it.
-pub(crate) fn of_outage(timeline: &Timeline, shard: usize, fault_at: SimTime, good: &Probe) -> Split {
+/// The phases of an outage of `shard`, from the fault until `primary` gave a good answer.
+pub(crate) fn of_outage(
+    timeline: &Timeline,
+    shard: usize,
+    fault_at: SimTime,
+    good_at: SimTime,
+    primary: Option<NodeIndex>,
+) -> Split {
     let line = &timeline.shards[shard];
-    let split = split(line, fault_at, good.completed, good.answered_by);
+    let split = split(line, fault_at, good_at, primary);
     let known = [split.phases.detect, split.phases.elect, split.phases.fence];
-    if known.iter().any(Option::is_some) || last_promotion(line, fault_at, good.completed).is_some() {
+    if known.iter().any(Option::is_some) || last_promotion(line, fault_at, good_at).is_some() {
         return split;
     }
     let only_redirect = Phases { redirect: split.phases.redirect, ..Phases::default() };
     Split {
-        phases: phases_of_other_shard(timeline, shard, fault_at, good, &split).unwrap_or(only_redirect),
+        phases: phases_of_other_shard(timeline, shard, fault_at, good_at, primary.zip(split.writable_at))
+            .unwrap_or(only_redirect),
         ..split
     }
 }
@@ -55,16 +61,16 @@ fn phases_of_other_shard(
     timeline: &Timeline,
     shard: usize,
     fault_at: SimTime,
-    good: &Probe,
-    own: &Split,
+    good_at: SimTime,
+    writable: Option<(NodeIndex, SimTime)>,
 ) -> Option<Phases> {
-    let (primary, writable_at) = good.answered_by.zip(own.writable_at)?;
-    let stopped_itself = timeline.ran_throughout(primary, fault_at, good.completed)
-        && !timeline.isolated_between(primary, fault_at, good.completed);
+    let (primary, writable_at) = writable?;
+    let stopped_itself = timeline.ran_throughout(primary, fault_at, good_at)
+        && !timeline.isolated_between(primary, fault_at, good_at);
     let others = timeline.shards.iter().enumerate().filter(|(other, _)| stopped_itself && *other != shard);
     let failovers = others.filter_map(|(_, line)| Some((line, last_promotion(line, fault_at, writable_at)?)));
     let (line, promotion) = failovers.max_by_key(|(_, promotion)| promotion.at)?;
-    Some(split(line, fault_at, good.completed, Some(promotion.node)).phases)
+    Some(split(line, fault_at, good_at, Some(promotion.node)).phases)
 }
 
 /// Splits the time from `fault_at` to `good_at`, when `primary` gave the first good answer. Without `primary`, the node

@@ -259,7 +259,13 @@ pub(crate) fn measure(run: &Run, probes: &Probes, windows: &Windows) -> (Rto, Re
         reference_fault.fault_at = Some(outage.fault_at);
         reference_fault.outage = Some(outage);
         if let Some(good) = outage.ended_by {
-            let split = phases::of_outage(&run.timeline, outage.shard, outage.fault_at, &good);
+            let split = phases::of_outage(
+                &run.timeline,
+                outage.shard,
+                outage.fault_at,
+                good.completed,
+                good.answered_by,
+            );
             rto.phases = split.phases;
             reference_fault.writable_at = split.writable_at;
         }

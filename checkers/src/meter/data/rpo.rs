@@ -10,11 +10,13 @@
 //! visible part of its loss is counted.
 
 use super::final_state::{Survival, WriteRef};
-use crate::measure::{LossCauses, Rpo, RpoChoice};
+use crate::account::Loss;
+use crate::measure::{LongestLoss, LossCauses, Rpo, RpoChoice};
 use crate::meter::availability::rto::ReferenceFault;
 use crate::meter::failover::timeline::{Promotion, ShardLine};
 use crate::meter::index::{Run, acknowledged_write, is_probe};
-use crate::meter::{ms, rule};
+use crate::meter::ms;
+use crate::meter::rule::loss::{self, LostWrite};
 use crate::record::{NodeIndex, Operation, Outcome, SimTime};
 use firedrill_terms::CompactSort;
 
@@ -28,7 +30,7 @@ struct Lost<'a> {
 /// Measures the acknowledged writes that are missing at the end, separately for the workload and the probes. If the
 /// final state of any shard is unknown, the counts of lost writes stay `None` and `unknown_because` gives the reason.
 /// The times of the loss include the probes and are relative to `reference_fault`.
-pub(crate) fn measure(run: &Run, reference_fault: &ReferenceFault) -> Rpo {
+pub(crate) fn measure(run: &Run, reference_fault: &ReferenceFault) -> (Rpo, Vec<Loss>) {
     let operations = &run.records.history.operations;
     let (probe_duplicates, duplicates): (Vec<u32>, Vec<u32>) =
         run.finals.duplicates.iter().partition(|index| is_probe(&operations[**index as usize]));
@@ -44,7 +46,7 @@ pub(crate) fn measure(run: &Run, reference_fault: &ReferenceFault) -> Rpo {
     let mut lost = tally(run, &mut rpo);
     if let Some(shard) = (0..run.shards).find(|shard| !run.finals.known(run.records, *shard)) {
         rpo.unknown_because = Some(super::unread::reason(run, shard));
-        return rpo;
+        return (rpo, Vec::new());
     }
     let of_workload = || lost.iter().filter(|lost| !is_probe(lost.operation));
     rpo.writes = Some(of_workload().count() as u64);
@@ -52,15 +54,20 @@ pub(crate) fn measure(run: &Run, reference_fault: &ReferenceFault) -> Rpo {
     rpo.visible_writes = rpo.writes;
     rpo.bytes = Some(of_workload().map(|lost| u64::from(lost.operation.bytes)).sum());
     rpo.time_ms = Some(0.0);
-    rpo.longest = Some(rule::loss::measure(run, &Vec::from_iter(lost.iter().map(|lost| lost.operation))));
+    let mut with_causes = Vec::with_capacity(lost.len());
     for lost in &lost {
         let causes = if is_probe(lost.operation) { &mut rpo.probe_causes } else { &mut rpo.causes };
+        let forgotten = causes.storage + causes.other;
         *counter_of_cause(run, lost, causes) += 1;
+        let was_forgotten = causes.storage + causes.other > forgotten;
+        with_causes.push(LostWrite { operation: lost.operation, was_forgotten });
     }
+    let losses = loss::list(run, &with_causes);
+    rpo.longest = Some(LongestLoss::of(&losses));
     assert_eq!(Some(total(rpo.causes)), rpo.writes, "each lost write of the workload has one cause");
     assert_eq!(Some(total(rpo.probe_causes)), rpo.probe_writes, "each lost probe has one cause");
     lost.compact_sort_by_key(|lost| lost.acknowledged);
-    let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return rpo };
+    let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return (rpo, losses) };
     let first = first.acknowledged;
     let last = last.acknowledged;
     if let Some(fault) = reference_fault.fault_at {
@@ -75,7 +82,7 @@ pub(crate) fn measure(run: &Run, reference_fault: &ReferenceFault) -> Rpo {
     rpo.periods = lengths.len() as u64;
     rpo.survived_between = survived_after(run, first);
     rpo.everything = nothing_survived(run, &lost);
-    rpo
+    (rpo, losses)
 }
 
 fn total(causes: LossCauses) -> u64 {

@@ -34,9 +34,9 @@ const INTERVALS_LISTED: usize = 16;
 type Period = (SimTime, SimTime);
 
 /// Measures the overlaps of primaries, and those of the holders of an address.
-pub(crate) fn measure(run: &Run) -> SplitBrain {
+pub(crate) fn measure(run: &Run, lost_writes: u64) -> SplitBrain {
     let mut split = of_primaries(run);
-    split.lost_writes = crate::meter::rule::split_brain::lost_writes(run);
+    split.lost_writes = lost_writes;
     let conflicts = address_conflicts(run.records);
     let Some(longest) = conflicts.iter().max_by_key(|it| it.until.0 - it.from.0) else { return split };
     let shared = || conflicts.iter().map(|conflict| (conflict.from, conflict.until));

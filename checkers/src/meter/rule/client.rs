@@ -1,12 +1,12 @@
 //! Finds the longest outage of a single client. The deployment may work while one client's library keeps using a dead server.
 
-use super::{is_good, is_mismatch, outage};
+use super::{is_acknowledged, is_mismatch, outage};
 use crate::measure::Span;
 use crate::meter::index::Run;
 use crate::meter::ms;
 use crate::record::{CutClient, Life, Purpose, Records, SimTime};
 
-/// Returns the longest time from a write of one client of the workload until that client's next good write to the same shard.
+/// Returns the longest time from a write of one client of the workload until that client's next acknowledged write to the same shard.
 pub(crate) fn longest_outage(run: &Run) -> Option<Span> {
     let records = run.records;
     let start = outage::start(records)?;
@@ -15,7 +15,7 @@ pub(crate) fn longest_outage(run: &Run) -> Option<Span> {
     let mut failing: Vec<Option<(SimTime, SimTime)>> = vec![None; records.topology.nodes.len() * run.shards];
     let mut longest = None;
     let length = |from: SimTime, until: SimTime| until.0.saturating_sub(from.max(start).0);
-    for (index, write) in records.history.operations.iter().enumerate() {
+    for write in &records.history.operations {
         if write.purpose != Purpose::Workload || !write.is_write() {
             continue;
         }
@@ -35,7 +35,7 @@ pub(crate) fn longest_outage(run: &Run) -> Option<Span> {
         }
         let from = earlier.map_or(sent, |(from, _)| from);
         longest = longest.max(Some(length(from, ended)));
-        if !is_good(run, index, write) && !is_mismatch(write) {
+        if !is_acknowledged(write) && !is_mismatch(write) {
             *own = Some((from, ended));
         }
     }

@@ -1,9 +1,8 @@
 //! Finds the time of an outage that does not count against the RTO, because no deployment could have worked then. It follows from the
 //! topology and from what the faults took away, and never from the name of a drill.
 
-use crate::measure::{LeftOut, Outage, Span};
+use crate::measure::LeftOut;
 use crate::meter::index::Run;
-use crate::meter::ms;
 use crate::record::impacts::{Impact, Withheld};
 use crate::record::{NodeClass, NodeIndex, Records, SimTime};
 use firedrill_terms::CompactSort;
@@ -17,10 +16,11 @@ pub(crate) struct Period {
     reason: LeftOut,
 }
 
-/// Returns the outage that begins at `from` and has this length, without the time that the periods cover.
-pub(crate) fn subtract<'a>(from: SimTime, length: Span, periods: impl Iterator<Item = &'a Period>) -> Outage {
-    let until = SimTime(from.0 + (length.ms * 1_000.0).round() as u64);
-    let mut periods = Vec::from_iter(periods.filter(|period| period.from < until && period.until > from));
+/// Returns the microseconds of an outage that the periods do not cover, and the main reason for the others.
+pub(super) fn subtract(outage: Range<SimTime>, periods: &[Period]) -> (u64, Option<LeftOut>) {
+    let Range { start: from, end: until } = outage;
+    let mut periods =
+        Vec::from_iter(periods.iter().filter(|period| period.from < until && period.until > from));
     periods.compact_sort_by_key(|period| period.from);
     let mut covered = 0;
     let mut reached = from;
@@ -35,14 +35,7 @@ pub(crate) fn subtract<'a>(from: SimTime, length: Span, periods: impl Iterator<I
         }
     }
     assert!(covered <= until.0 - from.0, "time that several periods cover is left out only once");
-    Outage {
-        counted: Span { ms: ms(until.0 - from.0 - covered), ..length },
-        from_ms: from.as_ms(),
-        until_ms: until.as_ms(),
-        shard: 0,
-        elapsed: Span { ms: ms(until.0 - from.0), ..length },
-        left_out: longest_part.1,
-    }
+    (until.0 - from.0 - covered, longest_part.1)
 }
 
 /// Returns the times in which the drill withheld something from the probes. Only probes that pass through the application depend on what
@@ -83,7 +76,7 @@ fn nodes_of(records: &Records, class: NodeClass) -> Vec<NodeIndex> {
 }
 
 /// Returns the parts of an outage in which several independent failures left no majority or no current copy. `last_write` is the time at
-/// which the last good probe before the outage was sent.
+/// which the last surviving probe before the outage was sent.
 pub(super) fn by_failures(
     run: &Run,
     shard: usize,

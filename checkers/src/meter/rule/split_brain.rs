@@ -1,8 +1,10 @@
-//! Counts the writes that were lost to split-brain: two nodes were the primary of one shard at once, and both acknowledged writes.
+//! Lists the split-brains: two nodes were the primary of one shard at once, and both acknowledged writes.
 
+use crate::account::SplitBrain;
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write};
 use crate::record::{NodeIndex, SimTime};
+use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;
 
 /// A write that was sent and acknowledged while a shard had two primaries.
@@ -13,8 +15,9 @@ struct Write {
     is_lost: bool,
 }
 
-/// Returns the number of lost writes, of the workload and of the probes together.
-pub(crate) fn lost_writes(run: &Run) -> u64 {
+/// Returns the split-brains, and the number of the writes that were lost in any of them.
+pub(crate) fn list(run: &Run) -> (Vec<SplitBrain>, u64) {
+    let mut all = Vec::new();
     let mut lost = BTreeSet::new();
     for (shard, line) in run.timeline.shards.iter().enumerate() {
         debug_assert!(
@@ -25,14 +28,27 @@ pub(crate) fn lost_writes(run: &Run) -> u64 {
             let overlapping = line.reigns[at + 1..].iter().take_while(|newer| newer.from < older.until);
             for newer in overlapping.filter(|newer| newer.node != older.node) {
                 let primaries = [older.node, newer.node];
-                let writes = acknowledged(run, shard, primaries, newer.from, newer.until.min(older.until));
-                if have_both_acknowledged(&writes, primaries) {
-                    lost.extend(writes.iter().filter(|write| write.is_lost).map(|write| write.index));
+                let until = newer.until.min(older.until);
+                let writes = acknowledged(run, shard, primaries, newer.from, until);
+                if !have_both_acknowledged(&writes, primaries) {
+                    continue;
                 }
+                let own_lost = writes.iter().filter(|write| write.is_lost);
+                lost.extend(own_lost.clone().map(|write| write.index));
+                let count = |node| writes.iter().filter(|write| write.primary == Some(node)).count() as u64;
+                all.push(SplitBrain {
+                    shard: shard as u16,
+                    nodes: primaries.map(|node| run.name_of(node)),
+                    start_ms: newer.from.as_ms(),
+                    end_ms: until.as_ms(),
+                    acknowledged: primaries.map(count),
+                    lost_writes: own_lost.count() as u64,
+                });
             }
         }
     }
-    lost.len() as u64
+    all.compact_sort_by(|earlier, later| earlier.start_ms.total_cmp(&later.start_ms));
+    (all, lost.len() as u64)
 }
 
 /// Returns the writes to the shard that were both sent and acknowledged between `from` and `until`. A write names its

@@ -4,6 +4,7 @@
 mod consistency;
 mod final_state;
 mod left_out;
+mod long_faults;
 mod loss;
 mod outage;
 mod roles;
@@ -25,6 +26,10 @@ pub struct Figures {
     /// The longest loss (0 without a lost write), and whether any loss is only a lower bound. None if the
     /// final state is unknown.
     pub loss: Option<(u64, bool)>,
+    /// The number of different losses.
+    pub losses: usize,
+    /// Whether any outage, and whether any loss, ends with a long fault.
+    pub ends_with_fault: [bool; 2],
     /// Lost writes of the workload and the probes together. None if the final state is unknown.
     pub lost_writes: Option<u64>,
     pub split_brain_lost_writes: u64,
@@ -36,19 +41,25 @@ pub struct Figures {
     pub unwritten_reads: u64,
 }
 
-pub fn figures(records: &Records) -> Figures {
+/// Takes the RTO in microseconds, if there is one.
+pub fn figures(records: &Records, rto: Option<u64>) -> Figures {
     let mut figures = Figures::default();
     if records.history.operations.is_empty() {
         // Without an operation, nothing was measured.
         return figures;
     }
-    let run = Run::new(records);
+    let run = Run::new(records, rto);
     if let Some(longest) = outage::longest(&run) {
         figures.outage = Some((longest.counted, longest.is_open));
         figures.elapsed = Some(longest.elapsed);
+        figures.ends_with_fault[0] = longest.ends_with_fault;
     }
     if run.is_final_state_known {
-        figures.loss = Some(loss::longest(&run));
+        let losses = loss::all(&run);
+        let longest = losses.iter().map(|loss| loss.length).max().unwrap_or(0);
+        figures.loss = Some((longest, losses.iter().any(|loss| loss.is_lower_bound)));
+        figures.losses = losses.len();
+        figures.ends_with_fault[1] = losses.iter().any(|loss| loss.ends_with_fault);
         figures.lost_writes = Some(run.lost.len() as u64);
     }
     figures.split_brain_lost_writes = split_brain::lost_writes(&run);
@@ -63,6 +74,7 @@ pub fn figures(records: &Records) -> Figures {
 /// The records, and what all figures need to know about the final state.
 struct Run<'a> {
     records: &'a Records,
+    rto: Option<u64>,
     /// Whether the final state of every shard is known.
     is_final_state_known: bool,
     /// The node that has the final state, for each shard whose final state is known.
@@ -72,7 +84,7 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    fn new(records: &'a Records) -> Run<'a> {
+    fn new(records: &'a Records, rto: Option<u64>) -> Run<'a> {
         let mut is_final_state_known = true;
         let mut final_nodes = BTreeMap::new();
         let mut lost = BTreeSet::new();
@@ -88,7 +100,7 @@ impl<'a> Run<'a> {
                 }
             }
         }
-        Run { records, is_final_state_known, final_nodes, lost }
+        Run { records, rto, is_final_state_known, final_nodes, lost }
     }
 
     fn is_lost(&self, operation: &Operation) -> bool {

@@ -1,8 +1,10 @@
 //! Computes the longest outage.
 
 use super::left_out::Excuses;
+use super::long_faults::{self, SECOND};
 use super::{Run, end_of, first_fault, shard_of, shards};
-use firedrill_checkers::record::{Instant, NodeIndex, Purpose, Records, Shard, SimTime};
+use firedrill_checkers::record::impacts::Withheld;
+use firedrill_checkers::record::{Instant, NodeClass, NodeIndex, Purpose, Records, Shard, SimTime};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
@@ -10,6 +12,7 @@ pub struct Longest {
     pub counted: u64,
     pub elapsed: u64,
     pub is_open: bool,
+    pub ends_with_fault: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -19,6 +22,7 @@ struct Probe {
     ended: Instant,
     counts: bool,
     is_good: bool,
+    survives: bool,
 }
 
 pub fn longest(run: &Run) -> Option<Longest> {
@@ -40,16 +44,16 @@ pub fn longest(run: &Run) -> Option<Longest> {
         let mut gaps = Vec::new();
         let mut previous = None;
         for probe in good {
-            gaps.push((previous, probe.ended));
+            gaps.push((previous, probe.ended, false));
             previous = Some(probe);
         }
         if let Some(end) = end_of_open_outage(&probes) {
-            gaps.push((previous, end));
+            gaps.push((previous, end, true));
             longest.is_open = true;
         }
 
         let excuses = Excuses::new(run.records, shard);
-        for (previous, end) in gaps {
+        for (previous, end, is_open) in gaps {
             if end.at <= first_fault {
                 continue;
             }
@@ -57,14 +61,22 @@ pub fn longest(run: &Run) -> Option<Longest> {
             let (begin, was_bad_pending) = begin_of_outage(run.records, &probes, earlier, end);
             let begin = begin.max(first_fault);
             if was_bad_pending {
-                excused.extend(excuses.excused(begin, end.at, previous.map(|probe| probe.sent)));
+                let surviving =
+                    probes.iter().filter(|probe| probe.counts && probe.survives && probe.ended <= earlier);
+                excused.extend(excuses.excused(begin, end.at, surviving.map(|probe| probe.sent).max()));
             }
-            outages.push((begin, end.at));
+            outages.push((begin, end.at, is_open));
         }
         outages.extend(outages_of_workload(run, shard));
+        outages.extend(outages_of_new_connections(run, shard));
     }
     let excuses = Excuses::new(run.records, Shard(0));
-    for (begin, end) in outages {
+    for (begin, end, is_open) in outages {
+        longest.is_open |= is_open;
+        for healed in long_faults::ends(run, begin, end) {
+            let is_excluded = excuses.time_left_out(SimTime(healed.0 - 5 * SECOND), healed, &excused) > 0;
+            longest.ends_with_fault |= !is_open && !is_excluded;
+        }
         let elapsed = end.0 - begin.0;
         longest.elapsed = longest.elapsed.max(elapsed);
         longest.counted = longest.counted.max(elapsed - excuses.time_left_out(begin, end, &excused));
@@ -73,7 +85,7 @@ pub fn longest(run: &Run) -> Option<Longest> {
 }
 
 /// The times from the first end of a bad write of the workload until the last bad write in a row was sent.
-fn outages_of_workload(run: &Run, shard: Shard) -> Vec<(SimTime, SimTime)> {
+fn outages_of_workload(run: &Run, shard: Shard) -> Vec<(SimTime, SimTime, bool)> {
     let mut writes = writes_of(run, shard, Purpose::Workload);
     writes.retain(|write| write.counts);
     let mut outages = Vec::new();
@@ -82,7 +94,46 @@ fn outages_of_workload(run: &Run, shard: Shard) -> Vec<(SimTime, SimTime)> {
         let first_end = series.iter().map(|write| write.ended.at).min().expect("the series has a write");
         let begin = first_end.max(first_fault(run.records));
         if begin < last.sent.at {
-            outages.push((begin, last.sent.at));
+            outages.push((begin, last.sent.at, false));
+        }
+    }
+    outages
+}
+
+/// The beginning and the end of each series of bad probes on new connections, and whether it has not ended.
+fn outages_of_new_connections(run: &Run, shard: Shard) -> Vec<(SimTime, SimTime, bool)> {
+    let records = run.records;
+    let mut probes = writes_of(run, shard, Purpose::NewConnection);
+    for probe in &mut probes {
+        let mut out = Vec::new();
+        for impact in &records.journal.impacts {
+            if impact.from <= probe.ended.at && probe.sent.at < impact.until {
+                out.extend(impact.out.iter().map(|node| usize::from(node.0)));
+                probe.counts &= impact.withheld != Some(Withheld::Dns);
+            }
+        }
+        let nodes = &records.topology.nodes;
+        let arbiters =
+            Vec::from_iter((0..nodes.len()).filter(|node| nodes[*node].class == NodeClass::Arbiter));
+        probe.counts &= arbiters.is_empty() || arbiters.iter().any(|arbiter| !out.contains(arbiter));
+    }
+    let is_bad = |position: usize| probes[position].counts && !probes[position].is_good;
+    let mut outages = Vec::new();
+    for first in (0..probes.len()).filter(|first| is_bad(*first) && (*first == 0 || !is_bad(first - 1))) {
+        let mut begin = probes[first].sent.at;
+        for fault in &records.journal.faults {
+            if first == 0 || fault.began.at > probes[first - 1].sent.at {
+                begin = begin.min(fault.began.at);
+            }
+        }
+        match (first..probes.len()).find(|next| !is_bad(*next)).map(|next| probes[next]) {
+            Some(next) if next.counts => outages.push((begin, next.ended.at, false)),
+            Some(next) => outages.push((begin, next.sent.at, false)),
+            None => {
+                let end =
+                    probes[first..].iter().map(|probe| probe.ended.at).max().expect("the series has a probe");
+                outages.push((begin, end, true));
+            }
         }
     }
     outages
@@ -104,7 +155,14 @@ fn writes_of(run: &Run, shard: Shard, purpose: Purpose) -> Vec<Probe> {
             .cut_clients
             .iter()
             .any(|cut| cut.client == client && cut.from <= ended.at && sent.at < cut.until);
-        probes.push(Probe { client, sent, ended, counts: !is_cut, is_good: run.survives(operation) });
+        probes.push(Probe {
+            client,
+            sent,
+            ended,
+            counts: !is_cut,
+            is_good: operation.outcome.is_ok(),
+            survives: run.survives(operation),
+        });
     }
     probes
 }

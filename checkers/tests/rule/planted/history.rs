@@ -44,6 +44,10 @@ pub enum Harm {
     Loss(u64),
     /// A replica is a primary too, and the clients with an odd number, or else all, write to it in vain.
     SecondPrimary { takes_all: bool },
+    /// The primary's term ends with the period. In its next term, it lacks the writes of every nth tick.
+    Restart(u64),
+    /// New connections are refused, while the sessions work.
+    Refusal,
     /// Reads lack the last element.
     StaleReads,
     /// Reads have an element that no client wrote.
@@ -77,6 +81,7 @@ impl Plan {
         writer.faults();
         for tick in 0..LOAD_ENDS / TICK {
             (0..keys).for_each(|key| writer.write_and_read(tick, key));
+            (0..self.shards).for_each(|shard| writer.connect_anew(tick, shard));
         }
         (0..keys).for_each(|key| writer.read_finally(key));
         writer.records.history.operations.sort_by_key(|operation| operation.invoked);
@@ -172,6 +177,11 @@ impl Writer<'_> {
                     self.role(period.end, plan.copy(*shard, 1), *shard, Role::Replica);
                     continue;
                 }
+                Harm::Restart(_) => {
+                    self.role(period.end, plan.copy(*shard, 0), *shard, Role::Replica);
+                    self.role(period.end + 10, plan.copy(*shard, 0), *shard, Role::Primary);
+                    continue;
+                }
                 _ => continue,
             }
             self.fault(period, impact);
@@ -197,7 +207,9 @@ impl Writer<'_> {
         let is_misled = has(Harm::SecondPrimary { takes_all: true })
             || client % 2 == 1 && has(Harm::SecondPrimary { takes_all: false });
         let is_lost = is_misled
-            || active.clone().any(|it| matches!(it.harm, Harm::Loss(nth) if tick.is_multiple_of(nth)));
+            || active.clone().any(
+                |it| matches!(it.harm, Harm::Loss(nth) | Harm::Restart(nth) if tick.is_multiple_of(nth)),
+            );
         let stalls_until = active.clone().filter(|it| it.harm == Harm::Stall).map(|it| it.period.end).max();
 
         let value = 1 + tick * 100 + key as u64;
@@ -231,6 +243,32 @@ impl Writer<'_> {
         let mut read = self.operation(key, client, Action::Read, sent + 30_000);
         read.outcome = self.list(key, &list);
         self.records.history.operations.push(read);
+    }
+
+    /// Only refused probes are recorded, with the good ones around them. The writes of the others would change the losses.
+    fn connect_anew(&mut self, tick: u64, shard: u16) {
+        let sent = tick * TICK + 60_000 + 1_000 * u64::from(shard);
+        let plan = self.plan;
+        let is_refused = |at: u64| {
+            plan.planted
+                .iter()
+                .any(|it| it.harm == Harm::Refusal && it.shard == shard && it.period.contains(&at))
+        };
+        let is_near = is_refused(sent.saturating_sub(TICK)) || is_refused(sent + TICK);
+        if sent < FIRST_FAULT || !is_refused(sent) && !is_near {
+            return;
+        }
+        let key = usize::from(shard * CLIENTS);
+        let value = 51 + tick * 100 + key as u64;
+        let mut write = self.operation(key, 0, Action::Append(value), sent);
+        write.purpose = Purpose::NewConnection;
+        if is_refused(sent) {
+            write.outcome = Outcome::Fail(Failure::Other);
+        } else {
+            self.surviving[key].push(value);
+            self.visible[key] = self.surviving[key].clone();
+        }
+        self.records.history.operations.push(write);
     }
 
     fn read_finally(&mut self, key: usize) {

@@ -18,6 +18,8 @@ fn harms() -> impl Strategy<Value = Harm> {
         1 => Just(Harm::Stall),
         2 => (1..9_u64).prop_map(Harm::Loss),
         2 => any::<bool>().prop_map(|takes_all| Harm::SecondPrimary { takes_all }),
+        3 => (1..4_u64).prop_map(Harm::Restart),
+        2 => Just(Harm::Refusal),
         1 => Just(Harm::StaleReads),
         1 => Just(Harm::UnwrittenValue),
         6 => (0..3_u16).prop_map(Harm::CopyOut),
@@ -56,7 +58,7 @@ proptest! {
     #[test]
     fn the_second_implementation_agrees_on_planted_harm(plan in plans()) {
         let records = plan.records();
-        prop_assert_eq!(figures(&measure(&records, &Terms::default())), naive::figures(&records));
+        prop_assert_eq!(figures(&measure(&records, &Terms::default())), naive::figures(&records, None));
     }
 
     #[test]
@@ -99,7 +101,7 @@ fn an_outage_of_the_workload_counts_although_it_spares_the_probes() {
     let measured = measure(&records, &Terms::default());
     let outage = measured.rto.longest.expect("probes follow the fault");
     assert_eq!((outage.counted.ms / 1e3).round(), 4.0);
-    assert_eq!(figures(&measured).outage, naive::figures(&records).outage);
+    assert_eq!(figures(&measured).outage, naive::figures(&records, None).outage);
 }
 
 #[test]
@@ -154,7 +156,7 @@ fn a_replica_is_behind_only_if_it_has_missed_a_surviving_write() {
     let harms = [(Harm::Partition, 2..5), (Harm::CopyOut(0), 4..7), (Harm::Outage, 4..8)];
     assert_eq!(outage(3, &harms), (1.0, 4.0, Some(LeftOut::NoCurrentCopy)));
     let with_loss = [&harms[..], &[(Harm::Loss(1), 2..4)]].concat();
-    assert_eq!(outage(3, &with_loss), (6.0, 6.0, None));
+    assert_eq!(outage(3, &with_loss), (4.0, 4.0, None));
 }
 
 #[test]
@@ -170,6 +172,34 @@ fn scattered_and_old_losses_count_in_full() {
     assert!(
         (2_000.0..2_200.0).contains(&loss(Plan { recovers_at: Some(5 * SECOND), ..Plan::default() }, &twice))
     );
+}
+
+#[test]
+fn writes_that_different_events_erased_are_different_losses() {
+    let seconds = |harms: &[(Harm, Range<u64>)]| {
+        let losses = measured(Plan::default(), harms).account.losses;
+        Vec::from_iter(losses.iter().map(|loss| (loss.ms() / 1e3).round()))
+    };
+    assert_eq!(seconds(&[(Harm::Restart(1), 2..3), (Harm::Restart(1), 6..8)]), [1.0, 2.0]);
+    let second = Harm::SecondPrimary { takes_all: false };
+    assert_eq!(seconds(&[(second, 2..3), (second, 6..8)]), [1.0, 2.0]);
+    // No failover explains these, so one event may have erased them all.
+    assert_eq!(seconds(&[(Harm::Restart(3), 1..4), (Harm::Restart(3), 5..8)]), [7.0]);
+}
+
+#[test]
+fn a_lost_write_is_no_outage() {
+    assert_eq!(outage(3, &[(Harm::Loss(1), 2..8)]), (0.0, 0.0, None));
+}
+
+#[test]
+fn refused_connections_are_an_outage_unless_all_arbiters_are_out() {
+    let account = measured(Plan::default(), &[(Harm::Refusal, 2..6)]).account;
+    let [refused] = &account.outages[..] else { panic!("{:?}", account.outages) };
+    assert_eq!((refused.only_new_connections, (refused.counted_ms / 1e3).round()), (true, 4.0));
+    let without =
+        |count| outage(3, &[(Harm::Refusal, 2..6), (Harm::ArbitersOut { first: 0, count }, 2..6)]).0;
+    assert_eq!([without(2), without(3)], [4.0, 0.0]);
 }
 
 #[test]

@@ -24,7 +24,9 @@ impl<'a> Account<'a> {
             _ => f64::INFINITY,
         };
         let losses = self.without_restores().filter(|s| s.rpo.runs_with_loss > 0 && !has_only_our_standby(s));
-        losses.max_by(|a, b| time(a).total_cmp(&time(b)).then(a.rpo.writes_max.cmp(&b.rpo.writes_max)))
+        losses.max_by(|a, b| {
+            time(a).total_cmp(&time(b)).then(a.rpo.most_lost_writes().cmp(&b.rpo.most_lost_writes()))
+        })
     }
 
     /// Returns the sentences on data loss: the largest loss or that there was none, and the scenarios in which it could

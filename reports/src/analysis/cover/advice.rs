@@ -51,9 +51,11 @@ impl Figures {
         }
         let row = row(0, result, &[]);
         let wait_and_limit = result.summary.clients.wait_for_heal_ms.zip(row.recovery.bound_ms);
+        let outlasts_objective = result.summary.judged_outage().is_none()
+            && wait_and_limit.is_some_and(|(wait, limit)| wait > limit);
         Figures {
-            waits_for_heal: row.recovery.is_missed
-                && wait_and_limit.is_some_and(|(wait, limit)| wait > limit),
+            waits_for_heal: row.recovery.is_missed && (row.recovery.lasts_with_fault || outlasts_objective)
+                || row.loss.is_missed && row.loss.lasts_with_fault,
             outage: row.recovery.ms.map(|ms| Span { ms, censored: row.recovery.is_open }),
             loss_ms: row.loss.ms,
             misses_rto: row.recovery.is_missed || result.summary.stuck > 0,

@@ -250,6 +250,7 @@ impl<'a> Drills<'a> {
                 is_known,
                 row.summary.restore.is_none(),
                 it.is_open,
+                it.lasts_with_fault,
                 it.has_harm,
                 it.ms.unwrap_or(0.0) as u64,
             )
@@ -299,10 +300,7 @@ impl<'a> Drills<'a> {
         } else if damage::runs_with_two_primaries(split) > 0 {
             let lost = match split.lost_writes_max {
                 0 => String::new(),
-                lost => format!(
-                    ", losing {} (including those of the clients that measure availability)",
-                    plural(lost, "write")
-                ),
+                lost => format!(", losing {}", plural(lost, "write")),
             };
             let value = match self.summaries().filter(|it| has_used_two_primaries(it)).count() as u64 {
                 drills @ 2.. => format!(

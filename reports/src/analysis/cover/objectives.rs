@@ -11,7 +11,7 @@ use crate::result::cover::Topic;
 use crate::result::{ExpectationResult, Figure, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::expect::{Aggregation, Expectation, parse};
+use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Expectation, parse};
 use firedrill_checkers::measure::Span;
 
 /// Stands in the place of an objective that the user has not given.
@@ -26,8 +26,8 @@ pub(crate) const HEADINGS: [&str; 7] =
 pub(crate) const CONSISTENCY: &str = "Split-brain and consistency";
 
 /// What the columns mean.
-pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time is the outage until writes succeed \
-    again and are kept. A write gap is the longest time between two writes that were kept. Data loss is the period from which \
+pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time is the outage until writes are \
+    acknowledged again. A write gap is the longest time between two writes that were kept. Data loss is the period from which \
     acknowledged writes were lost. Linearizable means that clients saw what a single server would show.";
 
 const LEFT_OUT: &str =
@@ -59,7 +59,11 @@ impl Row<'_> {
     /// Orders failures. A loss of all data weighs most, then the verdict, a loss beyond its limit, and the outage.
     pub fn harm(&self) -> impl Ord + use<> {
         let size = |it: &Measured| {
-            (it.is_missed || it.broken_default.is_some()).then_some((it.is_open, it.ms.unwrap_or(0.0) as u64))
+            (it.is_missed || it.broken_default.is_some()).then_some((
+                it.is_open,
+                it.lasts_with_fault,
+                it.ms.unwrap_or(0.0) as u64,
+            ))
         };
         let verdict = Verdict::BY_WEIGHT.iter().position(|it| *it == self.summary.verdict);
         (size(&self.loss).is_some_and(|it| it.0), verdict, size(&self.loss), size(&self.recovery))
@@ -121,6 +125,8 @@ pub(crate) struct Measured {
     pub has_harm: bool,
     /// Whether the outage had not ended, or the loss took all data.
     pub is_open: bool,
+    /// Whether the outage or the loss ended only because the drill ended its fault.
+    pub lasts_with_fault: bool,
     /// Whether Firedrill chose the limit, and that limit in words if the figure exceeds it.
     pub is_default: bool,
     pub broken_default: Option<String>,
@@ -323,6 +329,11 @@ pub(crate) fn shown_gap(result: &ScenarioResult) -> Option<Span> {
     Some(Span { ms: unnoticed_ms(result).unwrap_or(outage.ms), ..outage })
 }
 
+/// Returns the words for a figure without a bound, of which this much was measured.
+fn as_long_as_the_fault(measured: &str) -> String {
+    format!("{AS_LONG_AS_THE_FAULT} (here {measured})")
+}
+
 pub(crate) fn outage_in_words(outage: Span) -> String {
     format!("{}{}", if outage.censored { "at least " } else { "" }, seconds(outage.ms))
 }
@@ -345,8 +356,15 @@ pub(crate) fn outage_of(result: &ScenarioResult) -> String {
         (Some(Span { ms: 0.0, censored: false }), Some(gap)) => {
             format!("under {:.1} s", (gap / 100.0).floor() / 10.0 + 0.1)
         }
+        (Some(span), _) if outage_lasts_with_fault(&result.summary) && !span.censored => {
+            as_long_as_the_fault(&seconds(span.ms))
+        }
         (Some(span), _) => outage_in_words(span),
     }
+}
+
+fn outage_lasts_with_fault(s: &ScenarioSummary) -> bool {
+    s.judged_outage().is_some_and(|outage| outage.worst.lasts_with_fault)
 }
 
 /// Returns the longest outage of a scenario, or its write gap where that is shown instead, beside its objective. The
@@ -364,7 +382,7 @@ fn recovery(result: &ScenarioResult) -> Measured {
         value += &format!(" (of {})", outage_in_words(outage.worst.elapsed));
     }
     if let Some(client) = s.outage_of_one_client() {
-        value += &format!(" (worst single client: {})", outage_in_words(client));
+        value += &format!(" (not judged: one client waited {})", outage_in_words(client));
     }
     let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.recovery().target) {
         (_, Some(target)) if over_target(s.recovery()) => (Some(target), String::new(), true),
@@ -379,6 +397,7 @@ fn recovery(result: &ScenarioResult) -> Measured {
         bound_ms,
         has_harm: span.is_some_and(|span| span.ms > 0.0),
         is_open: span.is_some_and(|span| span.censored),
+        lasts_with_fault: outage_lasts_with_fault(s),
         ..Measured::default()
     }
 }
@@ -398,6 +417,7 @@ fn time_of_restore(s: &ScenarioSummary) -> Option<Measured> {
         bound_ms: judged.as_ref().map(|(limit, _)| limit.bound),
         has_harm: true,
         is_open: restore.took.is_some_and(|span| span.censored),
+        lasts_with_fault: false,
         is_default: judged.is_none(),
         broken_default: None,
     })
@@ -422,8 +442,15 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
         (None, Some(database)) => format!(" (database: {})", outage_in_words(database)),
         (None, None) => String::new(),
     };
+    let lasts_with_fault = outage.is_some_and(|outage| outage.lasts_with_fault);
+    let value = match span.censored {
+        true => format!("at least {}", length(shown.ms)),
+        false if lasts_with_fault => as_long_as_the_fault(&length(shown.ms)),
+        false => length(shown.ms),
+    };
     Some(Measured {
-        value: format!("{}{}{beside}", if span.censored { "at least " } else { "" }, length(shown.ms)),
+        value: value + &beside,
+        lasts_with_fault,
         objective: exact_seconds(limit.bound) + &scope(&limit),
         is_missed: judged.verdict == Judgement::Broken,
         ms: Some(span.ms),
@@ -434,22 +461,26 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
     })
 }
 
-/// The largest loss of a scenario as a time, with the number of the workload's writes.
+/// The largest loss of a scenario as a time, with the number of its writes.
 pub(crate) fn loss_in_words(s: &ScenarioSummary) -> String {
     let span = s.rpo.judged_ms_max().unwrap_or(0.0);
-    let writes = s.rpo.writes_max;
-    match writes {
+    match s.rpo.most_lost_writes() {
         None => NOT_MEASURED.to_owned(),
         Some(_) if has_only_our_standby(s) => NOT_MEASURED.to_owned(),
         Some(0) if s.rpo.runs_with_loss == 0 => "none".to_owned(),
         Some(writes) if s.rpo.runs_with_nothing_left > 0 => {
             format!("all of a primary's data ({})", plural(writes, "write"))
         }
-        Some(0) if span > 0.0 => format!("{} (probe writes only)", seconds(span)),
-        Some(0) => "probe writes only".to_owned(),
+        Some(writes) if loss_lasts_with_fault(s) => {
+            as_long_as_the_fault(&format!("{}, {}", seconds(span), plural(writes, "write")))
+        }
         Some(writes) if span > 0.0 => format!("{} ({})", seconds(span), plural(writes, "write")),
         Some(writes) => plural(writes, "write"),
     }
+}
+
+fn loss_lasts_with_fault(s: &ScenarioSummary) -> bool {
+    s.rpo.judges_longest && s.rpo.lasts_with_fault && s.restore.is_none()
 }
 
 /// Returns the largest loss of a scenario beside its objective. The objective is the loss target if that is missed,
@@ -505,6 +536,7 @@ fn loss(s: &ScenarioSummary) -> Measured {
             .map(|limit| if limit.forbids_any() { 0.0 } else { limit.bound }),
         has_harm: s.rpo.runs_with_loss > 0,
         is_open: s.rpo.runs_with_nothing_left > 0,
+        lasts_with_fault: loss_lasts_with_fault(s),
         ..Measured::default()
     }
 }

@@ -122,6 +122,7 @@ fn of_kind(kind: ClueKind) -> Option<&'static str> {
         Kind::DuringHang => "Writes stop while a process hangs",
         Kind::DuringCut => "Writes stop during a network fault",
         Kind::AfterFailover => "Clients still cannot write after the failover",
+        Kind::NewConnectionsRefused => "New clients cannot write, while open sessions can",
         Kind::AfterReturn => "Clients still cannot write after the primary is back",
         Kind::ClientError => "Clients get errors for too long",
 

@@ -257,8 +257,7 @@ fn reachable(failed: &[Figures], has_patch: bool) -> String {
     }
     if !waiting.is_empty() {
         sentences.push(format!(
-            "In {}, writes returned only after the fault had ended. A longer RTO may not help, because Firedrill then \
-             lets long faults last longer too.",
+            "In {}, the harm lasts as long as the fault does, so it meets no objective.",
             names(&waiting)
         ));
     }
@@ -394,7 +393,7 @@ mod tests {
         assert!(reachable(slice::from_ref(&failed), false).ends_with("can meet an RTO of 69 s."));
         failed.waits_for_heal = true;
         let words = reachable(&[failed], false);
-        assert!(words.contains("only after the fault had ended") && !words.contains("can meet"), "{words}");
+        assert!(words.contains("as long as the fault") && !words.contains("can meet"), "{words}");
     }
 
     #[test]

@@ -8,8 +8,7 @@ use crate::result::{Judgement, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, applied_twice, capitalised, count, ms, plural};
 use firedrill_checkers::symptoms::MetricFamily;
 
-/// Answers "What was lost?" with the first of [`worst_losses`] that includes writes of the workload, or else with the first
-/// of all. Sentences on lost writes, duplicates and split-brain follow.
+/// Answers "What was lost?" with the first of [`worst_losses`]. Sentences on lost writes, duplicates and split-brain follow.
 /// If no run could measure the loss, the answer is unsure whatever else failed.
 pub(super) fn answer(account: &Account<'_>) -> Answer {
     let scenarios = Vec::from_iter(account.summaries());
@@ -17,9 +16,7 @@ pub(super) fn answer(account: &Account<'_>) -> Answer {
     let with_loss: u64 = scenarios.iter().map(|s| s.rpo.runs_with_loss).sum();
     let is_known = scenarios.iter().any(|s| s.rpo.writes_max.is_some());
     let worst = worst_losses(account, &scenarios);
-    // A loss of probes alone must not hide a shorter one of the workload.
-    let of_workload = worst.iter().find(|s| s.rpo.writes_max > Some(0));
-    let short = match of_workload.or(worst.first()) {
+    let short = match worst.first() {
         Some(s) => capitalised(&loss_in_words(s)),
         None if is_known => "No acknowledged write".to_owned(),
         None => capitalised(NOT_MEASURED),
@@ -61,7 +58,7 @@ pub(super) fn answer(account: &Account<'_>) -> Answer {
 fn worst_losses<'a>(account: &Account<'a>, scenarios: &[&'a ScenarioSummary]) -> Vec<&'a ScenarioSummary> {
     let losses =
         || scenarios.iter().copied().filter(|s| s.rpo.runs_with_loss > 0 && !has_only_our_standby(s));
-    let writes = |s: &ScenarioSummary| (s.rpo.writes_max, s.rpo.probe_writes_max);
+    let writes = |s: &ScenarioSummary| s.rpo.most_lost_writes();
     let time = |s: &ScenarioSummary| s.rpo.judged_ms_max().unwrap_or(0.0);
     let mut worst = Vec::from_iter(account.largest_loss());
     if let Some(most) = losses().max_by_key(|s| writes(s))
@@ -118,13 +115,13 @@ fn runs_with_two_primaries(scenarios: &[&ScenarioSummary], runs: u64) -> Option<
     let longest = all().map(|it| it.ms_max).reduce(f64::max)?;
     let with_two: u64 = all().map(damage::runs_with_two_primaries).sum();
     let unused: u64 = all().map(damage::unused_runs).sum();
-    let harm = match scenarios.iter().map(|s| s.split_brain.divergent_writes_max).max().unwrap_or(0) {
-        _ if unused == with_two => format!("but {}", damage::UNUSED),
-        0 => "without a divergent write of the workload".to_owned(),
-        writes => format!("with up to {}", plural(writes, "divergent write")),
+    let harm = match scenarios.iter().map(|s| s.split_brain.lost_writes_max).max().unwrap_or(0) {
+        _ if unused == with_two => format!(", but {}", damage::UNUSED),
+        0 => String::new(),
+        writes => format!(", losing up to {}", plural(writes, "write")),
     };
     let mut text = format!(
-        "In all, {} of {} had two writable primaries, for up to {}, {harm}.",
+        "In all, {} of {} had two writable primaries, for up to {}{harm}.",
         count(with_two),
         plural(runs, "run"),
         ms(longest)

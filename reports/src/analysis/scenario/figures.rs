@@ -171,9 +171,6 @@ pub(crate) fn judged_gap(result: &ScenarioResult) -> Option<Span> {
 /// The phase with the largest share of the recovery time; `None` if more time belongs to no phase, or if the
 /// beginning of that phase was not observed. It then includes the phases before it.
 pub fn longest_phase(scenario: &ScenarioSummary) -> Option<(&'static str, PhaseSummary)> {
-    if !scenario.has_phases_of_recovery() {
-        return None;
-    }
     let named = scenario.phases_ms.named();
     let known = || named.iter().filter_map(|(name, _, phase)| Some((*name, (*phase)?)));
     let share = |phase: &PhaseSummary| phase.share.unwrap_or(-1.0);
@@ -226,10 +223,7 @@ pub fn loss_age(rpo: &RpoSummary) -> String {
 
 pub(crate) fn two_primaries(s: &ScenarioSummary) -> String {
     if let Some(lost) = s.lost_to_alternating_primaries() {
-        return format!(
-            "both acknowledged writes, and {} of those were lost (including those of the clients that measure availability)",
-            count(lost)
-        );
+        return format!("both acknowledged writes, and {} of those were lost", count(lost));
     }
     match damage::runs_with_two_primaries(&s.split_brain) {
         0 => "never".to_owned(),

@@ -8,11 +8,12 @@ use crate::analysis::clients::{UNPROVOKED_MS, because, waited_for_the_heal};
 use crate::result::gathered::{Gathered, InjectionOutcomes};
 use crate::result::transactions::TransactionSummary;
 use crate::result::{ClientsSummary, RunLine, ScenarioResult, ScenarioSummary, UnfinishedWork, figure};
+use crate::run::lanes::outage_length;
 use firedrill_checkers::expect::KnownMetric;
 use firedrill_checkers::expect::registry::METRICS;
 use firedrill_checkers::injections::InjectionStage;
 use firedrill_checkers::measure::{AllWaited, Linearizability, Span};
-use firedrill_checkers::measure::{Application, Outage, Restore};
+use firedrill_checkers::measure::{Application, LongestOutage, Restore};
 use firedrill_checkers::samples::Samples;
 use firedrill_checkers::stats::Distribution;
 use std::borrow::Cow;
@@ -57,7 +58,7 @@ pub struct Gatherer {
 fn worst_application(earlier: Option<Application>, run: Option<&Application>) -> Option<Application> {
     let (Some(earlier), Some(run)) = (&earlier, run) else { return earlier.or(run.cloned()) };
     let mut worst = if run.is_worse_than(earlier) { run } else { earlier }.clone();
-    worst.outage = earlier.outage.into_iter().chain(run.outage).reduce(Outage::worse);
+    worst.outage = earlier.outage.into_iter().chain(run.outage).reduce(LongestOutage::worse);
     worst.violations = earlier.violations.max(run.violations);
     let delays = earlier.delay.into_iter().chain(run.delay);
     worst.delay = delays.max_by(|a, b| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)));
@@ -172,7 +173,8 @@ impl Gatherer {
         self.columns.resize_with(METRICS.len(), Samples::default);
         for (metric, column) in METRICS.iter().zip(&mut self.columns) {
             // The phases of a run that never recovered are unknown, and would distort those of the other runs.
-            let is_unknown = metric.name.starts_with("phases.") && m.rto.first.is_some_and(|it| it.censored);
+            let is_unknown =
+                metric.name.starts_with("phases.") && m.rto.judged().is_some_and(|span| span.censored);
             if let Some(sample) = (metric.read)(m)
                 && !is_unknown
             {
@@ -186,7 +188,7 @@ impl Gatherer {
                 None => self.extra.entry(name.clone()).or_default().push(sample),
             }
         }
-        self.recovery_ms += m.rto.first.map(|span| span.ms).filter(|ms| ms.is_finite()).unwrap_or(0.0);
+        self.recovery_ms += outage_length(m).map(|span| span.ms).filter(|ms| ms.is_finite()).unwrap_or(0.0);
         if let Some(longest) = m.rto.longest {
             let outage = self.summary.outage.get_or_insert_default();
             outage.worst = outage.worst.worse(longest);

@@ -97,6 +97,8 @@ pub(crate) fn add_causes(sum: &mut LossCauses, more: &LossCauses) {
 /// is counted in `runs_unknown`. A run in which only probes were lost counts as a run with loss.
 pub(crate) fn add_loss(mut sum: RpoSummary, m: &Measurement) -> RpoSummary {
     let writes = m.rpo.writes.unwrap_or(0);
+    sum.lost_writes_max = sum.lost_writes_max.max(m.rpo.lost_writes());
+    sum.lasts_with_fault |= m.rpo.longest.is_some_and(|longest| longest.lasts_with_fault);
     sum.writes_max = sum.writes_max.max(m.rpo.writes);
     sum.bytes_max = sum.bytes_max.max(m.rpo.bytes);
     sum.span_ms_max = larger(sum.span_ms_max, m.rpo.span_ms);
@@ -156,8 +158,6 @@ pub(crate) fn add_split_brain(mut sum: SplitBrainSummary, m: &Measurement) -> Sp
 
 pub(crate) fn add_linearizable(mut sum: LinearizableSummary, m: &Measurement) -> LinearizableSummary {
     match m.linearizable {
-        // An earlier release has stored runs that it called linearizable without looking at their final reads.
-        Linearizability::Holds if m.rpo.lost_any() => sum.violated += 1,
         Linearizability::Holds => sum.holds += 1,
         Linearizability::Violated { .. } => sum.violated += 1,
         Linearizability::Unknown { .. } => sum.unknown += 1,

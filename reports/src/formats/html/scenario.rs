@@ -231,14 +231,10 @@ fn noticed(s: &ScenarioSummary) -> Markup {
     table(&["clients' view", "#median", "#largest", "meaning"], std::iter::once(first).chain(others))
 }
 
-/// Draws the phases of the recovery. A note replaces the drawing if no phase was measured, or if the phases belong to
-/// another outage than the reported one.
+/// Draws the phases of the recovery. A note replaces the drawing if no phase was measured.
 fn phase_bars(index: usize, s: &ScenarioSummary) -> Markup {
     if s.phases_ms.named().iter().all(|(_, _, phase)| phase.is_none()) {
         return html! { p.soft { "No phases were measured." } "\n" };
-    }
-    if !s.has_phases_of_recovery() {
-        return html! { p.soft { "Phases are measured for the first outage after a fault, and a later one was longer." } "\n" };
     }
     let most = longest_phase(s).map_or(String::new(), |(name, _)| format!("; {name} takes most of it"));
     let most = if s.phases_ms.detect.is_some() {
@@ -313,7 +309,7 @@ fn loss(index: usize, s: &ScenarioSummary) -> Markup {
         "\n"
         @if writes > 0 {
             @let svg = causes::causes(&format!("c{index}"), &s.name, &s.rpo.causes);
-            (figure("medium", &svg, "Lost writes of all runs by cause."))
+            (figure("medium", &svg, "The workload's lost writes in all runs, by cause."))
             (table(&["cause", "#writes", "#share", "meaning"], rows))
         }
         (note(uncounted))

@@ -48,7 +48,7 @@ fn row(system: &str, all: &[&ScenarioSummary]) -> [Cell; 6] {
         Some((longest, format!("{} in {}", percentile(s.recovery(), "max"), s.name)))
     };
     let lost = |s: &&ScenarioSummary| {
-        let writes = s.rpo.writes_max.filter(|writes| *writes > 0)?;
+        let writes = s.rpo.most_lost_writes().filter(|writes| *writes > 0)?;
         Some((writes as f64, format!("{} in {}", count(writes), s.name)))
     };
     let split = |s: &&ScenarioSummary| {

@@ -5,13 +5,16 @@
 
 use super::{CHAR_WIDTH, Drawing, Scale, round_step, unit};
 use crate::result::StoredRun;
+use crate::run::entries;
 use crate::run::lanes::{
-    Absence, Interval, Lane, Lanes, MarkAt, Seen, lanes, lanes_of_checks, mark_word, node_name, outage_fault,
-    outage_length, role_letter, role_word,
+    Absence, Interval, Lane, Lanes, MarkAt, Seen, judged_outage, lanes, lanes_of_checks, mark_word, moment,
+    node_name, outage_fault, outage_length, role_letter, role_word,
 };
-use crate::text::{clock, count, ms};
+use crate::text::{capitalised, clock, count, ms};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::measure::{Measurement, Phases};
+use firedrill_checkers::account::{Ending, Outage};
+use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
+use firedrill_checkers::measure::Phases;
 use firedrill_checkers::record::{Mark, NodeClass, Records, Shard, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -130,6 +133,7 @@ fn picture(id: &str, scenario: &str, run: &StoredRun, drawn: &Lanes, window: Win
     };
     p.faults();
     p.phases(drawn);
+    p.losses();
     let marks = p.mark_labels(drawn);
     p.node_lanes(drawn);
     p.client_lanes(drawn);
@@ -212,6 +216,53 @@ impl Painter<'_> {
         }
     }
 
+    /// Draws a bar for each loss of the account.
+    fn losses(&mut self) {
+        let run = self.run;
+        let mut has_row = false;
+        let losses =
+            if run.measurement.rpo.judges_longest { &run.measurement.account.losses[..] } else { &[] };
+        for loss in losses {
+            let period = Interval { from: moment(loss.start_ms), until: moment(loss.end_ms), what: () };
+            let Some((x, width)) = self.part(&period) else { continue };
+            let words = entries::loss(loss);
+            self.drawing.rect_titled("hatch-conflict", (x, self.y), (width.max(2.0), 16.0), &words);
+            self.caption.push(capitalised(&words) + ".");
+            has_row = true;
+        }
+        if has_row {
+            self.drawing.text("label end", LEFT - 8.0, self.y + 12.0, "lost");
+            self.y += 20.0;
+        }
+    }
+
+    /// Draws the phases of an outage that begins at this time.
+    fn phases_from(&mut self, mut from: SimTime, phases: Phases) {
+        for (name, length) in entries::named_phases(phases) {
+            let until = SimTime(from.0 + moment(length).0);
+            if let Some((x, width)) = self.part(&Interval { from, until, what: () }) {
+                let words = format!("{name} {}", ms(length));
+                self.drawing.rect_titled("phase", (x, self.y), (width, 16.0), &words);
+                self.drawing.text("phase-label", x + 4.0, self.y + 12.0, &fit(&words, width - 6.0));
+            }
+            from = until;
+        }
+    }
+
+    /// Draws the outages that the RTO is not judged by.
+    fn other_outages(&mut self, judged: &Outage) {
+        let run = self.run;
+        for (_, outage) in run.measurement.account.outages_of_shards() {
+            let is_beside_judged = outage.end_ms <= judged.start_ms || outage.start_ms >= judged.end_ms;
+            let period = Interval { from: moment(outage.start_ms), until: moment(outage.end_ms), what: () };
+            if is_beside_judged && let Some((x, width)) = self.part(&period) {
+                let words = entries::outage(outage, run.records.topology.shards);
+                self.drawing.rect_titled("outage", (x, self.y), (width, 16.0), &words);
+                self.phases_from(period.from, outage.phases);
+            }
+        }
+    }
+
     /// The phases of this run's recovery, which sum exactly to its recovery time.
     fn phases(&mut self, drawn: &Lanes) {
         let Some(fault) = outage_fault(self.records(), Some(&self.run.measurement)) else { return };
@@ -223,33 +274,28 @@ impl Painter<'_> {
         let words =
             if first.censored { "never recovered".to_owned() } else { format!("outage {}", ms(first.ms)) };
         self.drawing.rect_titled("outage", (x, self.y), (width, 16.0), &words);
-        let mut from = fault;
-        for (name, length) in named(&self.run.measurement) {
-            let step = SimTime(from.0 + (length * 1_000.0) as u64);
-            let phase = Interval { from, until: step, what: () };
-            if let Some((x, width)) = self.part(&phase) {
-                self.drawing.rect_titled(
-                    "phase",
-                    (x, self.y),
-                    (width, 16.0),
-                    &format!("{name} {}", ms(length)),
-                );
-                let words = fit(&format!("{name} {}", ms(length)), width - 6.0);
-                self.drawing.text("phase-label", x + 4.0, self.y + 12.0, &words);
-            }
-            from = step;
+        let run = self.run;
+        let judged = judged_outage(&run.measurement);
+        let phases = judged.map_or(run.measurement.rto.phases, |outage| outage.phases);
+        self.phases_from(fault, phases);
+        if let Some(judged) = judged {
+            self.other_outages(judged);
         }
-        let parts: Vec<String> = named(&self.run.measurement)
+        let parts: Vec<String> = entries::named_phases(phases)
             .iter()
             .map(|(name, length)| format!("{name} {}", ms(*length)))
             .collect();
         let sum = if parts.is_empty() { String::new() } else { format!(" = {}", parts.join(" + ")) };
         let sentence =
             if first.censored { "Clients never recovered.".to_owned() } else { format!("The {words}{sum}.") };
-        let rto = &self.run.measurement.rto;
-        let sentence = match rto.longest.filter(|it| rto.judges_longest && it.left_out.is_some()) {
-            Some(outage) => format!("{sentence} Only {} count against the RTO.", ms(outage.counted.ms)),
-            None => sentence,
+        let sentence = match judged {
+            Some(outage) if outage.ending == Ending::WithFault => {
+                format!("{sentence} It lasts {AS_LONG_AS_THE_FAULT}.")
+            }
+            Some(outage) if outage.left_out.is_some() => {
+                format!("{sentence} Only {} count against the RTO.", ms(outage.counted_ms))
+            }
+            _ => sentence,
         };
         self.drawing.describe(&sentence);
         self.caption.push(sentence);
@@ -578,18 +624,6 @@ fn hatch(absence: Absence) -> &'static str {
         Absence::Paused => "hatch-paused",
         Absence::Cut => "hatch-cut",
     }
-}
-
-fn named(m: &Measurement) -> Vec<(&'static str, f64)> {
-    let Phases { detect, elect, fence, promote, redirect } = m.rto.judged_phases();
-    let all = [
-        ("detect", detect),
-        ("elect", elect),
-        ("fence", fence),
-        ("promote", promote),
-        ("redirect", redirect),
-    ];
-    all.into_iter().filter_map(|(name, ms)| ms.filter(|ms| *ms > 0.0).map(|ms| (name, ms))).collect()
 }
 
 /// Text cut to a width, with an ellipsis; nothing if hardly anything of it fits.

@@ -122,7 +122,11 @@ fn recovery_in_cells(scenario: &ScenarioResult) -> [String; 2] {
 
 fn loss_in_a_cell(s: &ScenarioSummary) -> String {
     let writes = damage::most_lost(&s.rpo).unwrap_or_else(|| "?".to_owned());
-    let at_least = if s.rpo.runs_with_nothing_left > 0 { "> " } else { "" };
+    let at_least = if s.rpo.runs_with_nothing_left > 0 || s.rpo.judges_longest && s.rpo.lasts_with_fault {
+        "> "
+    } else {
+        ""
+    };
     match s.rpo.judged_ms_max() {
         Some(span) if span > 0.0 => format!("{writes} in {at_least}{}", ms(span)),
         _ => writes,
@@ -177,7 +181,7 @@ pub(super) fn by_system(scenarios: &[&ScenarioResult]) -> Table {
             format!("{above}{}", ms_or(sample.map(|sample| sample.value)))
         };
         let median = recoveries.quantile(500).map(|q| Sample { value: q.value, censored: q.censored });
-        let lost = own.iter().filter_map(|s| s.summary.rpo.writes_max).max();
+        let lost = own.iter().filter_map(|s| s.summary.rpo.most_lost_writes()).max();
         let mood = match own.iter().any(|s| s.summary.expected_damage().is_some()) {
             _ if passed < own.len() => Mood::Bad,
             true => Mood::Plain,

@@ -2,7 +2,10 @@
 
 use crate::analysis::clients::WORTH_SAYING_MS;
 use crate::analysis::damage;
+use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms};
+use firedrill_checkers::account::Ending;
+use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::measure::Measurement;
 
 /// The outage, the lost writes and the time with two primaries.
@@ -24,6 +27,7 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
         true => {
             format!("There were two primaries for {}, but {}.", ms(length), damage::UNUSED)
         }
+        false if m.split_brain.grade == 2 => format!("Two primaries were writable for {}.", ms(length)),
         false => format!("Two primaries accepted writes for {}.", ms(length)),
     });
     outage(m)
@@ -36,6 +40,15 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
 
 /// How long clients got no answer to writes; `None` where that says little, because answers did not last.
 pub(super) fn outage(m: &Measurement) -> Option<String> {
+    if let Some(outage) = judged_outage(m) {
+        let clients = if outage.only_new_connections { "New clients" } else { "Clients" };
+        let length = ms(outage.elapsed_ms());
+        return Some(match outage.ending {
+            Ending::Recovered => format!("{clients} could not write for {length}."),
+            Ending::WithFault => format!("{clients} cannot write {AS_LONG_AS_THE_FAULT} (here {length})."),
+            Ending::Never => format!("{clients} could not write for at least {length}."),
+        });
+    }
     let longest = m.clients.no_answer?;
     let did_not_last = m.rpo.judged_ms().is_some_and(|lost| lost >= WORTH_SAYING_MS);
     match (longest.ms, longest.censored) {

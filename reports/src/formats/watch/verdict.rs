@@ -6,8 +6,10 @@ use crate::analysis::damage;
 use crate::result::StoredRun;
 use crate::result::cause::{Cause, Clue, ClueKind, Symptom};
 use crate::run::clues::{Knowledge, clues};
+use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms, plural};
 use firedrill_checkers::CompactSort;
+use firedrill_checkers::account::{AnomalyKind, Ending};
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::properties::PropertyKind;
 use firedrill_checkers::text::listed;
@@ -208,6 +210,11 @@ fn application(measured: &Measurement) -> Option<String> {
 }
 
 fn outage(measured: &Measurement) -> Option<String> {
+    if judged_outage(measured)
+        .is_some_and(|outage| outage.ending == Ending::WithFault || outage.only_new_connections)
+    {
+        return cost::outage(measured);
+    }
     match measured.rto.judged().filter(|span| span.ms > 0.0) {
         Some(span) if span.censored => {
             Some(format!("Writes did not recover: their outage lasted at least {}.", ms(span.ms)))
@@ -232,9 +239,10 @@ fn inconsistency(measured: &Measurement) -> Option<String> {
             let kind = why.split(": ").next().unwrap_or_default();
             Some(format!("The history of {key} is not linearizable ({kind})."))
         }
-        _ if measured.reads.stale > 0 => {
-            Some(format!("Clients got {}.", plural(measured.reads.stale, "stale read")))
+        _ => {
+            let stale =
+                measured.account.anomalies.iter().find(|anomaly| anomaly.kind == AnomalyKind::StaleValue)?;
+            Some(format!("Clients got {}.", plural(stale.cases, "stale read")))
         }
-        _ => None,
     }
 }

@@ -71,6 +71,7 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         of_outage(outage::Outage::missing_proxy),
         Vec::from_iter(outage.as_ref().and_then(|it| kubernetes::operator::absence(&scene, it))),
         Vec::from_iter(outage.as_ref().and_then(|it| kubernetes::shutdown::slow_shutdown(&scene, &log, it))),
+        of_outage(outage::Outage::refused_logins),
         signs,
         exits,
         Vec::from_iter(roles::two_primaries(&scene)),
@@ -94,17 +95,17 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     [keep_first_clues(&scene, all.into_iter()), changed].concat()
 }
 
-/// Returns the clue for lost writes, and the longest outage unless that loss explains most of the recovery time.
+/// Returns the clue for lost writes, and the longest outage unless that loss explains most of the scenario's recovery time.
 fn loss_clue_and_outage(scene: &Scene) -> (Option<Clue>, Option<outage::Outage>) {
     let measured = scene.measured;
-    let mut outage = outage::Outage::longest(scene);
+    let mut outage = outage::Outage::worst(scene);
     // The loss of a restore is intended, and has its own clue.
     if measured.restore.is_some() {
         return (None, outage);
     }
     let Some(mut loss) = loss::clue(scene) else { return (None, outage) };
     loss.is_trouble = scene.records.programs.is_some();
-    if outage.as_ref().is_some_and(|it| it.is_minor(measured)) {
+    if !measured.rto.judges_longest && outage.as_ref().is_none_or(|outage| outage.is_minor(measured)) {
         outage = None;
         loss.explains.push(Symptom::Outage);
     }

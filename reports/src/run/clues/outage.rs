@@ -7,69 +7,75 @@ use super::{Scene, clue, time};
 use crate::analysis::clients::{because, waited_for_the_heal};
 use crate::analysis::cover::{listed, seconds};
 use crate::result::cause::{Clue, ClueKind, Symptom};
-use crate::run::lanes::{Absence, Lane, MarkAt};
+use crate::run::lanes::{Absence, Lane, MarkAt, moment};
+use firedrill_checkers::account::{self, Ending};
 use firedrill_checkers::measure::Measurement;
-use firedrill_checkers::record::{FaultKind, Life, Mark, NodeClass, Purpose, SimTime};
-use std::collections::BTreeMap;
+use firedrill_checkers::record::{FaultKind, Life, Mark, NodeClass, SimTime};
 
 const ABOUT: &[Symptom] = &[Symptom::Outage];
 const NO_MANAGER: &str = "Firedrill found no program in the deployment that promotes a replica";
 
-/// The longest time without an acknowledged write in one shard.
+/// The outage of the account that needs an explanation.
 pub(super) struct Outage {
     pub shard: u16,
     pub from: SimTime,
     pub until: SimTime,
     has_ended: bool,
+    only_new_connections: bool,
 }
 
 impl Outage {
-    /// Returns the longest gap between acknowledged writes after the first fault. Among shards whose gap is at least
-    /// three quarters of the longest, one that lost its primary is preferred. Clients that a fault has cut off do not
-    /// count, as in the recovery time.
-    pub fn longest(scene: &Scene) -> Option<Outage> {
-        let records = scene.records;
-        let mut acknowledged = BTreeMap::<u16, Vec<SimTime>>::new();
-        let mut last_attempt = SimTime(0);
-        for write in records.history.operations.iter().filter(|it| it.is_write()) {
-            let at = write.invoked.at;
-            let is_final = matches!(write.purpose, Purpose::FinalRead { .. });
-            let is_cut = records
-                .cut_clients
-                .iter()
-                .any(|it| it.client == write.client && (it.from..it.until).contains(&at));
-            if let (Some(key), false) = (records.history.keys.get(write.key.0 as usize), is_final || is_cut) {
-                let times = acknowledged.entry(key.shard.0).or_default();
-                if write.outcome.is_ok() {
-                    times.extend(write.completed.map(|it| it.at));
-                }
-                last_attempt = last_attempt.max(at);
-            }
+    /// Returns the worst outage of any shard. One lost shard can stop all others, which then have nearly the same outage, so one
+    /// that lost its primary is preferred among those.
+    pub fn worst(scene: &Scene) -> Option<Outage> {
+        let all = scene.measured.account.outages_of_shards();
+        let (worst_shard, worst) = all
+            .clone()
+            .reduce(|worst, other| if other.1.badness() > worst.1.badness() { other } else { worst })?;
+        let is_alike = |other: &account::Outage| {
+            let common_ms = other.end_ms.min(worst.end_ms) - other.start_ms.max(worst.start_ms);
+            common_ms >= 0.75 * worst.elapsed_ms()
+        };
+        let others = all.filter(|(shard, other)| *shard != worst_shard && is_alike(other));
+        let mut candidates = [(worst_shard, worst)].into_iter().chain(others).map(Outage::of);
+        candidates
+            .find(|outage| outage.lost_primary(scene).is_some())
+            .or(Some(Outage::of((worst_shard, worst))))
+    }
+
+    fn of((shard, entry): (u16, &account::Outage)) -> Outage {
+        Outage {
+            shard,
+            from: moment(entry.start_ms),
+            until: moment(entry.end_ms),
+            has_ended: entry.ending != Ending::Never,
+            only_new_connections: entry.only_new_connections,
         }
-        let mut gaps = Vec::new();
-        for (shard, mut times) in acknowledged {
-            times.extend([scene.first_fault, last_attempt]);
-            times.sort_unstable();
-            let after_fault = times.windows(2).filter(|pair| pair[0] >= scene.first_fault);
-            let longest = after_fault.max_by_key(|pair| pair[1].0 - pair[0].0);
-            gaps.extend(longest.map(|pair| Outage {
-                shard,
-                from: pair[0],
-                until: pair[1],
-                has_ended: pair[1] != last_attempt,
-            }));
+    }
+
+    /// Returns a clue if only new connections were refused, with the error that they got.
+    pub fn refused_logins(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
+        if !self.only_new_connections {
+            return Vec::new();
         }
-        // One lost shard can stop all others, which then have nearly the same gap.
-        let longest = gaps.iter().map(Outage::length).max()?;
-        gaps.retain(|gap| gap.length() >= longest / 4 * 3);
-        gaps.into_iter().max_by_key(|gap| (gap.lost_primary(scene).is_some(), gap.length()))
+        let text = format!(
+            "Open sessions were served, but no new client could write from {} until {}",
+            time(self.from),
+            self.end()
+        );
+        vec![self.with_client_error(
+            scene,
+            log,
+            clue(ClueKind::NewConnectionsRefused, "", self.from, text, ABOUT),
+            self.from,
+        )]
     }
 
     fn length(&self) -> u64 {
         self.until.0 - self.from.0
     }
 
-    /// Whether this outage is only a small part of the recovery time. That time also includes the writes that were acknowledged and lost.
+    /// Whether this outage is only a small part of the metric `rto`, which also includes the writes that were acknowledged and lost.
     pub fn is_minor(&self, measured: &Measurement) -> bool {
         let longest = [measured.rto.first, measured.rto.write_gap]
             .into_iter()

@@ -19,11 +19,11 @@ pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
     all.into_iter().flatten().collect()
 }
 
-/// Names the oldest fault that was active at this time, or else the last one before it.
+/// Names the latest fault that was active at this time, or else the last one before it.
 fn circumstances(scene: &Scene, at: SimTime) -> String {
     let mut begun =
         scene.records.journal.faults.iter().filter(|fault| fault.began.at <= at && fault.effects > 0);
-    let active = begun.clone().find(|fault| {
+    let active = begun.clone().rfind(|fault| {
         fault.fault_kind() != FaultKind::Command && fault.healed.is_none_or(|healed| healed.at > at)
     });
     let fault = active.map(|fault| ("during", fault)).or_else(|| Some(("after", begun.next_back()?)));

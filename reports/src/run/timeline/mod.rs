@@ -5,7 +5,8 @@ mod addresses;
 mod holds;
 pub(crate) mod votes;
 
-use super::lanes::{failure_word, label_of, lanes, node_name, role_word};
+use super::entries;
+use super::lanes::{failure_word, judged_outage, label_of, lanes, moment, node_name, role_word};
 use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
@@ -113,6 +114,7 @@ fn told(records: &Records, measured: Option<&Measurement>, violations: &[Violati
     teller.addresses();
     teller.holds();
     teller.probes(measured);
+    teller.account(measured);
     teller.storage(measured);
     teller.split_votes(measured);
     teller.failed_properties(measured);
@@ -473,7 +475,7 @@ impl TimelineBuilder<'_> {
                 true => {
                     format!("two primaries for {length}, but {}", crate::analysis::damage::UNUSED)
                 }
-                false => format!("TWO PRIMARIES accept writes for {length}"),
+                false => format!("TWO PRIMARIES are writable for {length}"),
             };
             self.add(from, Weight::Key, text);
             if conflict.until < self.records.end {
@@ -492,8 +494,9 @@ impl TimelineBuilder<'_> {
         let records = self.records;
         let served_until = self.unprovoked(measured);
         let Some(fault) = super::lanes::outage_fault(records, measured) else { return };
-        let probes =
-            || records.history.operations.iter().filter(|o| o.purpose == Purpose::Probe && o.is_write());
+        let is_of_logins = measured.and_then(judged_outage).is_some_and(|outage| outage.only_new_connections);
+        let purpose = if is_of_logins { Purpose::NewConnection } else { Purpose::Probe };
+        let probes = || records.history.operations.iter().filter(|o| o.purpose == purpose && o.is_write());
         let Some(bad) = probes().find(|o| o.invoked.at >= fault && !o.outcome.is_ok()) else { return };
         if measured.is_some_and(|measured| measured.never_served) {
             let text = "no request ever succeeded, not even before the fault".to_owned();
@@ -533,6 +536,23 @@ impl TimelineBuilder<'_> {
             let since = if is_later { "the last good one" } else { "the fault" };
             let text = format!("first good probe: {}, {out} after {since}", self.outcome(good));
             self.add(completed, Weight::Key, text);
+        }
+    }
+
+    /// Lists each outage at its end, and each loss where it was erased. A run with several failovers has more than the judged ones.
+    fn account(&mut self, measured: Option<&Measurement>) {
+        let Some(measured) = measured.filter(|measured| measured.rto.judges_longest) else { return };
+        for outage in &measured.account.outages {
+            let weight = if outage.elapsed_ms() >= UNPROVOKED_MS { Weight::Key } else { Weight::Repeated };
+            self.add(
+                after_all(moment(outage.end_ms)),
+                weight,
+                entries::outage(outage, self.records.topology.shards),
+            );
+        }
+        for loss in &measured.account.losses {
+            let erased_ms = loss.erased_by.as_ref().map_or(loss.end_ms, |event| event.at_ms.max(loss.end_ms));
+            self.add(after_all(moment(erased_ms)), Weight::Key, entries::loss(loss));
         }
     }
 

@@ -63,7 +63,9 @@ fn recovery(result: &ScenarioResult, row: &Row<'_>) -> String {
     let mark = if s.shortened_outage().is_some() { format!("{LEFT_OUT_MARK} ") } else { String::new() };
     match row.recovery.ms {
         None => NOT_MEASURED.to_owned(),
-        Some(ms) if row.recovery.is_open => format!("{mark}> {}", seconds(ms)),
+        Some(ms) if row.recovery.is_open || row.recovery.lasts_with_fault => {
+            format!("{mark}> {}", seconds(ms))
+        }
         Some(0.0) if s.application.is_none() && s.restore.is_none() => format!("{mark}{}", outage_of(result)),
         Some(ms) => format!("{mark}{}", seconds(ms)),
     }
@@ -71,13 +73,13 @@ fn recovery(result: &ScenarioResult, row: &Row<'_>) -> String {
 
 fn loss(row: &Row<'_>) -> String {
     let loss = &row.loss;
-    let amount = match (loss.ms, row.summary.rpo.writes_max) {
+    let amount = match (loss.ms, row.summary.rpo.most_lost_writes()) {
         _ if loss.value == NOT_MEASURED => return loss.value.clone(),
         _ if loss.is_open => "all data".to_owned(),
+        (Some(ms), _) if loss.lasts_with_fault => format!("> {}", seconds(ms)),
         (Some(ms), _) if ms > 0.0 => seconds(ms),
         _ if !loss.has_harm => return "none".to_owned(),
-        (_, Some(writes @ 1..)) => plural(writes, "write"),
-        _ => "probe writes".to_owned(),
+        (_, writes) => plural(writes.unwrap_or(0), "write"),
     };
     let is_judged = loss.has_objective() || row.summary.verdict != Verdict::Ok || row.summary.is_control();
     if is_judged { amount } else { format!("{amount}, not judged") }

@@ -4,9 +4,9 @@ use super::finding::{Block, Finding, Look, Tab, time};
 use crate::formats::watch::names::{Names, checks, of_node};
 use crate::result::StoredRun;
 use crate::result::cause::Symptom;
-use crate::run::lanes::{label_of, node_name, outage_fault, outage_length};
+use crate::run::lanes::{judged_outage, label_of, node_name, outage_fault, outage_length};
 use crate::text::{ms, plural};
-use firedrill_checkers::record::{Fact, Operation, Purpose, Records, Role, SimTime};
+use firedrill_checkers::record::{Fact, Operation, Records, Role, SimTime};
 use std::collections::BTreeMap;
 
 /// The events have the further faults and failovers.
@@ -14,7 +14,7 @@ const OF_A_KIND_MAX: usize = 3;
 
 pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Finding> {
     let records = &run.records;
-    let mut all = faults(records);
+    let mut all = faults(run);
     all.extend(new_primaries(records));
     all.extend(failed_check(records, names).or_else(|| slowest_check(records, names)));
     all.extend(outage(run));
@@ -29,15 +29,23 @@ pub(super) fn split_brain(run: &StoredRun) -> Option<Finding> {
     run.measurement.split_brain.intervals.first().map(|it| Finding {
         at: time(it.from_ms),
         title: "Split-brain begins".to_owned(),
-        text: format!("Two primaries accept writes for {}.", ms(it.until_ms - it.from_ms)),
+        text: format!("Two primaries are writable for {}.", ms(it.until_ms - it.from_ms)),
         explains: vec![Symptom::SplitBrain],
         ..Finding::default()
     })
 }
 
-fn faults(records: &Records) -> Vec<Finding> {
+/// Returns the first faults, and those that came before the worst outage and the worst loss.
+fn faults(run: &StoredRun) -> Vec<Finding> {
+    let decisive = [
+        judged_outage(&run.measurement).and_then(|outage| outage.fault),
+        run.measurement.account.worst_loss().and_then(|loss| loss.fault),
+    ];
     let mut all = Vec::new();
-    for fault in records.journal.faults.iter().take(OF_A_KIND_MAX) {
+    for (position, fault) in run.records.journal.faults.iter().enumerate() {
+        if position >= OF_A_KIND_MAX && !decisive.contains(&Some(position as u32)) {
+            continue;
+        }
         let label = label_of(fault);
         let node = fault.targets.first().copied().map(of_node);
         let length = fault.healed.map(|healed| healed.at.as_ms() - fault.began.at.as_ms());
@@ -118,7 +126,7 @@ fn outage(run: &StoredRun) -> Option<Finding> {
     let length = outage_length(&run.measurement).filter(|span| span.ms > 0.0)?;
     let from = outage_fault(&run.records, Some(&run.measurement))?;
     let until = SimTime(from.0 + time(length.ms).0);
-    let mut probes = run.records.history.operations.iter().filter(|it| it.purpose == Purpose::Probe);
+    let mut probes = run.records.history.operations.iter().filter(|operation| operation.purpose.is_probe());
     let first =
         probes.find(|it| it.is_write() && !it.outcome.is_ok() && (from..until).contains(&it.invoked.at))?;
     let bound = if length.censored { "at least " } else { "" };
@@ -155,14 +163,8 @@ pub(super) fn first_lost_write(run: &StoredRun, lost: &[&Operation]) -> Option<F
     let mut text =
         format!("{server} acknowledged this write of {}, but the final state lacks it.", name(first.client));
     if lost.len() > 1 {
-        // The headline counts only the writes of the clients.
-        let of_probes = lost.iter().filter(|it| it.purpose == Purpose::Probe).count() as u64;
-        text += &format!(
-            " In all, it lacks {} of the clients and {} of the probes, up to {:.3} s.",
-            plural(lost.len() as u64 - of_probes, "write"),
-            plural(of_probes, "write"),
-            last.at.as_ms() / 1e3
-        );
+        let all = plural(lost.len() as u64, "write");
+        text += &format!(" In all, it lacks {all}, up to {:.3} s.", last.at.as_ms() / 1e3);
     }
     Some(Finding {
         at: first.invoked.at,

@@ -23,14 +23,18 @@ pub fn operations(run: &StoredRun, lost: &[&Operation], names: &mut Names) -> Ve
             Outcome::Fail(why) => (Tone::Failed, format!("failed: {}", failure_word(*why))),
             Outcome::Info(why) => (Tone::Unsure, format!("outcome unknown: {}", failure_word(*why))),
         };
-        let is_final = matches!(it.purpose, Purpose::FinalRead { .. });
+        let what = match it.purpose {
+            Purpose::FinalRead { .. } => format!("final read of {}", key.name),
+            Purpose::NewConnection => format!("{}, on a new connection", action(it.action, &key.name)),
+            Purpose::Workload | Purpose::Probe => action(it.action, &key.name),
+        };
         rows.push(Row {
             at: it.invoked.at,
             until: it.completed.map(|end| end.at),
             from: Some(of_node(it.client)),
             to: it.answered_by.map(of_node),
             tone,
-            what: if is_final { format!("final read of {}", key.name) } else { action(it.action, &key.name) },
+            what,
             result,
         });
     }

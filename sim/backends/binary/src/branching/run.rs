@@ -62,6 +62,20 @@ impl World for Run<'_> {
         self.submit(Input::RequestAtOnce(client, request, op, deadline));
     }
 
+    fn can_connect_anew(&self, client: NodeIndex) -> bool {
+        self.player.borrow_mut().ask(|world| world.can_connect_anew(client))
+    }
+
+    fn request_on_new_connection(
+        &mut self,
+        client: NodeIndex,
+        request: RequestId,
+        op: Op,
+        deadline: Duration,
+    ) {
+        self.submit(Input::RequestOnNewConnection(client, request, op, deadline));
+    }
+
     fn transact(&mut self, client: TransactionClient, request: TransactionRequest) -> bool {
         self.submit(Input::Transact(client, request.into()));
         true

@@ -22,6 +22,7 @@ pub(super) enum Input {
     Reseed(u64),
     Request(NodeIndex, RequestId, Op, Duration),
     RequestAtOnce(NodeIndex, RequestId, Op, Duration),
+    RequestOnNewConnection(NodeIndex, RequestId, Op, Duration),
     Transact(TransactionClient, Box<TransactionRequest>),
     Act(FaultId, Box<Action>),
     Undo(FaultId),
@@ -59,6 +60,9 @@ impl TapeStep {
             Input::Request(client, id, op, deadline) => world.request(*client, *id, op.clone(), *deadline),
             Input::RequestAtOnce(client, id, op, deadline) => {
                 world.request_at_once(*client, *id, op.clone(), *deadline)
+            }
+            Input::RequestOnNewConnection(client, id, op, deadline) => {
+                world.request_on_new_connection(*client, *id, op.clone(), *deadline)
             }
             Input::Transact(client, request) => _ = world.transact(*client, (**request).clone()),
             Input::Act(fault, action) => world.act(*fault, action),

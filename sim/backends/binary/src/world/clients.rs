@@ -370,7 +370,7 @@ impl BinaryWorld {
         self.send_next(node);
     }
 
-    fn note_reason(&mut self, node: usize, reason: &str) {
+    pub(super) fn note_reason(&mut self, node: usize, reason: &str) {
         if reason != std::mem::replace(&mut self.client(node).last_reason, reason.to_owned())
             && !reason.is_empty()
         {

@@ -529,6 +529,21 @@ impl World for BinaryWorld {
         self.request(client, request, op, deadline);
     }
 
+    fn can_connect_anew(&self, client: NodeIndex) -> bool {
+        self.settings_of_new_connection(client.0.into()).is_some()
+    }
+
+    fn request_on_new_connection(
+        &mut self,
+        client: NodeIndex,
+        request: RequestId,
+        op: Op,
+        deadline: Duration,
+    ) {
+        self.shared.trace("new connection", client.0.into(), &(request, &op));
+        self.begin_on_new_connection(client.0.into(), request, &op, deadline);
+    }
+
     fn transact(&mut self, client: TransactionClient, request: TransactionRequest) -> bool {
         self.shared.trace("transaction", client.node.0.into(), &(client.number, &request));
         self.begin_transaction(client, request);

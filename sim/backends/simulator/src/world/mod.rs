@@ -522,6 +522,24 @@ pub trait World {
         self.request(client, request, op, deadline);
     }
 
+    /// Whether [`World::request_on_new_connection`] works for this client. A client program would need a start for each connection.
+    fn can_connect_anew(&self, client: NodeIndex) -> bool {
+        let _ = client;
+        false
+    }
+
+    /// Lets a copy of a client carry out one operation, without any of its connections.
+    fn request_on_new_connection(
+        &mut self,
+        client: NodeIndex,
+        request: RequestId,
+        op: Op,
+        deadline: Duration,
+    ) {
+        let _ = (client, request, op, deadline);
+        unreachable!("this world cannot connect anew");
+    }
+
     /// Gives a request to a client for transactions. Returns false if the world has no such clients.
     #[doc(hidden)]
     fn transact(&mut self, client: TransactionClient, request: TransactionRequest) -> bool {

@@ -133,7 +133,7 @@ impl BinaryWorld {
         self.built_in.drivers.insert(User::Load(node), driver);
     }
 
-    pub(in crate::world) fn begin_operation(&mut self, node: usize, op: &Op, deadline: u64) {
+    pub(super) fn operation_of_client(&self, node: usize, op: &Op) -> Operation {
         let mut operation = self.values.operation(op);
         let protocol = self.built_in.drivers.get(&User::Load(node)).map(|it| &it.client.settings().protocol);
         // Redis has no table that would keep our keys from those of a check. The braces keep a key in its slot.
@@ -145,6 +145,11 @@ impl BinaryWorld {
         {
             operation.key = format!("firedrill-{{{}}}", operation.key);
         }
+        operation
+    }
+
+    pub(in crate::world) fn begin_operation(&mut self, node: usize, op: &Op, deadline: u64) {
+        let operation = self.operation_of_client(node, op);
         let request = match op {
             Op::ReadAt { node: address, .. } if self.built_in.reads_copies => {
                 let name = self.shared.member_at(*address).map(|at| self.shared.members[at].name.clone());

@@ -6,6 +6,7 @@
 
 mod journaled;
 mod load;
+mod new_connections;
 mod roles;
 mod scouts;
 mod sessions;
@@ -38,6 +39,8 @@ pub(super) enum User {
     Load(usize),
     /// The client was this node until a new one took its place. It only finishes the request with this id.
     Replaced(usize, u64),
+    /// The client is a copy of this node's, and carries out only the request with this id.
+    NewConnection(usize, u64),
     /// The client answers this inquiry for the clients of this node.
     Scout(usize, Inquiry),
     /// The client asks for a monitor. The key stands for all its rounds.
@@ -76,6 +79,8 @@ pub(super) struct BuiltIn {
     scouts: BTreeMap<(usize, Inquiry), scouts::Scout>,
     sessions: sessions::Sessions,
     denials: load::Denials,
+    /// The servers that have kept a probe on a new connection waiting, the latest one last.
+    slow_servers: Vec<firedrill_clients::Address>,
     transactions: BTreeMap<u16, transactions::Client>,
     single_answer: Option<Result<Reply, Failure>>,
     /// The final reads go to the data nodes, and not to an application in front of them.
@@ -98,6 +103,7 @@ impl BuiltIn {
             scouts: BTreeMap::new(),
             sessions: sessions::Sessions::default(),
             denials: load::Denials::default(),
+            slow_servers: Vec::new(),
             transactions: BTreeMap::new(),
             single_answer: None,
             reads_copies: true,
@@ -259,6 +265,7 @@ impl BinaryWorld {
             // The node that answers is the one that sends something after the last request.
             (User::Load(node), None) if has_sent => self.mark_received(node),
             (User::Replaced(node, id), None) if has_sent => self.mark_received_by_replaced(node, id),
+            (User::NewConnection(node, id), Some(answer)) => self.finish_on_new_connection(node, id, answer),
             (User::Scout(node, inquiry), Some(answer)) => self.take_scouts_answer(node, inquiry, answer),
             (User::Monitor(_), Some(answer)) => self.take_monitors_answer(user, answer),
             (User::Secured(key), Some(answer)) => self.take_exchange(key, answer),

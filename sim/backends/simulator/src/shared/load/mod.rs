@@ -3,6 +3,7 @@
 
 mod bursts;
 mod generator;
+mod new_connections;
 mod pace;
 mod queue;
 mod recorder;
@@ -20,6 +21,7 @@ use firedrill_checkers::record::transactions::Transactions;
 use firedrill_checkers::record::{Action, KeyIndex, NodeIndex, Purpose, Shard, SimTime, Topology};
 use firedrill_contract::{self as node, Key, Op, RequestId};
 use generator::{Generator, Prober};
+use new_connections::NewConnections;
 use recorder::Request;
 use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -39,6 +41,9 @@ const FIRST_BURST: u64 = PROBES + (3 << 30);
 /// The first burst begins this many microseconds after the load, when the clients have logged in. That time does not depend on
 /// the faults, so that drills can share their beginning.
 const FIRST_BURST_AFTER: u64 = 300_000;
+
+/// The process of the probes on new connections. The other probes have lower numbers.
+const NEW_CONNECTIONS_PROCESS: u32 = 1_500_000;
 
 /// The moments at which a burst begins, in their order.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -71,6 +76,9 @@ pub struct Clients<'a> {
     last_burst: Occasion,
     probe: Probe,
     probers: Vec<Prober>,
+    /// The probe that connects anew, from the first fault on. It runs beside the first of `probers`.
+    newcomer: Option<Box<(Prober, NewConnections)>>,
+    has_seen_fault: bool,
     /// The shards that probes ask.
     probed: Vec<u16>,
     operator: NodeIndex,
@@ -118,6 +126,8 @@ impl<'a> Clients<'a> {
             last_burst: Occasion::None,
             probe: probe.clone(),
             probers: setup.probes.into_iter().map(|node| Prober::new(node, probe)).collect(),
+            newcomer: None,
+            has_seen_fault: false,
             probed,
             operator: setup.operator,
             shard_of: setup.shard_of,
@@ -145,13 +155,20 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Begins a burst if this is the first fault.
+    /// Begins a burst and the probes on new connections if this is the first fault.
     #[doc(hidden)]
     pub fn see_fault(&mut self, world: &mut dyn World) {
         if let Some(transactor) = &mut self.transactor {
             transactor.see_fault();
         }
         self.begin_burst(Occasion::Fault, world);
+        if !std::mem::replace(&mut self.has_seen_fault, true)
+            && let Some((first, resolution)) = self.probers.first().zip(self.probe.resolution)
+            && world.can_connect_anew(first.node)
+        {
+            let pace = NewConnections::new(resolution.micros());
+            self.newcomer = Some(Box::new((Prober::new(first.node, &self.probe), pace)));
+        }
     }
 
     /// Begins a burst if this is the first promotion after a fault.
@@ -315,7 +332,28 @@ impl<'a> Clients<'a> {
                 }
             }
         }
+        if at == 0 && self.newcomer.is_some() {
+            self.probe_on_new_connections(now, world);
+        }
         world.alarm(SimTime(now.0 + step), PROBES + at as u64);
+    }
+
+    fn probe_on_new_connections(&mut self, now: SimTime, world: &mut dyn World) {
+        let Clients { probers, newcomer, probed, recorder, generator, shard_of, .. } = self;
+        let Some(((prober, pace), sessions)) = newcomer.as_deref_mut().zip(probers[0].pace.as_ref()) else {
+            return;
+        };
+        let disturbed = recorder.last_disturbance().unwrap_or_default();
+        let mut due = probed.clone();
+        due.retain(|shard| pace.is_due(now, *shard, sessions.is_served(*shard), disturbed));
+        if due.is_empty() {
+            return;
+        }
+        for asked in prober.tick(NEW_CONNECTIONS_PROCESS, (&due, false), recorder, generator, &**shard_of) {
+            let client = asked.client;
+            let (operation, op) = self.record(now, Request { purpose: Purpose::NewConnection, ..asked });
+            world.request_on_new_connection(client, RequestId(operation as u64), op, self.probe.deadline.0);
+        }
     }
 
     /// Records an operation and hands it to its client.
@@ -389,6 +427,11 @@ impl<'a> Clients<'a> {
                 if let Some(pace) = prober.and_then(|prober| prober.pace.as_mut())
                     && recorded.is_write()
                 {
+                    pace.completed(self.recorder.shard(recorded.key).0, recorded, now);
+                }
+            }
+            Purpose::NewConnection => {
+                if let Some((_, pace)) = self.newcomer.as_deref_mut() {
                     pace.completed(self.recorder.shard(recorded.key).0, recorded, now);
                 }
             }

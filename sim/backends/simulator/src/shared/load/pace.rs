@@ -69,6 +69,11 @@ impl Pace {
         due
     }
 
+    /// Whether the last write to a shard was acknowledged in time.
+    pub(super) fn is_served(&self, shard: u16) -> bool {
+        self.shards.get(&shard).is_some_and(|progress| progress.latency.is_some())
+    }
+
     pub(super) fn completed(&mut self, shard: u16, write: &Operation, now: SimTime) {
         let Some(progress) = self.shards.get_mut(&shard) else { return };
         let is_newest = progress.open_since.take_if(|since| *since == write.invoked.at).is_some();
