@@ -123,7 +123,7 @@ advice:
     rollout:
       requires: The transaction that writes must compare the `create_revision` of the lock's key with the one that the holder got. The data is protected only once all holders do so.
       source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/learning/why.md
-    helps: ["two-holders: locks: unfenced"]
+    helps: ["two-holders: locks=unfenced"]
     hints: {client: {locks: fenced}}
 files:
   words: etcd

@@ -179,11 +179,14 @@ advice:
       source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/reference/sql-statements/transactions/set-transaction.md
     # A multi-primary group refuses this level, or keeps it only within each member.
     needs: &one_writer "'galera' not in profiles and settings.group_replication_single_primary_mode | default('ON') == 'ON'"
-    # `isolation: re` matches read uncommitted, read committed and repeatable read.
     helps: &not_serializable
-      - "dirty-read: isolation: read uncommitted"
-      - "snapshot-anomaly: isolation: re"
-      - "write-skew: isolation: re"
+      - "dirty-read: isolation=read uncommitted"
+      - "snapshot-anomaly: isolation=read uncommitted"
+      - "snapshot-anomaly: isolation=read committed"
+      - "snapshot-anomaly: isolation=repeatable read"
+      - "write-skew: isolation=read uncommitted"
+      - "write-skew: isolation=read committed"
+      - "write-skew: isolation=repeatable read"
     edits: [{option: transaction_isolation, to: SERIALIZABLE, default: REPEATABLE-READ}]
   - change: Let the application choose the isolation level `SERIALIZABLE`, so that the reads of a transaction lock their rows.
     cost: Transactions then wait for each other, and more of them end in a deadlock, which the application must retry.

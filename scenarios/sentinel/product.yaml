@@ -103,7 +103,7 @@ advice:
     rollout:
       requires: The volume must begin with the present file of its sentinel, because a new file may name a former primary. A failover needs a majority of the sentinels to be up.
       source: https://github.com/redis/redis-doc/blob/master/docs/management/sentinel.md
-    helps: [takes a replica for the primary]
+    helps: [flaw=takes a replica for the primary]
   - change: Raise `down-after-milliseconds` to 5000 on the sentinels, so that a short stall causes no failover.
     cost: A failed primary is then noticed only after 5 s.
     rollout: *own_file
@@ -122,5 +122,5 @@ advice:
     rollout:
       requires: The rewritten files on the volumes have the line too, and a running sentinel writes it again. A failover needs a majority of the sentinels to be up.
       source: https://github.com/redis/redis/blob/unstable/src/sentinel.c
-    helps: [sees too few other sentinels, no-agreement]
+    helps: [flaw=sees too few other sentinels, no-agreement]
     edits: [{find: '(?i)^\s*sentinel myid \w+'}]

@@ -21,7 +21,7 @@ advice:
     rollout:
       requires: The `multi` that writes must also check that the holder's ephemeral node exists. The data is protected only once all holders do so.
       source: https://github.com/apache/zookeeper/blob/master/zookeeper-server/src/main/java/org/apache/zookeeper/ZooKeeper.java
-    helps: ["two-holders: locks: unfenced"]
+    helps: ["two-holders: locks=unfenced"]
     hints: {client: {locks: fenced}}
 files:
   words: zookeeper

@@ -28,6 +28,9 @@ pub struct Clue {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "String::is_empty")]
     pub property: String,
+    /// The details on which advice can depend, such as `voters=2`. Only the renderers read `text`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub facts: Vec<String>,
     /// The symptoms that it can explain.
     pub explains: Vec<Symptom>,
     /// Whether it deserves a note even if the run passes.
@@ -39,6 +42,19 @@ impl Clue {
     #[doc(hidden)]
     pub fn clue_kind(&self) -> ClueKind {
         ClueKind::from_name(&self.kind)
+    }
+
+    pub(crate) fn with_fact(mut self, name: &str, value: impl std::fmt::Display) -> Clue {
+        self.facts.push(format!("{name}={value}"));
+        self
+    }
+
+    /// Whether it has a fact that begins with these words, or quotes a line with this text.
+    pub fn shows(&self, fact_or_text: &str) -> bool {
+        let has_words = |fact: &String| {
+            fact.strip_prefix(fact_or_text).is_some_and(|rest| !rest.starts_with(char::is_alphanumeric))
+        };
+        self.facts.iter().any(has_words) || self.line.contains(fact_or_text)
     }
 
     /// Returns the sentence, followed by the quoted line.
@@ -241,7 +257,8 @@ impl Cause {
         !own.is_vague && self.named.iter().any(|cause| cause.name == own.name)
     }
 
-    fn stated(&self) -> impl Iterator<Item = &Clue> {
+    /// Returns the clues of [`Cause::sentences`].
+    pub fn stated(&self) -> impl Iterator<Item = &Clue> {
         let is_new =
             |(at, clue): &(usize, &Clue)| *at == 0 || clue.line.is_empty() || clue.line != self.clues[0].line;
         let is_best = |clue: &Clue| self.symptoms.iter().any(|symptom| self.best_for(*symptom) == Some(clue));

@@ -27,7 +27,7 @@ advice:
     rollout:
       requires: The data on a tmpfs is gone when its container stops, so each new container starts empty. Only a backup, or a member that keeps running, still has the data.
       source: https://github.com/docker/docs/blob/main/content/manuals/engine/storage/tmpfs.md
-    helps: ["with `tmpfs ", "and `tmpfs "]
+    helps: [setting=tmpfs]
     edits: [{volume_for_tmpfs: true}]
   - change: Give each member a fixed `ipv4_address`, because containers can exchange their addresses when they restart together.
     design: true

@@ -32,7 +32,7 @@ advice:
     rollout:
       requires: The write must be in one transaction of `/v1/txn` with the verb `check-session` on the lock's key. The data is protected only once all holders do so.
       source: https://github.com/hashicorp/consul/blob/032c5e07e9/website/content/api-docs/txn.mdx
-    helps: ["two-holders: locks: unfenced"]
+    helps: ["two-holders: locks=unfenced"]
     hints: {client: {locks: fenced}}
 files:
   words: consul

@@ -16,14 +16,14 @@ advice:
     rollout:
       requires: A running group may ignore a longer list of initial members, as etcd does. A group of two needs both until the third has joined.
       source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/runtime-configuration.md
-    helps: [left 1 of 2, it was the only arbiter]
+    helps: [voters=1, voters=2]
   - change: Give that data node a replica on another machine.
     design: true
     cost: That needs a further node.
     rollout:
       requires: If the existing node follows the empty one instead, it can lose its data, so a backup should exist.
       source: https://github.com/redis/redis-doc/blob/master/docs/management/replication.md
-    helps: [it was the only data node, "no-copy: of shard"]
+    helps: [copies=1, "no-copy: sharded=true"]
   - change: Raise the memory limit of that container, or divide the data among more shards.
     cost: That may need larger or further machines.
     rollout:

@@ -100,5 +100,5 @@ advice:
       requires: The variable needs at least MariaDB 10.6.18, 10.11.8 or 11.4.2. The application must already retry transactions that fail with error 1020. Only new sessions get the value.
       source: https://github.com/mariadb-corporation/mariadb-docs/blob/main/server/server-usage/storage-engines/innodb/innodb-system-variables.md
     needs: "'galera' not in profiles"
-    helps: ["snapshot-anomaly: isolation: repeatable read + broke snapshot isolation"]
+    helps: ["snapshot-anomaly: isolation=repeatable read + needs=snapshot_isolation"]
     edits: [{option: innodb_snapshot_isolation, to: "ON"}]

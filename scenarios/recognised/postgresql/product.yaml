@@ -158,7 +158,7 @@ advice:
     rollout:
       requires: A value from `ALTER SYSTEM` overrides the file, and one on the command line overrides both until a restart. Under Patroni, an existing cluster ignores `bootstrap.dcs`.
       source: https://www.postgresql.org/docs/15/config-setting.html
-    helps: [was replaying]
+    helps: [work=replaying]
     edits: [{option: max_wal_size, to: 256MB, above: 256, unit: MB, default: 1024}]
   - change: Set `synchronous_commit=on`, so that a commit is on the disk before it is acknowledged.
     cost: Each commit then waits for the disk, and for a synchronous standby if there is one.
@@ -241,8 +241,8 @@ advice:
       requires: The application must already retry transactions that fail with 40001. Only new sessions get the value, and a client that chooses its own level keeps that.
       source: https://www.postgresql.org/docs/15/transaction-iso.html
     helps:
-      - "snapshot-anomaly: isolation: read committed + broke snapshot isolation"
-      - "snapshot-anomaly: isolation: read uncommitted + broke snapshot isolation"
+      - "snapshot-anomaly: isolation=read committed + needs=snapshot_isolation"
+      - "snapshot-anomaly: isolation=read uncommitted + needs=snapshot_isolation"
     hints: {client: {isolation: repeatable read}}
   - change: Set `default_transaction_isolation = serializable` for the application, so that some order of the transactions explains every read.
     cost: &serialization_failures More transactions then fail with SQLSTATE 40001, also at their commit, and the application must retry them.
@@ -251,11 +251,11 @@ advice:
       source: https://www.postgresql.org/docs/15/hot-standby.html
     needs: replicas == 0
     helps: &not_serializable
-      - "snapshot-anomaly: isolation: read committed + serializability"
-      - "snapshot-anomaly: isolation: read uncommitted + serializability"
-      - "write-skew: isolation: read committed"
-      - "write-skew: isolation: read uncommitted"
-      - "write-skew: isolation: repeatable read"
+      - "snapshot-anomaly: isolation=read committed + needs=serializable"
+      - "snapshot-anomaly: isolation=read uncommitted + needs=serializable"
+      - "write-skew: isolation=read committed"
+      - "write-skew: isolation=read uncommitted"
+      - "write-skew: isolation=repeatable read"
     hints: {client: {isolation: serializable}}
   - change: Begin transactions on the primary with `BEGIN ISOLATION LEVEL SERIALIZABLE`, so that some order of them explains every read.
     cost: *serialization_failures
@@ -271,7 +271,7 @@ advice:
     rollout:
       requires: A minor release needs no dump. A standby should not run an older one than its primary, whose restart is an outage without a switchover. On a release that has the correction, this anomaly is an unknown bug.
       source: https://www.postgresql.org/docs/15/warm-standby.html
-    helps: ["write-skew: isolation: serializable"]
+    helps: ["write-skew: isolation=serializable"]
   - change: Set `synchronous_commit=remote_apply` and require all standbys in `synchronous_standby_names`, so that a commit waits until they show it.
     cost: Each commit then waits for the slowest of them, and blocks while one is away.
     rollout:

@@ -176,7 +176,7 @@ advice:
     rollout:
       requires: It has an effect only with an append-only file.
       source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
-    helps: [before they were safe on a disk]
+    helps: ["not-stored: lost=unsynced"]
     bears_on: [loss]
     edits: [{option: appendfsync, to: always, default: everysec, except: sentinel, beside: [appendonly]}]
   - change: Set `appendfsync everysec`, with which a full disk makes the server refuse writes instead of exiting.
@@ -304,7 +304,7 @@ advice:
     rollout:
       requires: The check and the write must be atomic, as in a script or with `WATCH` and `MULTI`. A failover can still lose the lock itself. The data is protected only once all holders do so.
       source: https://github.com/redis/redis-doc/blob/master/docs/manual/patterns/distributed-locks.md
-    helps: ["two-holders: locks: unfenced"]
+    helps: ["two-holders: locks=unfenced"]
     hints: {client: {locks: fenced}}
 standby:
   shell: |

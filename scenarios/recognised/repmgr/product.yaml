@@ -19,4 +19,4 @@ advice:
     rollout:
       requires: "`pg_rewind` needs `wal_log_hints` or data checksums. The rejoin needs a server that has shut down cleanly, which after a crash takes a recovery such as that of `postgres --single`. A changed script needs a restart, which on the primary is an outage without a switchover."
       source: https://github.com/EnterpriseDB/repmgr/blob/master/doc/repmgr-node-rejoin.xml
-    helps: [old-primary-returned, "two-primaries: started as a primary"]
+    helps: [old-primary-returned, "two-primaries: second=restarted"]

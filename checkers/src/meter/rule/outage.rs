@@ -59,6 +59,8 @@ pub(super) struct Gap {
     /// When the last surviving probe before it was sent.
     pub last_write: Option<SimTime>,
     pub has_bad_probe: bool,
+    /// Whether a bad probe was sent in it. Probes from an outage still run into their deadlines when that outage is over.
+    pub has_own_failure: bool,
     pub is_open: bool,
     /// The node that acknowledged the probe which ended it.
     pub ended_by: Option<NodeIndex>,
@@ -67,7 +69,7 @@ pub(super) struct Gap {
 impl Gap {
     /// Returns a gap with a bad probe that has not ended yet.
     pub fn failed_from(from: SimTime) -> Gap {
-        Gap { from, until: from, has_bad_probe: true, is_open: true, ..Gap::default() }
+        Gap { from, until: from, has_bad_probe: true, has_own_failure: true, is_open: true, ..Gap::default() }
     }
 
     fn length(&self) -> u64 {
@@ -125,13 +127,12 @@ fn of_shard(
     let mut longest_wait = Gap::default();
     let mut of_sessions = Vec::new();
     for_each_gap(writes, start, &Vec::from_iter(run.fault_times()), |gap| {
-        if gap.has_bad_probe || gap.is_open || gap.length() >= run.options.deadline.0 {
+        if gap.has_own_failure || gap.is_open || gap.length() >= run.options.deadline.0 {
             of_sessions.push(gap);
         } else if gap.length() > longest_wait.length() {
             longest_wait = gap;
         }
     });
-    of_sessions.push(longest_wait);
     let of_workload = writes.workload.outages(start);
     of_sessions.extend(of_workload.map(|period| Gap {
         from: period.start,
@@ -142,6 +143,10 @@ fn of_shard(
     let outage_of =
         |gap: &Gap| outage(run, Service::Shard(shard as u16), gap.from..gap.until, gap.is_open, left_out);
     let mut found = Vec::from_iter(of_sessions.iter().map(|gap| (*gap, outage_of(gap))));
+    let wait = outage_of(&longest_wait);
+    if found.iter().all(|(_, outage)| outage.counted_ms < wait.elapsed_ms()) {
+        found.push((longest_wait, wait));
+    }
     for gap in new_connections::gaps(run, shard) {
         let without_sessions = of_sessions.iter().map(|other| gap.overlap(other)).max().unwrap_or(0);
         let only_new_connections = 2 * without_sessions < gap.length();
@@ -280,9 +285,11 @@ fn for_each_gap(shard: &ShardWrites, start: SimTime, faults: &[SimTime], mut vis
             };
             let from = from.max(start);
             if from < until {
+                let has_own_failure = has_bad_probe
+                    && bad.clone().take_while(|probe| probe.sent < until).any(|probe| probe.sent >= since);
                 let is_open = ended_by.is_none();
                 let ended_by = ended_by.and_then(|probe| probe.answered_by);
-                visit(Gap { from, until, last_write, has_bad_probe, is_open, ended_by });
+                visit(Gap { from, until, last_write, has_bad_probe, has_own_failure, is_open, ended_by });
             }
         }
         since = until;

@@ -61,7 +61,7 @@ pub fn is_linearizable(run: &Run) -> bool {
         for operation in operations {
             let is_included = match operation.purpose {
                 Purpose::FinalRead { node } => final_node == Some(&node),
-                Purpose::Workload | Purpose::Probe => true,
+                Purpose::Workload | Purpose::Probe | Purpose::NewConnection => true,
             };
             // An operation that certainly had no effect has no place in the order.
             if is_included && !matches!(operation.outcome, Outcome::Fail(_)) {

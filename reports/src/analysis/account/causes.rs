@@ -13,6 +13,8 @@ pub(crate) struct Explanation<'a> {
     pub summary: &'a ScenarioSummary,
     pub others: Vec<&'a str>,
     pub sentences: Vec<String>,
+    /// The cause that it states. Its drill can have further ones.
+    pub cause: Option<NamedCause>,
     pub place: Place,
     /// Whether it is the cause of a failure, and not trouble that fails nothing.
     is_cause: bool,
@@ -34,12 +36,13 @@ struct Explained {
     sentences: Vec<String>,
     /// It is equal for equal causes.
     identity: Option<String>,
+    cause: Option<NamedCause>,
     place: Place,
 }
 
 impl Explained {
     fn unnamed(sentences: Vec<String>) -> Explained {
-        Explained { sentences, identity: None, place: Place::Decisive }
+        Explained { sentences, identity: None, cause: None, place: Place::Decisive }
     }
 }
 
@@ -75,6 +78,7 @@ impl ScenarioSummary {
                 let explained = |it: &NamedCause| Explained {
                     sentences: cause.sentences_about(it, &all),
                     identity: Some(format!("{software} {}", it.name)),
+                    cause: Some(it.clone()),
                     place: match &it.clue {
                         Some(_) if all.len() > 1 && it.seed != cause.seed => Place::OtherRun,
                         Some(clue) if all.len() > 1 => Place::Moment { ms: clue.at_ms },
@@ -89,7 +93,8 @@ impl ScenarioSummary {
             sentences
                 .push(format!("Firedrill has not found why the verdict is “{}”.", self.verdict.phrase()));
         }
-        vec![Explained::unnamed(sentences)]
+        let cause = self.cause.as_ref().and_then(|cause| cause.all_named().into_iter().next());
+        vec![Explained { cause, ..Explained::unnamed(sentences) }]
     }
 
     /// Returns the trouble that its causes do not state already, in this run or in another.
@@ -163,7 +168,7 @@ fn grouped<'a>(
 ) -> Vec<Explanation<'a>> {
     let mut groups: Vec<(String, Explanation)> = Vec::new();
     for (index, summary, cause) in all.filter(|(.., cause)| !cause.sentences.is_empty()) {
-        let Explained { sentences, identity, place } = cause;
+        let Explained { sentences, identity, cause, place } = cause;
         let identity =
             identity.unwrap_or_else(|| sentences.concat().replace(|c: char| c.is_ascii_digit(), ""));
         match groups.iter_mut().find(|(other, _)| *other == identity) {
@@ -178,6 +183,7 @@ fn grouped<'a>(
                     summary,
                     others: Vec::new(),
                     sentences: without_repeated_endings(sentences),
+                    cause,
                     place,
                     is_cause,
                 },

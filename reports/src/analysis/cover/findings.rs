@@ -182,8 +182,8 @@ impl Finding<'_> {
     fn own_symptoms(&self) -> Vec<Symptom> {
         let s = self.row.summary;
         let has_several = s.cause.as_ref().is_some_and(|cause| cause.all_named().len() > 1);
-        match problem::named_cause(&self.cause) {
-            Some(named) if has_several && self.is_by_cause => named.symptoms,
+        match &self.cause.cause {
+            Some(named) if has_several && self.is_by_cause => named.symptoms.clone(),
             _ => Vec::new(),
         }
     }

@@ -4,7 +4,7 @@
 use crate::analysis::account::Explanation;
 use crate::analysis::damage;
 use crate::analysis::transactions::example;
-use crate::result::cause::{Clue, ClueKind, NamedCause, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::result::{Campaign, Judgement, Verdict};
 use firedrill_checkers::expect::parse;
 
@@ -45,17 +45,10 @@ fn uncapitalised(text: &str) -> String {
     letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
 }
 
-/// Returns the cause that a finding states. Its drill can have further ones.
-pub(super) fn named_cause(finding: &Explanation<'_>) -> Option<NamedCause> {
-    let cause = finding.summary.cause.as_ref()?;
-    let all = cause.all_named();
-    all.iter().find(|it| cause.sentences_about(it, &all).first() == finding.sentences.first()).cloned()
-}
-
 /// Returns the observation on which a finding rests, and the symptom that it explains.
 fn evidence(finding: &Explanation<'_>) -> (Option<Clue>, Option<Symptom>) {
-    if let Some(named) = named_cause(finding) {
-        return (named.clue, named.symptoms.first().copied());
+    if let Some(named) = &finding.cause {
+        return (named.clue.clone(), named.symptoms.first().copied());
     }
     let Some(cause) = &finding.summary.cause else { return (None, None) };
     let clue = cause.clues.first();

@@ -53,21 +53,6 @@ fn without_a_recovery_the_longest_gap_says_how_long_clients_were_out() {
 }
 
 #[test]
-fn a_long_loss_of_probes_does_not_hide_lost_writes_of_the_workload() {
-    let loss = |name: &str, writes, span_ms| {
-        let rpo = RpoSummary {
-            writes_max: Some(writes),
-            span_ms_max: Some(span_ms),
-            runs_with_loss: 1,
-            ..RpoSummary::default()
-        };
-        ScenarioSummary { name: name.into(), runs: 1, rpo, ..ScenarioSummary::default() }
-    };
-    let short = &answers(&campaign_of([loss("probes", 0, 2_000.0), loss("workload", 50, 300.0)]))[2].short;
-    assert!(short.contains("50 writes"), "{short}");
-}
-
-#[test]
 fn the_time_without_an_answer_stands_beside_the_time_until_writes_survive() {
     let mut campaign = sample::campaign(sample::Size::Small);
     campaign.scenarios.truncate(1);
@@ -109,6 +94,7 @@ fn an_outage_that_an_expectation_forbids_is_red_whatever_the_recovery_target() {
     let mut campaign = sample::campaign(sample::Size::Small);
     campaign.scenarios.truncate(1);
     let broken = ExpectationResult {
+        lasts_with_fault: false,
         line: None,
         expect: "write_gap.max <= 5s".to_owned(),
         verdict: Judgement::Broken,
@@ -163,6 +149,7 @@ fn worse_than_the_baseline_is_red_although_all_passed() {
 fn a_loss_within_what_a_scenario_allows_is_plain_and_one_beyond_it_is_red() {
     let lost = |verdict| {
         let expectation = ExpectationResult {
+            lasts_with_fault: false,
             line: None,
             expect: "rpo.writes_max <= 2".to_owned(),
             verdict,

@@ -59,16 +59,30 @@ fn grouped<'a>(all: impl Iterator<Item = &'a Anomaly>) -> Vec<(ClueKind, Vec<&'a
     groups
 }
 
-fn clue(sum: &TransactionSummary, kind: ClueKind, anomalies: &[&Anomaly], rule: &str) -> Clue {
+fn clue(
+    sum: &TransactionSummary,
+    kind: ClueKind,
+    anomalies: &[&Anomaly],
+    rule: &str,
+    model: Option<Level>,
+) -> Clue {
     let subject =
         if anomalies[0].on_replica { "Reads from replicas and transactions" } else { "Transactions" };
     let found = listed(&Vec::from_iter(anomalies.iter().map(|it| it.kind.name())));
-    Clue {
+    let mut clue = Clue {
         kind: kind.name().to_owned(),
         at_ms: anomalies[0].transactions.first().map_or(0.0, |it| it.invoked_ms),
         text: format!("{subject}{} broke {rule}: {found}", words::with_main_settings(sum)),
         explains: vec![Symptom::Inconsistency],
         ..Clue::default()
+    };
+    for (name, value) in &sum.settings {
+        clue = clue.with_fact(name, value);
+    }
+    match model {
+        Some(model) if model >= Level::Serializable => clue.with_fact("needs", "serializable"),
+        Some(Level::SnapshotIsolation) => clue.with_fact("needs", "snapshot_isolation"),
+        _ => clue,
     }
 }
 
@@ -83,10 +97,11 @@ pub(crate) fn of_run(run: &Measurement) -> Vec<Clue> {
         let lesser = Vec::from_iter(lesser.flat_map(|(_, anomalies)| anomalies));
         groups[first].1.extend(lesser);
     }
-    groups
-        .iter()
-        .map(|(kind, anomalies)| clue(&sum, *kind, anomalies, &broken_rule(&sum, anomalies[0])))
-        .collect()
+    let of_group = |(kind, anomalies): &(ClueKind, Vec<&Anomaly>)| {
+        let model = broken_promise(&sum, anomalies[0]).map(|promise| promise.model);
+        clue(&sum, *kind, anomalies, &broken_rule(&sum, anomalies[0]), model)
+    };
+    groups.iter().map(of_group).collect()
 }
 
 /// Returns the promise or the demand for the way of the writes, if that is the rule which forbids an anomaly.
@@ -127,7 +142,7 @@ pub fn allowed(sum: &TransactionSummary) -> Vec<Allowed> {
         let field = if anomalies[0].on_replica { "demand_of_replicas" } else { "demand" };
         let line = |model| format!("drills: {{consistency: {{{field}: {}}}}}", serde_json::json!(model));
         Allowed {
-            clue: clue(sum, *kind, anomalies, model.map_or("durability", Level::name)),
+            clue: clue(sum, *kind, anomalies, model.map_or("durability", Level::name), model),
             demand: model.map(|model| line(model).replace('"', "")),
         }
     };
@@ -137,13 +152,11 @@ pub fn allowed(sum: &TransactionSummary) -> Vec<Allowed> {
 impl Explanation<'_> {
     /// Returns the smallest example over all runs, with its summary, if the cause of this finding is an anomaly.
     pub(crate) fn example(&self, campaign: &Campaign) -> Option<(Example, TransactionSummary)> {
-        let causes = self.summary.cause.as_ref()?.all_named();
-        let is_stated = |clue: &&Clue| self.sentences.first().is_some_and(|it| *it == clue.sentence());
-        let clue = causes.iter().flat_map(|it| &it.clue).find(is_stated)?;
+        let kind = self.cause.as_ref()?.clue.as_ref()?.clue_kind();
         let mut all = super::of_campaign(campaign).into_iter();
         let sum = all.find(|it| it.scenarios.contains(&self.summary.name))?;
-        let is_named = |it: &Anomaly| kind_of(it) == clue.clue_kind() && clue.text.contains(it.kind.name());
-        let example = sum.anomalies.iter().find(|it| it.anomaly.breaks_promise && is_named(&it.anomaly))?;
+        let is_named = |anomaly: &Anomaly| anomaly.breaks_promise && kind_of(anomaly) == kind;
+        let example = sum.anomalies.iter().find(|example| is_named(&example.anomaly))?;
         Some((example.clone(), sum))
     }
 }

@@ -83,7 +83,10 @@ fn within(scene: &Scene, all: &[Work], outage: &Outage, size: u64) -> Option<Clu
         data_size(bytes),
         length(work)
     );
-    Some(clue(kind, &name, work.from, text, &[Symptom::Outage, Symptom::Application]))
+    Some(
+        clue(kind, &name, work.from, text, &[Symptom::Outage, Symptom::Application])
+            .with_fact("work", noun(work.kind)),
+    )
 }
 
 /// Explains lost writes by the first save that was interrupted after the first fault. It applies only to a run with a

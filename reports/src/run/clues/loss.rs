@@ -8,7 +8,7 @@ use crate::result::cause::{Clue, ClueKind, Symptom::Loss};
 use crate::run::lanes::{Absence, Lane, moment};
 use firedrill_checkers::account::{self, Erasure, ErasureKind};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
-use firedrill_checkers::record::{Life, NodeClass, Role, SimTime};
+use firedrill_checkers::record::{Life, NodeClass, SimTime};
 
 /// An acknowledgement can still be on its way for this many microseconds when a fault hits its server.
 const NEAR_US: u64 = 1_000_000;
@@ -109,18 +109,15 @@ impl Lost<'_> {
             .absences
             .iter()
             .find(|it| it.what == Absence::Cut && it.from < self.last && self.first < it.until);
+        let is_behind = cut.is_some_and(|cut| self.first.0 + NEAR_US < cut.from.0);
         let (kind, when) = match cut {
-            Some(cut) if self.first.0 + NEAR_US < cut.from.0 => {
-                (ClueKind::StalePrimary, ", before its partition and during it")
-            }
+            Some(_) if is_behind => (ClueKind::StalePrimary, ", before its partition and during it"),
             Some(cut) if self.last <= cut.until => (ClueKind::StalePrimary, " while it was isolated"),
             Some(_) => (ClueKind::StalePrimary, ", during its partition and after it"),
             None if self.last > promoted => (ClueKind::StalePrimary, ""),
             None => (ClueKind::NotReplicated, ""),
         };
-        let has_led =
-            new.roles.iter().any(|role| role.what == Role::Primary && role.from < self.first.min(promoted));
-        let successor = if has_led { format!("the stale replica {}", new.name) } else { new.name.clone() };
+        let successor = if is_behind { format!("the stale replica {}", new.name) } else { new.name.clone() };
         let text = format!(
             "{} acknowledged writes {}{when}, although they had not reached {successor}, which took over at {} without them",
             old.name,
@@ -177,7 +174,13 @@ impl Lost<'_> {
                 ),
             )
         };
-        super::clue(kind, name, at, text, &[Loss])
+        let clue = super::clue(kind, name, at, text, &[Loss]);
+        let has_returned_empty = self.entry.is_everything && stayed;
+        if kind == ClueKind::NotStored && !has_returned_empty {
+            clue.with_fact("lost", "unsynced")
+        } else {
+            clue
+        }
     }
 
     /// Whether a kill or a power loss of a data node ended the period of the lost writes.

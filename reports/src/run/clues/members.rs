@@ -148,6 +148,7 @@ pub(super) fn problems_at_end(scene: &Scene, log: &Log, explained: &[String]) ->
         (None, None) => (ClueKind::NotWhole, String::new()),
     };
     let mut found = clue(kind, &problem.member, end, format!("At the end, {}{since}", problem.what), ABOUT);
+    found = found.with_fact("flaw", problem.what.trim_start_matches(&problem.member).trim_start());
     if !explained.contains(&problem.member)
         && let Some(lane) = lane
         && let Some(line) = log.last_error(lane.node, start.unwrap_or(scene.first_fault))

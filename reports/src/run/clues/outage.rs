@@ -157,7 +157,7 @@ impl Outage {
                 ),
                 _ => format!("{}, so no data node{of_shard} was left", away.text),
             };
-            clues.push(away);
+            clues.push(away.with_fact("copies", copies.len()).with_fact("sharded", !of_shard.is_empty()));
         }
         let shards = scene.records.topology.shards;
         let voters = match arbiters.is_empty() {
@@ -185,7 +185,7 @@ impl Outage {
                     format!("{}, which left {left} of {all} {nouns}, and that is not a majority", away.text)
                 }
             };
-            clues.push(Clue { text, ..away });
+            clues.push(Clue { text, ..away }.with_fact("voters", group.len()));
         }
         clues
     }

@@ -64,7 +64,9 @@ pub(super) fn two_primaries(scene: &Scene) -> Option<Clue> {
             first.name,
             time(promoted)
         );
-        return Some(clue(ClueKind::TwoPrimaries, &second.name, at, text, &explains));
+        return Some(
+            clue(ClueKind::TwoPrimaries, &second.name, at, text, &explains).with_fact("second", "restarted"),
+        );
     }
     let text = format!(
         "{} was writable beside {} for {lasted} from {} on{}",

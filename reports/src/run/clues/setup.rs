@@ -7,6 +7,9 @@ use firedrill_checkers::record::setup::Setting;
 
 /// Appends the settings that can be the reason for this clue.
 pub(super) fn with_settings(scene: &Scene, mut clue: Clue) -> Clue {
+    for setting in settings(scene, &clue) {
+        clue = clue.with_fact("setting", &setting.name);
+    }
     // A server's own kind of clue has them already, before the words that introduce its quote.
     if clue.clue_kind() == ClueKind::Other {
         return clue;
@@ -23,7 +26,14 @@ pub(super) fn with_settings(scene: &Scene, mut clue: Clue) -> Clue {
 /// Returns the settings that can be the reason for a clue, after their owner. They are those of the clue's member, or else
 /// those of the primary at that time, beside those of the whole cluster.
 pub(super) fn settings_of<'a>(scene: &'a Scene, clue: &Clue) -> Option<(&'a str, String)> {
-    let setup = scene.setup()?;
+    let settings = settings(scene, clue);
+    let owner = settings.iter().find(|it| !it.member.is_empty()).map_or("The cluster", |it| &it.member);
+    let words = Vec::from_iter(settings.iter().map(|it| format!("`{} {}`", it.name, it.value)));
+    (!words.is_empty()).then(|| (owner, listed(&words)))
+}
+
+fn settings<'a>(scene: &'a Scene, clue: &Clue) -> Vec<&'a Setting> {
+    let Some(setup) = scene.setup() else { return Vec::new() };
     let has_own = setup.settings.iter().any(|it| !it.member.is_empty() && it.member == clue.member);
     let primary = scene.primary(0, super::at(clue.at_ms)).map(|lane| &lane.name);
     let member = if has_own { Some(&clue.member) } else { primary };
@@ -35,9 +45,7 @@ pub(super) fn settings_of<'a>(scene: &'a Scene, clue: &Clue) -> Option<(&'a str,
             settings.push(setting);
         }
     }
-    let owner = settings.iter().find(|it| !it.member.is_empty()).map_or("The cluster", |it| &it.member);
-    let words = Vec::from_iter(settings.iter().map(|it| format!("`{} {}`", it.name, it.value)));
-    (!words.is_empty()).then(|| (owner, listed(&words)))
+    settings
 }
 
 /// Returns the words that follow "nothing restarted it", if the reason is known.

@@ -1,6 +1,7 @@
 use super::*;
 use crate::result::Seed;
 use crate::result::cause::Cause;
+use firedrill_checkers::account::{Ending, Outage, Service};
 use firedrill_checkers::measure::Whole;
 use firedrill_checkers::record::programs::{Crash, Programs};
 use firedrill_checkers::record::roll_calls::Flaw;
@@ -72,7 +73,19 @@ impl Run {
         records.journal.life.extend(down.iter().map(|node| event(60, *node, Life::Up)));
         let mut known = Knowledge::default();
         known.strikes_single_machines = true;
-        Run { records, measured: Measurement::default(), known }.with(0, 0, Fact::Role(Role::Primary))
+        let mut measured = Measurement::default();
+        measured.account.outages.push(Outage {
+            service: Service::Shard(0),
+            start_ms: 10e3,
+            end_ms: served as f64 * 1e3,
+            counted_ms: (served - 10) as f64 * 1e3,
+            left_out: None,
+            fault: Some(0),
+            phases: Default::default(),
+            ending: Ending::Recovered,
+            only_new_connections: false,
+        });
+        Run { records, measured, known }.with(0, 0, Fact::Role(Role::Primary))
     }
 
     pub fn with(mut self, second: u64, node: u16, fact: Fact) -> Run {
@@ -121,7 +134,10 @@ impl Run {
     }
 
     pub fn clues(&self) -> Vec<Clue> {
-        clues(&self.records, &self.measured, &self.known)
+        let mut measured = self.measured.clone();
+        measured.account.losses =
+            firedrill_checkers::meter::measure(&self.records, &Default::default()).account.losses;
+        clues(&self.records, &measured, &self.known)
     }
 
     pub fn cause(&self, symptom: Symptom) -> String {

@@ -747,7 +747,7 @@ mod tests {
     #[test]
     fn two_primaries_and_the_violation_are_never_left_out() {
         let text = told(1, false).to_text();
-        assert!(text.contains("TWO PRIMARIES accept writes for 14.6 s"), "{text}");
+        assert!(text.contains("TWO PRIMARIES are writable for 14.6 s"), "{text}");
         assert!(text.contains("VIOLATION  data-1 acknowledges"), "{text}");
     }
 

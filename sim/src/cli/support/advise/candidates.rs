@@ -61,12 +61,11 @@ pub(super) fn step_of(advice: &Advice, figures: Vec<Figures>) -> AdvisedChange {
 }
 
 pub(super) fn fits(advice: &Advice, clue: &Clue) -> bool {
-    advice.helps.iter().any(|word| {
-        *word == clue.kind
-            || word.split_once(": ").is_some_and(|(kind, texts)| {
-                kind == clue.kind && texts.split(" + ").all(|text| clue.sentence().contains(text))
-            })
-            || word.contains(|c: char| c == ' ' || c.is_uppercase()) && clue.sentence().contains(word)
+    advice.helps.iter().any(|item| match item.split_once(": ") {
+        _ if *item == clue.kind => true,
+        Some((kind, details)) if kind == clue.kind => details.split(" + ").all(|detail| clue.shows(detail)),
+        // Any other item without these characters names another kind.
+        _ => item.contains(|letter: char| " =".contains(letter) || letter.is_uppercase()) && clue.shows(item),
     })
 }
 
@@ -129,13 +128,13 @@ impl<'a> Evidence<'a> {
             symptoms.retain(|it| *it != Symptom::Inconsistency);
             own.retain(|clue| clue.explains.iter().any(|it| symptoms.contains(it)));
         }
-        let stated = cause.map(Cause::sentences).unwrap_or_default();
+        let stated = Vec::from_iter(cause.into_iter().flat_map(Cause::stated));
         let first_with_advice = |symptom: &Symptom| {
             own.iter()
                 .copied()
                 .find(|clue| clue.explains.contains(symptom) && known.iter().any(|it| fits(it, clue)))
         };
-        let is_stated = |clue: &&Clue| stated.contains(&clue.sentence());
+        let is_stated = |clue: &&Clue| stated.contains(clue);
         Evidence {
             clues: anomalies.iter().chain(&own).copied().chain(trouble).collect(),
             causes: own
