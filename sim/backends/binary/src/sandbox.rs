@@ -38,9 +38,6 @@ pub struct Sandbox {
     /// The address at which it reaches Kubernetes' API server. Traffic with that server counts toward its CPU limit.
     #[doc(hidden)]
     pub api_server: Option<SocketAddr>,
-    /// The machine to which that address leads.
-    #[doc(hidden)]
-    pub control_plane: Option<std::net::IpAddr>,
     /// The names and values of kernel settings. Each must pass [`Sandbox::simulates_sysctl`].
     pub sysctls: Vec<(String, String)>,
     /// The paths below `/dev` that lead to the machine's watchdog.
@@ -120,7 +117,6 @@ impl Sandbox {
             swap_limit: 0,
             cpu_limit: None,
             api_server: None,
-            control_plane: None,
             sysctls: Vec::new(),
             watchdogs: Vec::new(),
             image,

@@ -57,7 +57,7 @@ pub use container::{ProgramFile, Volume};
 pub use control::{Event, JobId, NodeSpec};
 pub use disk_history::DiskHistory;
 pub use observation::Deed;
-pub use sdk::TEMPLATES;
+pub use sdk::{CATALOG, TEMPLATES};
 pub use snapshot::{Frozen, Mappings};
 pub use strace::shown_bytes;
 pub use table::refusal_names;

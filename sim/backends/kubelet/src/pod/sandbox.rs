@@ -53,7 +53,6 @@ impl Pod {
         sandbox.memory_limit = thousandths(container.memory_limit()).map(|it| it / 1_000);
         sandbox.cpu_limit = thousandths(container.cpu_limit()).map(|it| it as u32);
         sandbox.api_server = api_server_in(&variables);
-        sandbox.control_plane = Some(crate::control_plane::ADDRESS.into());
         for mount in container.mounts() {
             // The device cgroup lets only a privileged container open a device of the node.
             match self.is_watchdog(mount) && container.security().is_privileged() {

@@ -285,7 +285,7 @@ impl Linux {
             Ok(length) => {
                 call.note_written(&bytes[..length]);
                 self.charge_marks_sent(call, id, &bytes[..length]);
-                self.charge_request(call.node, socket, length);
+                self.charge_traffic(call.node, socket, length);
                 call.progress += length;
             }
             Err(ErrorKind::WouldBlock) => {}

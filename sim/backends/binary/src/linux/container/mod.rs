@@ -90,7 +90,7 @@ impl Linux {
             self.stores[node].tree.set_mode(journal, self.disk_mode);
         }
         self.renew_account(node);
-        self.renew_cpu_account(node, self.sandbox(node).map(CpuAccount::new));
+        self.nodes[node].cpu = self.sandbox(node).map(CpuAccount::new);
         self.mount_all(node)?;
         self.apply_settings(node)?;
         self.start_pause(node);

@@ -3,7 +3,6 @@
 //! Instructions cannot be counted repeatably, so the work has fixed prices. They lie below the costs on Linux, because a database
 //! that is slowed too much would cause false alarms. The fast path reports the same calls and bytes, so it changes no run.
 
-use super::endless_loop::{self, EndlessLoop};
 use super::quota::Quota;
 use crate::Sandbox;
 use crate::activity;
@@ -12,8 +11,7 @@ use crate::linux::clocks::Alarm;
 use crate::linux::true_time::nanos_of;
 use crate::linux::{Linux, ThreadId};
 use firedrill_simulator::shared::net::SocketId;
-use firedrill_simulator::world::{Degradation, FaultId};
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 const CALL: Duration = Duration::from_nanos(CALL_NANOS);
@@ -33,8 +31,6 @@ pub struct CpuAccount {
     limit: Quota,
     api_traffic: Quota,
     api_server: Option<SocketAddr>,
-    control_plane: Option<IpAddr>,
-    endless_loop: EndlessLoop,
     /// The charges of the running slice, and their part for the API server. The fast path reports its calls late, so charges count
     /// only at the end of the slice.
     pending: Duration,
@@ -49,17 +45,10 @@ impl CpuAccount {
             limit: Quota::of_millicores(limit.unwrap_or(MILLICORES_WITHOUT_LIMIT)),
             api_traffic: Quota::of_millicores(MILLICORES_OF_LOOP),
             api_server: sandbox.api_server,
-            control_plane: sandbox.control_plane,
-            endless_loop: EndlessLoop::default(),
             pending: Duration::ZERO,
             pending_for_api: Duration::ZERO,
         }
     }
-}
-
-/// The faults of a scenario are numbered from 0, so the delays of the loops take the highest numbers.
-fn delay_of(node: usize) -> FaultId {
-    FaultId(u32::MAX - 1 - node as u32)
 }
 
 impl Linux {
@@ -82,20 +71,12 @@ impl Linux {
         (self.net.endpoints(socket)?.1 == api_server).then_some(account)
     }
 
-    pub(in crate::linux) fn charge_request(&mut self, node: usize, socket: SocketId, length: usize) {
-        self.charge_traffic(node, socket, length);
-        if let Some(account) = self.account_for_api(node, socket) {
-            account.endless_loop.count_sent(length);
-        }
-    }
-
     /// Charges the bytes that a node has sent or received on a connection.
     pub(in crate::linux) fn charge_traffic(&mut self, node: usize, socket: SocketId, length: usize) {
         if let Some(account) = self.account_for_api(node, socket) {
             let time = API_BYTE * length as u32;
             account.pending += time;
             account.pending_for_api += time;
-            account.endless_loop.count_exchanged(length);
         }
     }
 
@@ -105,30 +86,6 @@ impl Linux {
         let Some(account) = &mut self.nodes[node].cpu else { return };
         account.limit.charge(now, std::mem::take(&mut account.pending));
         account.api_traffic.observe(now, std::mem::take(&mut account.pending_for_api));
-        let was_endless = account.endless_loop.is_running();
-        let is_busy = account.limit.is_busy(now) || account.api_traffic.is_busy(now);
-        account.endless_loop.advance(now, is_busy && self.origin > 0);
-        match (was_endless, account.endless_loop.is_running(), account.control_plane) {
-            (false, true, Some(machine)) => self.delay_requests(node, machine),
-            (true, false, _) => self.net.heal(delay_of(node)),
-            _ => {}
-        }
-    }
-
-    /// Gives a container that starts a new account, and ends the delay of its earlier life.
-    pub(in crate::linux) fn renew_cpu_account(&mut self, node: usize, account: Option<CpuAccount>) {
-        let earlier = std::mem::replace(&mut self.nodes[node].cpu, account);
-        if earlier.is_some_and(|it| it.endless_loop.is_running()) {
-            self.net.heal(delay_of(node));
-        }
-    }
-
-    /// A slower link spares the container's probes, which a smaller quota would let time out.
-    fn delay_requests(&mut self, node: usize, control_plane: IpAddr) {
-        let Some(to) = self.net.host_at(control_plane) else { return };
-        let slower = Degradation { delay: endless_loop::DELAY, ..Degradation::default() };
-        self.net.degrade(delay_of(node), vec![(self.nodes[node].host, to)], slower);
-        self.costs.throttled.insert(self.nodes[node].name.clone());
     }
 
     /// Puts a runnable thread to sleep if its container is throttled. Returns whether it did.
@@ -154,7 +111,7 @@ impl Linux {
         let mut looping = Vec::new();
         for node in &mut self.nodes {
             let Some(account) = &mut node.cpu else { continue };
-            if account.limit.is_busy(now) || account.endless_loop.is_running() {
+            if account.limit.is_busy(now) {
                 throttled.push(node.name.clone());
             } else if account.api_traffic.is_busy(now) {
                 looping.push(node.name.clone());

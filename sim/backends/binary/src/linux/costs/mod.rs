@@ -13,12 +13,11 @@
 //! The last two also go into the [`WorkLog`], from which the reports explain a slow recovery. The modules `delay`, `throughput`, `marks`
 //! and `work_log` hold the mechanism, and need no simulated kernel.
 //!
-//! CPU time is charged to a whole container instead. `cpu` has its prices, and `quota` the mechanism. `endless_loop` slows a controller further.
+//! CPU time is charged to a whole container instead. `cpu` has its prices, and `quota` the mechanism.
 
 mod calculated;
 mod cpu;
 mod delay;
-mod endless_loop;
 mod marks;
 mod quota;
 mod sample;

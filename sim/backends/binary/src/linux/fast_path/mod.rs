@@ -271,7 +271,7 @@ impl Linux {
                     let _ = self.net.send(socket, bytes);
                     written = xxhash_rust::xxh3::xxh3_64(bytes);
                     self.charge_send(id, length);
-                    self.charge_request(self.threads[id].node, socket, length);
+                    self.charge_traffic(self.threads[id].node, socket, length);
                     at += length.next_multiple_of(8);
                 }
                 _ => self.replay_answer(id, call, detail, length),
