@@ -2,7 +2,9 @@
 //!
 //! `variables` tells programs where to write, `message` parses their lines, and `templates` finds a project's test commands.
 //! `library` offers the shared library that the SDKs prefer to a file, and `edges` records the coverage that arrives through it.
+//! `catalog` notices an SDK that has not declared its assertions.
 
+mod catalog;
 mod edges;
 mod library;
 mod message;
@@ -10,7 +12,7 @@ mod templates;
 mod variables;
 
 pub(super) use library::LIBRARY;
-pub use templates::TEMPLATES;
+pub use templates::{CATALOG, TEMPLATES};
 
 use super::{Event, Linux, ProcessId, ThreadId};
 use firedrill_checkers::record::SimTime;
@@ -40,8 +42,7 @@ pub struct Sdk {
     pub edges: edges::Edges,
     /// A container has the folder `/opt/antithesis`.
     pub is_set_up_for_antithesis: bool,
-    /// A program has stated the version of its SDK.
-    pub has_started: bool,
+    pub catalogs: catalog::Catalogs,
     pub is_setup_complete: bool,
     /// The files that the programs' own variables name for the output.
     paths: BTreeSet<Vec<u8>>,
@@ -109,6 +110,19 @@ fn is_undecided(line: &[u8]) -> bool {
 }
 
 impl Linux {
+    /// Returns the properties so far, with a problem for each catalog that is missing.
+    pub fn properties(&self) -> Properties {
+        let mut properties = self.sdk.properties.clone();
+        for node in self.sdk.catalogs.missing() {
+            properties.add_problem(format!(
+                "the SDK in {} has no catalog, so an assertion that is never reached stays unknown. Put Python sources into \
+                 {CATALOG}, and build other programs with the instrumentor of Antithesis",
+                self.nodes[node].name
+            ));
+        }
+        properties
+    }
+
     /// Takes bytes that a thread has written to the output of an SDK. The last object needs no line feed.
     pub(super) fn receive_sdk_output(&mut self, thread: ThreadId, bytes: &[u8]) {
         self.receive_sdk_lines(thread, Stream::File, bytes);
@@ -189,7 +203,7 @@ impl Linux {
                         .warn(format!("{name} emitted `setup_complete` only after the run had begun"));
                 }
             }
-            Message::Version => self.sdk.has_started = true,
+            Message::Version => self.sdk.catalogs.add_sdk(node),
             Message::Guidance => {}
             Message::Event => {
                 self.sdk.events += 1;
@@ -207,6 +221,7 @@ impl Linux {
     fn receive_assertion(&mut self, thread: ThreadId, assertion: Assertion) {
         let Assertion { message, kind, location, has_passed, details } = assertion;
         let node = self.node_of_thread(thread);
+        self.sdk.catalogs.add_assertion(node, has_passed.is_some());
         let is_known = self.sdk.property(&message, kind, &location).is_some();
         let Some(has_passed) = has_passed else { return };
         // A fault can wait for such a note, and the search takes it for a sign of a new state.

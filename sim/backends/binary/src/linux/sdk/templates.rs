@@ -7,6 +7,8 @@ use firedrill_images::{Entry, Kind};
 use std::path::Path;
 
 const PROJECT: &str = "/opt/antithesis";
+/// Antithesis builds the catalog of a container from the sources in this folder.
+pub const CATALOG: &str = "/opt/antithesis/catalog";
 pub const TEMPLATES: &str = "/opt/antithesis/test/v1";
 
 /// An entry of a template's folder.
@@ -39,6 +41,11 @@ impl Linux {
     /// Whether the image or the mounts of a container have the folder of templates.
     pub fn has_templates(&self, node: usize) -> bool {
         self.sandbox(node).is_some_and(|it| has_folder(it, TEMPLATES))
+    }
+
+    /// Whether a container has sources for a catalog, and none of its programs has declared an assertion.
+    pub fn has_unread_catalog(&self, node: usize) -> bool {
+        !self.sdk.catalogs.has_declared(node) && self.sandbox(node).is_some_and(|it| has_folder(it, CATALOG))
     }
 
     /// Lists the entries of all templates of a container, ordered by name.

@@ -55,8 +55,7 @@ struct Running {
 
 impl BinaryWorld {
     pub(super) fn properties(&self) -> Option<Properties> {
-        let properties = &self.shared.linux.sdk.properties;
-        (*properties != Properties::default()).then(|| properties.clone())
+        Some(self.shared.linux.properties()).filter(|properties| *properties != Properties::default())
     }
 
     /// Chooses the template of a run, and starts its commands. Consecutive seeds take turns.

@@ -1,13 +1,16 @@
 //! Waits for a project's set-up, and collects the commands of its test templates from all containers.
 
 use super::schedule::Role;
-use crate::linux::{SECOND, TEMPLATES};
+use crate::linux::{CATALOG, SECOND, TEMPLATES};
 use crate::world::BinaryWorld;
+use crate::{ASSERTIONS, Command, Startup};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 const SETUP_WITHIN: u64 = 300 * SECOND;
 /// A project without templates need not emit `setup_complete`, so the run begins after this time anyway.
 const OPTIONAL_SETUP_WITHIN: u64 = 30 * SECOND;
+const CATALOG_WITHIN: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub(super) struct TestCommand {
@@ -22,7 +25,7 @@ impl BinaryWorld {
     pub(in crate::world) fn await_setup(&mut self) {
         let sdk = &self.shared.linux.sdk;
         let has_containers = self.programs.keys().any(|node| self.has_sandbox(*node));
-        if self.is_over || !has_containers || !sdk.is_set_up_for_antithesis && !sdk.has_started {
+        if self.is_over || !has_containers || !sdk.is_set_up_for_antithesis && !sdk.catalogs.has_any_sdk() {
             return;
         }
         if self.shared.real_time.is_some() {
@@ -46,7 +49,20 @@ impl BinaryWorld {
             self.has_not_formed = true;
             return;
         }
+        self.read_python_catalogs();
         self.collect_templates();
+    }
+
+    /// The SDK for Python declares nothing by itself, but comes with the scanner that Antithesis runs. The scanner's output has
+    /// the form of declarations. In a container without it, the command fails, and the catalog stays missing.
+    fn read_python_catalogs(&mut self) {
+        for node in self.containers() {
+            if self.shared.linux.has_unread_catalog(node) {
+                let words = ["python3", "-m", "antithesis.catalog", CATALOG, "-o", ASSERTIONS];
+                let scan = self.on_node(node, Command::new(words));
+                _ = Startup::run(self, node, scan, CATALOG_WITHIN);
+            }
+        }
     }
 
     fn containers(&self) -> Vec<usize> {
