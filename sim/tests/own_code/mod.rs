@@ -9,6 +9,8 @@ mod first;
 mod machines;
 mod processes;
 #[cfg(target_os = "linux")]
+mod real_files;
+#[cfg(target_os = "linux")]
 mod real_network;
 mod seeds;
 #[path = "../../examples/toy_primary_backup/server.rs"]

@@ -27,7 +27,7 @@
 //!
 //! Each process has its own machine and tokio runtime. Its tasks end when it is killed and do not run while it is
 //! paused. A panic in any task ends the process and fails the drill. On Linux, a use of the real network is refused and
-//! fails the drill too.
+//! fails the drill too. A drill with a power loss is inconclusive there if your code writes a real file.
 //!
 //! Your code must follow four rules: get the time from `tokio::time`, begin `tokio::select!` with `biased;`, start no
 //! threads, and keep durable state in [`Env::files`] or [`Env::keep`]. [`Drill::hold`] runs some seeds twice and shows
@@ -43,13 +43,16 @@ pub use firedrill_worlds::own::{Asker, Client, Env, Files, fs, net, signal};
 
 use crate::backends::Backend;
 use crate::campaign::{Job, judge, line_from};
+use crate::faults::{Fault, Keeps};
 use crate::run::{Detail, Outcome as Run, Setup, drive, kernel_settings, measure};
 use crate::scenario::{Loaded, layout_of, load_text};
 use crate::systems::{SIMULATED, SystemConfig};
 use crate::testing;
 use crate::world::World;
-use firedrill_reports::result::{Campaign, RunLine};
+use firedrill_reports::result::{Campaign, RunLine, Verdict};
+use firedrill_worlds::own::isolation::RealFiles;
 use firedrill_worlds::own::{Begin, Make, OwnWorld, Program, ended, isolation, operations, system};
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::io;
 use std::path::Path;
@@ -133,7 +136,10 @@ impl Drill {
             return testing::assert_holds(&self.run(&seed.to_string()), |seed| self.story(seed));
         }
         let campaign = self.run(seeds);
-        for line in campaign.scenarios[0].lines.iter().take(REPEATED) {
+        let result = &campaign.scenarios[0];
+        // Real files outlive their run and are written by other threads, so a second run would differ and hide that reason.
+        let repeated = if result.summary.unproven.is_empty() { REPEATED } else { 0 };
+        for line in result.lines.iter().take(repeated) {
             let again = self.one(line.seed.0, false).trace.hex();
             assert!(line.trace_hash == again, "{}", self.difference(line.seed.0));
         }
@@ -147,8 +153,18 @@ impl Drill {
     /// Panics if `seeds` cannot be parsed, or if the code under test panics or tries to use the real network.
     pub fn run(&self, seeds: &str) -> Campaign {
         let job = self.job(testing::seeds(seeds));
-        let lines: Vec<RunLine> = job.seeds.iter().map(|seed| self.line(&job, *seed)).collect();
+        let (lines, written_files): (Vec<_>, Vec<_>) =
+            job.seeds.iter().map(|seed| self.line(&job, *seed)).unzip();
         let mut result = judge(&job, lines);
+        if let Some(path) = written_files.iter().flatten().next() {
+            let note = format!(
+                "your code has written the real file {path}, which a simulated power loss or a lost disk cannot affect. Use \
+                 firedrill::own::fs in the place of std::fs and tokio::fs. Open a log file before the drill begins"
+            );
+            result.summary.unproven.push(note.clone());
+            result.summary.notes.push(note);
+            result.summary.worsen(Verdict::Inconclusive);
+        }
         for failure in &mut result.summary.failures {
             failure.replay = testing::replay_command(failure.seed.0);
         }
@@ -195,13 +211,25 @@ impl Drill {
         Job { loaded: self.loaded.clone(), seeds, own_seeds: false, backend: Backend::default() }
     }
 
-    fn line(&self, job: &Job, seed: u64) -> RunLine {
-        let run = self.one(seed, false);
-        line_from(job, seed, &run, measure(&self.loaded.scenario, &run.records))
+    /// Returns the result of a seed, and the real files that a fault should have affected.
+    fn line(&self, job: &Job, seed: u64) -> (RunLine, BTreeSet<String>) {
+        let loses_data = |fault: &Fault| match fault {
+            Fault::Crash(crash) => crash.data != Keeps::Kept,
+            other => matches!(other, Fault::HostCrash(_)),
+        };
+        let scenario = &self.loaded.scenario;
+        let files =
+            if scenario.faults.iter().any(loses_data) { RealFiles::Listed } else { RealFiles::Ignored };
+        let (run, written_files) = self.isolated(seed, false, files);
+        (line_from(job, seed, &run, measure(scenario, &run.records)), written_files)
     }
 
     fn one(&self, seed: u64, events: bool) -> Run {
-        let run = isolation::isolated(|| {
+        self.isolated(seed, events, RealFiles::Ignored).0
+    }
+
+    fn isolated(&self, seed: u64, events: bool, files: RealFiles) -> (Run, BTreeSet<String>) {
+        let run = isolation::isolated(files, || {
             system::seed_thread(seed);
             self.run_here(seed, events)
         });

@@ -1,7 +1,7 @@
 //! Runs a user's code on a thread that cannot reach the real network.
 //!
 //! Threads and programs inherit the restriction from the thread that starts them, and never lose it. All other threads of the
-//! test process keep their network.
+//! test process keep their network. The real disk stays open, but the files that the code writes can be listed.
 
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod seccomp;
@@ -55,6 +55,20 @@ impl fmt::Display for Attempt {
     }
 }
 
+/// Whether the real files that the code opens for writing are listed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum RealFiles {
+    Ignored,
+    Listed,
+}
+
+/// What the supervisor has seen of the code.
+#[derive(Default)]
+struct Seen {
+    attempts: BTreeSet<Attempt>,
+    written_files: BTreeSet<String>,
+}
+
 /// What one thread lends to another while it waits for it.
 struct Lent<T>(T);
 
@@ -67,25 +81,28 @@ impl<T> Lent<T> {
     }
 }
 
-/// Runs code on a new thread without the real network.
+/// Runs code on a new thread without the real network. Returns its result, and the first few real files that it has opened for writing.
 ///
 /// # Errors
 /// The code has tried to use the real network. This takes precedence over its panic, which the refusal has probably caused.
-pub fn isolated<T>(run: impl FnOnce() -> T) -> Result<T, BTreeSet<Attempt>> {
+pub fn isolated<T>(
+    files: RealFiles,
+    run: impl FnOnce() -> T,
+) -> Result<(T, BTreeSet<String>), BTreeSet<Attempt>> {
     let name = std::thread::current().name().unwrap_or("drill").to_owned();
     let run = Lent(run);
     let (filter, supervisor) = seccomp::pair();
-    let (ended, attempts) = std::thread::scope(|scope| {
+    let (ended, seen) = std::thread::scope(|scope| {
         let body = move || {
-            let _running = filter.install();
+            let _running = filter.install(files);
             Lent(run.take()())
         };
         let thread = std::thread::Builder::new().name(name).spawn_scoped(scope, body).expect("a thread");
-        let attempts = supervisor.refuse_attempts();
-        (thread.join(), attempts)
+        let seen = supervisor.answer_calls();
+        (thread.join(), seen)
     });
-    if !attempts.is_empty() {
-        return Err(attempts);
+    if !seen.attempts.is_empty() {
+        return Err(seen.attempts);
     }
-    Ok(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)).take())
+    Ok((ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)).take(), seen.written_files))
 }

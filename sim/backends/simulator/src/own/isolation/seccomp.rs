@@ -1,12 +1,11 @@
-//! Refuses each system call of a thread that names a socket address.
+//! Refuses each system call of a thread that names a socket address, and lists the files that it opens for writing.
 //!
 //! A seccomp filter stops the call, and a supervisor on another thread reads the address and answers. Replacing the C library's
 //! functions would miss its own resolver, raw system calls and child processes. This catches mistakes, and is no sandbox for
 //! hostile code.
 
-use super::{Address, Attempt, Call};
+use super::{Address, Attempt, Call, RealFiles, Seen};
 use libc::{c_long, c_ulong, seccomp_data, seccomp_notif, seccomp_notif_resp, sock_filter};
-use std::collections::BTreeSet;
 use std::io::{self, PipeReader, PipeWriter};
 use std::mem::offset_of;
 use std::net::SocketAddr;
@@ -21,6 +20,16 @@ const NAME_DAEMONS: [&str; 3] = ["/var/run/nscd/", "/run/systemd/userdb/", "/var
 
 /// A server that tries all addresses of a network must not fill the message.
 const ATTEMPTS_MAX: usize = 10;
+const FILES_MAX: usize = 3;
+
+/// The calls that open a file, each with the positions of the path and of the flags among its arguments.
+const OPENS: &[(c_long, usize, usize)] = &[
+    (libc::SYS_openat, 1, 2),
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_open, 0, 1),
+];
+/// The files in these folders store nothing.
+const DEVICE_FOLDERS: [&str; 3] = ["/dev/", "/proc/", "/sys/"];
 
 /// The half for the thread that runs the user's code.
 pub(super) struct Filter {
@@ -42,14 +51,14 @@ pub(super) fn pair() -> (Filter, Supervisor) {
 
 impl Filter {
     /// Restricts the calling thread. The supervisor works until the result is dropped, and later calls fail with `ENOSYS`.
-    pub(super) fn install(self) -> PipeWriter {
+    pub(super) fn install(self, files: RealFiles) -> PipeWriter {
         // Without the second flag, older kernels slow a filtered thread down to protect it against Spectre.
         let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-        if let Ok(listener) = load(libc::SECCOMP_RET_USER_NOTIF, flags) {
+        if let Ok(listener) = load(libc::SECCOMP_RET_USER_NOTIF, files, flags) {
             // SAFETY: with the first flag, the call returns a new descriptor.
             _ = self.listener.send(unsafe { OwnedFd::from_raw_fd(listener) });
         // A thread can have only one supervisor, and some container runtimes are that one.
-        } else if let Err(error) = load(libc::SECCOMP_RET_ERRNO | libc::EPERM as u32, 0) {
+        } else if let Err(error) = load(libc::SECCOMP_RET_ERRNO | libc::EPERM as u32, RealFiles::Ignored, 0) {
             eprintln!(
                 "warning: your code can reach the real network, because seccomp does not work here: {error}"
             );
@@ -58,9 +67,9 @@ impl Filter {
     }
 }
 
-/// Installs a filter that gives this verdict to the calls that may name an address.
-fn load(verdict: u32, flags: c_ulong) -> io::Result<i32> {
-    let mut instructions = program(verdict);
+/// Installs a filter that gives this verdict to the calls that may name an address, and to those that `files` selects.
+fn load(verdict: u32, files: RealFiles, flags: c_ulong) -> io::Result<i32> {
+    let mut instructions = program(verdict, files);
     let program = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
     let unused: c_ulong = 0;
     // SAFETY: both calls change only the calling thread, and the kernel copies the program.
@@ -76,7 +85,7 @@ fn load(verdict: u32, flags: c_ulong) -> io::Result<i32> {
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(result as i32) }
 }
 
-fn program(verdict: u32) -> Vec<sock_filter> {
+fn program(verdict: u32, files: RealFiles) -> Vec<sock_filter> {
     let instruction = |code: u32, k, jt, jf| sock_filter { code: code as u16, jt, jf, k };
     let read = |offset: usize| instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, offset as u32, 0, 0);
     let skip_if = |value: u32| instruction(libc::BPF_JMP | libc::BPF_JEQ, value, 1, 0);
@@ -92,30 +101,43 @@ fn program(verdict: u32) -> Vec<sock_filter> {
     // The operations of a ring would bypass the filter. Libraries expect this error from kernels without rings.
     let unavailable = answer(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32);
     program.extend([skip_unless(libc::SYS_io_uring_setup as u32), unavailable]);
+    let argument = |at: usize| read(offset_of!(seccomp_data, args) + at * size_of::<u64>());
+    if files == RealFiles::Listed {
+        let skip_unless_writing =
+            instruction(libc::BPF_JMP | libc::BPF_JSET, (libc::O_WRONLY | libc::O_RDWR) as u32, 0, 1);
+        for (call, _, flags) in OPENS {
+            let check = [argument(*flags), skip_unless_writing, answer(verdict), allow];
+            program.push(instruction(libc::BPF_JMP | libc::BPF_JEQ, *call as u32, 0, check.len() as u8));
+            program.extend(check);
+        }
+    }
     // A plain `send` is a `sendto` whose last argument, the length of the address, is zero.
-    let address_length = offset_of!(seccomp_data, args) + 5 * size_of::<u64>();
     program.extend([skip_if(libc::SYS_sendto as u32), allow]);
-    program.extend([read(address_length), skip_if(0), answer(verdict), allow]);
+    program.extend([argument(5), skip_if(0), answer(verdict), allow]);
     program
 }
 
 impl Supervisor {
-    /// Answers the stopped calls until the user's code has ended, and returns those that it has refused.
-    pub(super) fn refuse_attempts(self) -> BTreeSet<Attempt> {
-        let mut attempts = BTreeSet::new();
-        let Ok(listener) = self.listener.recv() else { return attempts };
+    /// Answers the stopped calls until the user's code has ended.
+    pub(super) fn answer_calls(self) -> Seen {
+        let mut seen = Seen::default();
+        let Ok(listener) = self.listener.recv() else { return seen };
         while self.awaits_call(&listener) {
             let Some(stopped) = receive(&listener) else { continue };
-            let attempt = attempt_of(&stopped);
+            let file = opened_file(&stopped);
+            let attempt = if file.is_none() { attempt_of(&stopped) } else { None };
             // Linux can let a call continue only since 5.5.
             if attempt.is_some() || !respond(&listener, &stopped, Response::Continue) {
                 respond(&listener, &stopped, Response::Refuse);
             }
-            if attempts.len() < ATTEMPTS_MAX {
-                attempts.extend(attempt.filter(|attempt| !asks_name_daemon(attempt)));
+            if seen.attempts.len() < ATTEMPTS_MAX {
+                seen.attempts.extend(attempt.filter(|attempt| !asks_name_daemon(attempt)));
+            }
+            if seen.written_files.len() < FILES_MAX {
+                seen.written_files.extend(file.filter(|path| !is_device(path)));
             }
         }
-        attempts
+        seen
     }
 
     /// Returns false when the user's code has ended, even if a thread that it has left behind keeps calling.
@@ -130,6 +152,18 @@ impl Supervisor {
         let [call, end] = waits.map(|wait| wait.revents);
         call & libc::POLLIN != 0 && end == 0
     }
+}
+
+fn is_device(path: &str) -> bool {
+    DEVICE_FOLDERS.iter().any(|folder| path.starts_with(folder)) && !path.starts_with("/dev/shm/")
+}
+
+/// Returns the path of a call that opens a file, and nothing for any other call.
+fn opened_file(stopped: &seccomp_notif) -> Option<String> {
+    let (_, path, _) = OPENS.iter().find(|(call, ..)| *call == c_long::from(stopped.data.nr))?;
+    let bytes = read_memory(stopped.pid, stopped.data.args[*path], libc::PATH_MAX as u32);
+    let path = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
+    Some(String::from_utf8_lossy(path).into_owned())
 }
 
 fn asks_name_daemon(attempt: &Attempt) -> bool {
@@ -206,9 +240,9 @@ fn address_in(family: i32, bytes: &[u8]) -> Option<Address> {
     Some(Address::Internet(SocketAddr::new(ip, u16::from_be_bytes(*port))))
 }
 
-/// Reads at most one socket address from the memory of a thread. The result is empty if that fails.
+/// Reads at most one path or socket address from the memory of a thread. The result ends where the memory cannot be read.
 fn read_memory(thread: u32, pointer: u64, length: u32) -> Vec<u8> {
-    let mut bytes = vec![0_u8; (length as usize).min(size_of::<libc::sockaddr_storage>())];
+    let mut bytes = vec![0_u8; (length as usize).min(libc::PATH_MAX as usize)];
     let local = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
     let remote = libc::iovec { iov_base: std::ptr::without_provenance_mut(pointer as usize), ..local };
     // SAFETY: the kernel writes only into `bytes`, and checks the remote address.

@@ -1,7 +1,6 @@
 //! Takes the place of `seccomp.rs` on systems that cannot restrict a single thread. It refuses nothing.
 
-use super::Attempt;
-use std::collections::BTreeSet;
+use super::{RealFiles, Seen};
 
 pub(super) struct Filter;
 pub(super) struct Supervisor;
@@ -11,13 +10,13 @@ pub(super) fn pair() -> (Filter, Supervisor) {
 }
 
 impl Filter {
-    pub(super) fn install(self) -> Filter {
+    pub(super) fn install(self, _: RealFiles) -> Filter {
         self
     }
 }
 
 impl Supervisor {
-    pub(super) fn refuse_attempts(self) -> BTreeSet<Attempt> {
-        BTreeSet::new()
+    pub(super) fn answer_calls(self) -> Seen {
+        Seen::default()
     }
 }
