@@ -146,20 +146,45 @@ fn histories_are_judged_by_exit_codes() {
 }
 
 #[test]
-fn every_report_on_a_history_says_that_reads_of_nil_can_hide_a_lost_write() {
+fn a_verdict_that_depends_on_the_meaning_of_nil_is_unknown() {
     let event = |process: u8, kind: &str, f: &str, value: &str| {
         format!("{{:process {process}, :type :{kind}, :f :{f}, :value {value}}}\n")
     };
     let write = event(0, "invoke", "write", "1") + &event(0, "ok", "write", "1");
     let read = event(1, "invoke", "read", "nil") + &event(1, "ok", "read", "nil");
-    let lost = file("lost.edn", &(write + &read));
+    let lost = file("lost.edn", &format!("{write}{read}"));
     for format in ["human", "json", "html"] {
         let output =
             program(&["check", text(&lost), "--format", format]).output().expect("the program is built");
         let printed = String::from_utf8_lossy(&output.stdout);
-        assert!(printed.contains("so a lost write can pass; --nil-read nothing"), "{format}: {printed}");
+        assert!(printed.contains("--nil-read nothing"), "{format}: {printed}");
+        assert_eq!(output.status.code(), Some(6), "{format}: {printed}");
     }
     ends(&["check", text(&lost), "--nil-read", "nothing"], 1, &[]);
+    ends(&["check", text(&lost), "--nil-read", "unknown"], 0, &[]);
+    ends(&["check", text(&file("still-empty.edn", &format!("{read}{write}")))], 0, &[]);
+}
+
+#[test]
+fn a_completion_with_another_key_than_its_invocation_is_refused() {
+    let history = |invoked: &str, completed: &str| {
+        let event = |kind: &str, key: &str| {
+            format!(r#"{{"process": 0, "type": "{kind}", "f": "write", {key} "value": 1}}"#) + "\n"
+        };
+        file("keys.jsonl", &(event("invoke", invoked) + &event("ok", completed)))
+    };
+    let x = r#""key": "x","#;
+    let y = r#""key": "y","#;
+    ends(
+        &["check", text(&history(x, y))],
+        65,
+        &["keys.jsonl:2", "on the key y, but had invoked it on the key x"],
+    );
+    ends(&["check", text(&history("", x))], 65, &["without a key"]);
+    ends(&["check", text(&history(x, ""))], 0, &[]);
+
+    let independent = "{:process 0, :type :invoke, :f :read, :value [1 nil]}\n{:process 0, :type :ok, :f :read, :value [2 5]}\n";
+    ends(&["check", text(&file("keys.edn", independent))], 65, &["on the key 2"]);
 }
 
 #[test]

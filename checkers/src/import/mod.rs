@@ -6,7 +6,7 @@
 //! {"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 5, "time": 1200000}
 //! {"process": 0, "type": "ok", "f": "write", "key": "x", "value": 5, "time": 1900000}
 //! ```
-//! `docs/manual/histories.md` explains each field. The key is read only from the invocation. The order of the
+//! `docs/manual/histories.md` explains each field. A completion may repeat the key of its invocation. The order of the
 //! lines defines the order of events, and [`Times`] says whether `time` agrees with it. Processes with a name
 //! are skipped if other processes have numbers.
 //!
@@ -314,6 +314,15 @@ pub fn parse(name: &str, text: Vec<u8>, options: &Options) -> Result<ImportedHis
 }
 
 impl ImportedHistory {
+    /// Returns the same events with each read of nil as a read of an empty key, if such reads were ignored although `options`
+    /// do not ask for that. A verdict is certain only if it holds for both histories.
+    pub fn with_nil_as_empty(&self, options: &Options) -> Option<ImportedHistory> {
+        if self.nil_reads_ignored == 0 || options.nil_reads_tell.is_some() {
+            return None;
+        }
+        parse("", self.script.text.clone(), &Options { nil_reads_tell: Some(true), ..options.clone() }).ok()
+    }
+
     /// The same events in the order of their `time`, if the lines are not: for logs of several clients that were put together.
     /// `None`: the lines are in order, an event has no time, or one client's own events are out of order.
     pub fn by_time(&self, options: &Options) -> Option<ImportedHistory> {

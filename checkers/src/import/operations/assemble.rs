@@ -166,8 +166,11 @@ impl Assembler {
             self.infos_ignored += 1;
             return Ok(());
         };
-        if event.version > 0 && event.kind != Type::Invoke {
-            self.builder.version(open.operation, event.version);
+        if event.kind != Type::Invoke {
+            self.check_key_of_completion(event, open)?;
+            if event.version > 0 {
+                self.builder.version(open.operation, event.version);
+            }
         }
         match event.kind {
             Type::Invoke => self.invoke(event, open),
@@ -175,6 +178,34 @@ impl Assembler {
             Type::Fail => self.fail(event, open),
             Type::Info => Ok(()),
         }
+    }
+
+    /// Refuses a completion that names another key than its invocation. Either key could be the true one, and the wrong one
+    /// would hide a lost write.
+    #[inline]
+    fn check_key_of_completion(&mut self, event: &Event<'_>, open: Open) -> Result<(), Problem> {
+        let key = match (open.independent, event.kind) {
+            (false, _) => event.key,
+            (true, Type::Ok) => as_pair(event.value).map_or(Raw::Nil, |(key, _)| key),
+            // The value of a failure may describe its error.
+            (true, _) => Raw::Nil,
+        };
+        let invoked = self.builder.key_of(open.operation);
+        if key == Raw::Nil || self.key(key, event)? == invoked {
+            return Ok(());
+        }
+        let first = match self.builder.meta(invoked).name.as_str() {
+            "" => "without a key".to_owned(),
+            name => format!("on the key {name}"),
+        };
+        Err(Problem::new(
+            event.offset,
+            format!(
+                "process {} completes an operation on the key {}, but had invoked it {first}; give both events the same key",
+                event.client(),
+                spell(key)
+            ),
+        ))
     }
 
     /// Everything as columns.

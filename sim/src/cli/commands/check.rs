@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// How to read a `cas` that failed without a reason. Default: as the format defines it.
     #[arg(long, value_enum, value_name = "MEANING")]
     failed_cas: Option<FailedCas>,
-    /// How to read a `read` that returned nil. Default: as the format defines it.
+    /// How to read a `read` that returned nil. Default: the key was empty; in Jepsen's formats, both meanings must agree.
     #[arg(long, value_enum, value_name = "MEANING")]
     nil_read: Option<NilRead>,
     /// Who may release a lock. Default: as the format defines it.
@@ -190,15 +190,9 @@ fn judge_transactions(args: &Args, history: &ImportedHistory) -> Result<Overall,
     let sorted = history.by_time(&args.import());
     let by_time = sorted.and_then(|sorted| sorted.check_transactions(&args.search()));
     if let Some(by_time) = by_time.as_ref().filter(|by_time| by_time.verdict != report.verdict) {
-        let verdicts = [report.verdict, by_time.verdict];
+        let why = depends_on_order("strictly serializable", [report.verdict, by_time.verdict]);
         let open = Transactions { verdict: Overall::Unknown, ..report };
-        return Ok(undecided(
-            args,
-            "strictly serializable",
-            verdicts,
-            &open.to_json(),
-            &open.to_html(&args.name()),
-        ));
+        return Ok(undecided(args, why, &open.to_json(), &open.to_html(&args.name())));
     }
     let assumptions = assumptions(args, history, by_time.is_some());
     match args.format {
@@ -213,16 +207,28 @@ fn judge_transactions(args: &Args, history: &ImportedHistory) -> Result<Overall,
 /// Judges key by key; where that fails, says what weaker level holds.
 fn judge_keys(args: &Args, history: &ImportedHistory) -> Overall {
     let report = linear::check_imported(history, &args.search());
-    let by_time = history.by_time(&args.import());
-    let columns = by_time.and_then(|sorted| match &args.key {
-        Some(key) => sorted.columns.only(key),
-        None => Some(sorted.columns),
-    });
-    let by_time = columns.map(|columns| linear::verdict(&columns, &args.search()));
-    if let Some(by_time) = by_time.filter(|by_time| *by_time != report.verdict) {
-        let verdicts = [report.verdict, by_time];
+    let verdict_of = |other: ImportedHistory| {
+        let columns = match &args.key {
+            Some(key) => other.columns.only(key)?,
+            None => other.columns,
+        };
+        Some(linear::verdict(&columns, &args.search()))
+    };
+    let by_time = history.by_time(&args.import()).and_then(verdict_of);
+    let doubt = match by_time {
+        Some(by_time) if by_time != report.verdict => {
+            Some(depends_on_order("linearizable", [report.verdict, by_time]))
+        }
+        // Further reads cannot remove a violation, so only a pass can depend on them.
+        _ if report.verdict == Overall::Holds => {
+            let with_nil = history.with_nil_as_empty(&args.import()).and_then(verdict_of);
+            with_nil.filter(|verdict| *verdict != Overall::Holds).map(depends_on_nil)
+        }
+        _ => None,
+    };
+    if let Some(why) = doubt {
         let open = linear::Report { verdict: Overall::Unknown, ..report };
-        return undecided(args, "linearizable", verdicts, &open.to_json(), &open.to_html(&args.name()));
+        return undecided(args, why, &open.to_json(), &open.to_html(&args.name()));
     }
     let violated = report.verdict == Overall::Violated;
     let levels = if violated { history.levels(&report) } else { None };
@@ -251,19 +257,33 @@ fn judge_keys(args: &Args, history: &ImportedHistory) -> Overall {
     report.verdict
 }
 
-/// A verdict that depends on which order is the true one is none. The first of them is that in the order of the lines.
-fn undecided(args: &Args, property: &str, verdicts: [Overall; 2], json: &str, html: &str) -> Overall {
-    let word = |verdict| match verdict {
+fn in_words(property: &str, verdict: Overall) -> String {
+    match verdict {
         Overall::Holds => property.to_owned(),
         Overall::Violated => format!("NOT {property}"),
         Overall::Unknown => "unknown".to_owned(),
-    };
-    let why = format!(
+    }
+}
+
+fn depends_on_order(property: &str, [by_lines, by_time]: [Overall; 2]) -> String {
+    format!(
         "the events are {} in the order of their lines, and {} in that of their `time`. If these are logs of several clients \
          put together, sort the lines by `time`; if the order of the lines is right, leave `time` out",
-        word(verdicts[0]),
-        word(verdicts[1])
-    );
+        in_words(property, by_lines),
+        in_words(property, by_time)
+    )
+}
+
+fn depends_on_nil(if_empty: Overall) -> String {
+    format!(
+        "the history is linearizable if a read of nil has an unknown result, and {} if it has found the key empty. Say what \
+         nil means in your client, with `--nil-read unknown` or `--nil-read nothing`",
+        in_words("linearizable", if_empty)
+    )
+}
+
+/// Prints why the verdict depends on something that the history leaves open.
+fn undecided(args: &Args, why: String, json: &str, html: &str) -> Overall {
     match args.format {
         Format::Human => println!("unknown: {why}"),
         Format::Json => stdout::data(&(with_more(json, None, &[why]) + "\n")),
@@ -328,12 +348,8 @@ fn assumptions(args: &Args, history: &ImportedHistory, sorted_too: bool) -> Vec<
             history.refusals_ignored
         ));
     }
-    if history.nil_reads_ignored > 0 {
-        out.push(format!(
-            "reads of nil count as unknown ({} of them), so a lost write can pass; --nil-read nothing reads them as \"the key \
-             was empty\"",
-            history.nil_reads_ignored
-        ));
+    if history.nil_reads_ignored > 0 && args.nil_read.is_some() {
+        out.push(format!("reads of nil count as unknown ({} of them)", history.nil_reads_ignored));
     }
     out
 }
