@@ -5,8 +5,6 @@ timeout: cluster-node-timeout
 detection: cluster_node_timeout
 # A failure can be declared up to half a timeout late, and the election follows.
 recovery: 1.5 * cluster_node_timeout + 5
-# A primary stops when a ping to most others is overdue, which it sends after half a timeout.
-fencing: 1.5 * cluster_node_timeout + 1
 without:
   volume-lost: a node without its data is no member, so an operator must add it again
 dialect:

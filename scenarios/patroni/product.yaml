@@ -22,8 +22,6 @@ rejoins: 3 * loop_wait + 10
 stable: loop_wait + 3
 settles: loop_wait + 3 if synchronous_mode in [true, 'on', 'true', 'quorum'] else 3
 asynchronous: synchronous_mode not in [true, 'on', 'true', 'quorum']
-# A primary that cannot renew the leader key demotes itself before that key expires.
-fencing: ttl
 manager: patroni
 # `patronictl` gets the same configuration as the running Patroni, which is its last argument.
 usual_switchover:

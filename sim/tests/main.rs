@@ -57,5 +57,6 @@ mod tcp;
 mod test_command;
 mod tidy;
 mod turmoil;
+mod untested;
 mod user;
 mod whole;

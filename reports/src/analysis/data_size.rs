@@ -118,8 +118,7 @@ pub(crate) fn throttling<'a>(summaries: impl Iterator<Item = &'a ScenarioSummary
     let containers = Vec::from_iter(containers);
     (!containers.is_empty()).then(|| {
         format!(
-            "In {}, {} stayed busy, and ran only as fast as the CPU limit allows (estimated). The API requests of a loop that lasts \
-             beyond 10 s are also delayed, which can add some seconds to a recovery.",
+            "In {}, {} stayed busy, and ran only as fast as the CPU limit allows (estimated).",
             some_scenarios(&scenarios),
             listed(&containers)
         )

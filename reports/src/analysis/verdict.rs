@@ -10,6 +10,7 @@ const NAMED_MAX: usize = 3;
 
 const REGRESSED: &str = "worse than the baseline";
 const UNPAIRED: &str = "too little was compared with the baseline";
+const HAS_GAPS: &str = "something was not tested";
 const ONLY_MEASURED: &str = "no expectation was set";
 const FURTHER_FAILURE: &str = "No: a seed failed that ran for the comparison";
 
@@ -114,6 +115,10 @@ impl<'a> Conclusion<'a> {
         (self.campaign.scenarios.len() - self.scenarios.len()) as u64
     }
 
+    fn has_gaps(&self) -> bool {
+        !self.campaign.cover.gaps.is_empty()
+    }
+
     fn total(&self) -> String {
         plural(self.scenarios.len() as u64, self.noun())
     }
@@ -165,6 +170,8 @@ impl<'a> Conclusion<'a> {
             "Unknown: the test run did not finish".to_owned()
         } else if self.campaign.has_further_failure() {
             FURTHER_FAILURE.to_owned()
+        } else if self.has_gaps() && !has_regressed {
+            format!("Inconclusive: {}, but {HAS_GAPS}", self.passed_of_all())
         } else if self.may_have_regressed {
             format!("Unsure: it may be {REGRESSED}")
         } else if self.accepted > 0 {
@@ -198,7 +205,7 @@ impl<'a> Conclusion<'a> {
             mood(self.verdict)
         } else if self.change == Some(Change::Regressed) || self.campaign.has_further_failure() {
             Mood::Bad
-        } else if self.is_only_measured || is_open {
+        } else if self.is_only_measured || is_open || self.has_gaps() {
             Mood::Unsure
         } else if self.damage.is_some() || self.accepted > 0 {
             Mood::Plain
@@ -301,6 +308,8 @@ impl<'a> Conclusion<'a> {
             format!(", but maybe {REGRESSED}")
         } else if is_inconclusive && self.change == Some(Change::Unpaired) {
             format!(", but {UNPAIRED}")
+        } else if is_inconclusive && self.has_gaps() && self.verdict == Verdict::Ok {
+            format!(", but {HAS_GAPS}")
         } else {
             String::new()
         }

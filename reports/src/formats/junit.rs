@@ -164,12 +164,13 @@ fn unexplained(s: &ScenarioSummary) -> TestCaseStatus {
     }
 }
 
-/// The campaign did not end well although every scenario did: nothing selected, interrupted.
+/// The campaign did not end well although every scenario did: nothing selected, interrupted, or something untested.
 fn stopped(campaign: &Campaign) -> TestSuite {
     let mut suite = TestSuite::new("campaign");
     let message = format!("the test run ended with exit code {}", campaign.exit());
     let compared = campaign.comparison.as_ref().map_or(String::new(), |c| c.lines().join("\n"));
-    let text = format!("{message}\n{compared}");
+    let gaps = String::from_iter(campaign.cover.gaps.iter().map(|gap| format!("{gap}\n")));
+    let text = format!("{message}\n{gaps}{compared}");
     add_case(&mut suite, "campaign", not_passed(NonSuccessKind::Error, "campaign", &message, &text));
     suite
 }

@@ -60,6 +60,16 @@ pub struct Cover {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub discovery: Vec<String>,
+    /// What had to be tested and was not, such as an objective or a second database, in sentences that say what to do. With any
+    /// of them, the campaign is at best inconclusive.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
+    /// Whether the drills give each container of a Compose project a machine of its own, which the files do not say.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub assumes_own_machines: bool,
+    /// The bytes that the server is assumed to load in each second when it starts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub load_rate: Option<u64>,
     /// What the scenarios leave out, in sentences.
     pub untested: Vec<String>,
     /// The risks that were found in the configuration files, in sentences.

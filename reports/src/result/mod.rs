@@ -226,6 +226,9 @@ pub struct Summary {
     pub exit: u8,
     /// One entry per scenario and backend.
     pub scenarios: Vec<ScenarioSummary>,
+    /// What had to be tested and was not. With any entry, the exit code is not 0.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
     /// Comparison with a baseline, where one was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comparison: Option<comparison::Comparison>,
@@ -1045,7 +1048,7 @@ impl Campaign {
         Cow::Owned(whole)
     }
 
-    /// The verdict that decides the exit code.
+    /// The worst verdict of the scenarios that are not accepted.
     pub fn verdict(&self) -> Verdict {
         let counted = self.scenarios.iter().filter(|s| !s.summary.is_accepted());
         counted.fold(Verdict::Ok, |worst, s| worst.worst(s.summary.verdict))
@@ -1061,7 +1064,8 @@ impl Campaign {
 
     /// The exit code of the program.
     pub fn exit(&self) -> u8 {
-        self.exit.unwrap_or_else(|| self.verdict().exit())
+        let best = if self.cover.gaps.is_empty() { Verdict::Ok } else { Verdict::Inconclusive };
+        self.exit.unwrap_or_else(|| self.verdict().worst(best).exit())
     }
 
     /// The summary in its JSON form.
@@ -1070,6 +1074,7 @@ impl Campaign {
             schema: SCHEMA,
             exit: self.exit(),
             scenarios: self.scenarios.iter().map(|s| s.summary.clone()).collect(),
+            gaps: self.cover.gaps.clone(),
             comparison: self.comparison.clone(),
             advice: self.cover.advice.clone(),
             seed_choice: seed_choice::SeedSummary::of(self),

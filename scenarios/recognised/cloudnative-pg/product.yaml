@@ -14,8 +14,8 @@ recovery: 90 + failoverDelay
 pause: 30s
 rejoins: 60s
 asynchronous: minSyncReplicas == 0 and (postgresql_synchronous_number == 0 or postgresql_synchronous_dataDurability == 'preferred')
-# The liveness probe stops an isolated primary within 40 s. That is a fence only if the sessions end before a successor is promoted.
-fencing: 40 + smartShutdownTimeout if probes_liveness_isolationCheck_enabled and smartShutdownTimeout <= 10 else 0
+# The liveness probe stops an isolated primary within 40 s, and its sessions must then end.
+fencing: 50s
 # The commands make the same changes as `kubectl cnpg promote` and `kubectl cnpg restart`.
 switchover: >-
   kubectl get $RESOURCE --output jsonpath='{range .status.instancesStatus.healthy[*]}{@}{"\n"}{end}' | grep -vxm 1 $POD > successor;

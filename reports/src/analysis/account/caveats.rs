@@ -1,10 +1,12 @@
 //! Words what limits the results: missing objectives, missing evidence, and the failures that no run has met.
 
 use super::Account;
+use crate::analysis::cover::objectives::exact_seconds;
 use crate::analysis::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK, listed};
 use crate::analysis::verdict::as_expected;
 use crate::result::{ScenarioSummary, Verdict};
-use crate::text::{capitalised, plural};
+use crate::text::{capitalised, data_size, plural};
+use firedrill_checkers::expect::parse;
 use firedrill_checkers::record::{FaultKind, SummaryNote};
 
 /// The failures that a reviewer may ask about, each with the kinds of faults that test it.
@@ -46,9 +48,60 @@ impl Account<'_> {
             (false, true) => ("No RPO", "data loss is"),
             (false, false) => return None,
         };
+        let limits = [
+            self.default_limit(&["rto.longest", "application.outage"]).map(|ms| (ms, "outage")),
+            self.default_limit(&["rpo.longest"]).map(|ms| (ms, "lost writes")),
+        ];
+        let limits =
+            limits.into_iter().flatten().map(|(ms, what)| format!("{} of {what}", exact_seconds(ms)));
+        let limits = match listed(&Vec::from_iter(limits)) {
+            none if none.is_empty() => none,
+            limits => format!(" They allow at most {limits}."),
+        };
         Some(format!(
-            "{objectives} was given, so {figures} only measured, and a pass is based on Firedrill's default limits."
+            "{objectives} was given, so {figures} only measured, and a pass is based on Firedrill's default limits.{limits}"
         ))
+    }
+
+    /// Returns the loosest limit in ms that Firedrill has chosen for one of these metrics.
+    fn default_limit(&self, metrics: &[&str]) -> Option<f64> {
+        let all = self.campaign.cover.proposed.values().flatten().filter_map(|text| parse(text).ok());
+        all.filter(|limit| metrics.contains(&limit.subject.name())).map(|limit| limit.bound).reduce(f64::max)
+    }
+
+    /// Says up to which data size a met RTO was shown, and at which size loading alone would use up the time that is left.
+    pub fn size_of_rto(&self) -> Option<String> {
+        let mut tested_sizes = Vec::new();
+        let mut breaking_sizes = Vec::new();
+        for row in self.rows().filter(|row| row.summary.restore.is_none()) {
+            let (Some(data), Some(rto_ms)) = (&row.summary.data, row.recovery.bound_ms) else { continue };
+            if row.recovery.is_missed && !row.summary.is_accepted() {
+                return None;
+            }
+            let Some(size) = data.data_size.or(data.held).or(data.files) else { continue };
+            tested_sizes.push(size);
+            if let (Some(rate), Some(outage_ms)) = (self.campaign.cover.load_rate, row.recovery.ms)
+                && data.recovery_grows
+                && outage_ms < rto_ms
+            {
+                breaking_sizes.push(size + ((rto_ms - outage_ms) / 1e3 * rate as f64) as u64);
+            }
+        }
+        let beyond = match breaking_sizes.into_iter().min() {
+            Some(size) => {
+                format!(" Above about {}, loading alone would exceed it (calculated).", data_size(size))
+            }
+            None => String::new(),
+        };
+        let tested = data_size(tested_sizes.into_iter().min()?);
+        Some(format!("The RTO was tested with up to {tested} of data (`--data-size` sets yours).{beyond}"))
+    }
+
+    pub fn own_machines(&self) -> Option<String> {
+        self.campaign.cover.assumes_own_machines.then(|| {
+            "The drills assume that each container has a machine of its own (`machine` groups them)."
+                .to_owned()
+        })
     }
 
     /// Says where no failover took place, since a reader takes every recovery for one.

@@ -113,11 +113,14 @@ impl<'a> Account<'a> {
             self.controls(),
             self.stopped_early(),
             self.other_databases(),
+            self.size_of_rto(),
+            self.own_machines(),
             self.limits_of_evidence(),
             self.limits_of_models(),
             self.caveat(),
         ];
-        self.growth().into_iter().chain(limits.into_iter().flatten()).collect()
+        let gaps = self.campaign.cover.gaps.iter().cloned();
+        gaps.chain(self.growth()).chain(limits.into_iter().flatten()).collect()
     }
 
     /// The sentences that explain the figures of a report.

@@ -234,6 +234,9 @@ impl<'a> Terminal<'a> {
             }
         }
         let comparisons = Comparisons::of(account.summaries());
+        for gap in &self.campaign.cover.gaps {
+            self.paragraph("gap", gap, out)?;
+        }
         for warning in [comparisons.warnings(), account.growth()].concat() {
             self.paragraph("warning", &warning, out)?;
         }
@@ -251,6 +254,7 @@ impl<'a> Terminal<'a> {
         sentences.extend(account.without_objectives());
         sentences.extend(account.other_databases());
         sentences.extend(data_size::sentences(account.summaries()));
+        sentences.extend(account.size_of_rto());
         sentences.extend(account.limits_of_evidence());
         sentences.extend(comparisons.limits());
         if self.campaign.cover.are_drills {

@@ -125,29 +125,6 @@ fn a_folder_with_a_built_in_name_replaces_single_fields() {
 }
 
 #[test]
-fn a_deployment_promises_only_what_the_settings_of_each_node_do() {
-    let promised = |all: &[&Value]| {
-        let mut timing = Timing::default();
-        let redis = &**Catalog::built_in().by_id("redis").unwrap();
-        timing.add_promises(&Vec::from_iter(all.iter().map(|told| (redis, (*told).clone())))).unwrap();
-        json!([timing.fields.get("unsynced"), timing.fields.get("fencing")])
-    };
-    let quick = json!({"min-replicas-to-write": 1, "min-replicas-max-lag": 2});
-    let slow = json!({"min-replicas-to-write": 1, "appendonly": "yes"});
-    assert_eq!(promised(&[&quick]), json!(["1s", "4s"]));
-    assert_eq!(promised(&[&slow, &quick]), json!(["2s", "12s"]));
-    assert_eq!(promised(&[&quick, &json!({})]), json!(["1s", null]));
-}
-
-#[test]
-fn a_folder_may_replace_the_settings_of_an_inherited_promise() {
-    let catalog = with_files(&[("redis/product.yaml", "settings: {hz: 10}\nrecovery: 9s\n")]).unwrap();
-    let redis = catalog.by_id("redis").unwrap();
-    assert!(redis.inherits("fencing") && !redis.inherits("recovery"));
-    assert!(!redis.usual_drills().unwrap().contains_key("fencing"));
-}
-
-#[test]
 fn the_files_of_a_client_are_read_and_have_digests() {
     let text = "name: A\nrole: data\nport: 1\nclient: {command: ./run, files: {run: {from: client.sh}}}";
     let catalog = with_files(&[("a/product.yaml", text), ("a/client.sh", "#!/bin/sh\n")]).unwrap();

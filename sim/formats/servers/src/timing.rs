@@ -10,10 +10,8 @@ use std::time::Duration;
 
 /// The fields that are formulas. All but `stable` are also fields of a `server.yaml`.
 pub(crate) const TIMES: [&str; 9] =
-    ["detection", "recovery", "pause", "rejoins", "round", "settles", STABLE, UNSYNCED, FENCING];
+    ["detection", "recovery", "pause", "rejoins", "round", "settles", STABLE, "unsynced", "fencing"];
 pub(crate) const CONDITIONS: [&str; 2] = ["asynchronous", "linearizable"];
-const UNSYNCED: &str = "unsynced";
-const FENCING: &str = "fencing";
 const STABLE: &str = "stable";
 
 /// The variable for the number of proxies between the clients and the data.
@@ -69,7 +67,6 @@ impl Timing {
             match (name.as_str(), self.fields.get_mut(&name), value) {
                 // The start of containers waits for `stable` instead.
                 ("settles", ..) => {}
-                (UNSYNCED | FENCING, _, time) => self.promise(name, time),
                 (STABLE, _, time) => {
                     self.stable = Duration::from_secs_f64(seconds_in(&time).unwrap_or_default())
                 }
@@ -83,38 +80,6 @@ impl Timing {
         }
         self.folders.push(product.id().to_owned());
         Ok(())
-    }
-
-    /// Adds only the promises about lost writes that follow from the settings of these nodes. Any node can become the primary, so each
-    /// must fence itself.
-    #[doc(hidden)]
-    pub fn add_promises(&mut self, nodes: &[(&Product, Value)]) -> Result<(), Error> {
-        let mut fencings = Vec::new();
-        for (product, told) in nodes {
-            let mut fields = product.drills_with(told)?;
-            fencings.push(fields.get(FENCING).and_then(seconds_in).unwrap_or_default());
-            if let Some((name, time)) = fields.remove_entry(UNSYNCED) {
-                self.promise(name, time);
-            }
-        }
-        if !fencings.contains(&0.0) {
-            let slowest = Span(Duration::from_secs_f64(fencings.into_iter().fold(0.0, f64::max)));
-            self.promise(FENCING.to_owned(), json!(slowest));
-        }
-        Ok(())
-    }
-
-    /// The quickest way of fencing stops a primary, and the slowest sync decides what a failure takes.
-    fn promise(&mut self, name: String, time: Value) {
-        let new = seconds_in(&time).unwrap_or_default();
-        let old = self.fields.get(&name).and_then(seconds_in);
-        let wins = match name.as_str() {
-            FENCING => new > 0.0 && old.is_none_or(|old| new < old),
-            _ => Some(new) > old,
-        };
-        if wins {
-            self.fields.insert(name, time);
-        }
     }
 }
 
@@ -181,14 +146,6 @@ impl Product {
                 }
                 false => continue,
             };
-            // A user's folder that replaces `settings` may lack those from which a built-in promise follows.
-            if value.is_err()
-                && !self.folder.starts_with(firedrill_gallery::BUILT_IN)
-                && [UNSYNCED, FENCING].contains(name)
-                && self.inherits(name)
-            {
-                continue;
-            }
             let wrong = |why| {
                 // A built-in formula can fail only for the values of the settings that it names.
                 Error::BadInput(if self.folder.starts_with(firedrill_gallery::BUILT_IN) {

@@ -22,6 +22,7 @@ pub(crate) fn add(
     let mut seen: BTreeSet<&String> = unread.iter().collect();
     let mut caveats = Reservations::default();
     for (list, texts) in [
+        (&mut caveats.gaps, [&deployment.gaps[..], &[]]),
         (&mut caveats.warnings, [&deployment.warnings[..], &[]]),
         (&mut caveats.assumed, [&deployment.assumed[..], &[]]),
         // The user may accept an entry of `not_simulated` by deleting it, which does not make it simulated.

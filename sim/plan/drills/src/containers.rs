@@ -49,6 +49,8 @@ impl Draft {
             detection_ms: millis(profile.detection),
             warnings: [start.warnings, crate::quorum::warnings(&start.quorums), profile.warnings.clone()]
                 .concat(),
+            gaps: start.gaps,
+            has_derived_recovery: start.derived_times.get("recovery").is_some_and(|it| !it.is_empty()),
             assumed: start.assumed,
             cannot: [start.left_out, start.not_simulated.clone()].concat(),
             not_simulated: start.not_simulated,

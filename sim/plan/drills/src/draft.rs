@@ -29,6 +29,8 @@ pub struct Draft {
     pub detection_ms: u64,
     /// Fits the standard drills to real programs.
     pub profile: Profile,
+    /// Whether the profile's `recovery` follows from the settings under test, so that it must not be their limit.
+    pub has_derived_recovery: bool,
     /// It is set if the drills run on a model, and not on real programs.
     pub model: Option<Model>,
     /// It is empty for a model.
@@ -55,6 +57,8 @@ pub struct Draft {
     pub assumed: Vec<String>,
     /// The options that decide whether anything fails over at all, with their consequences.
     pub warnings: Vec<String>,
+    /// The parts that no drill tests and that the user has not excluded. With any of them, a test run is at best inconclusive.
+    pub gaps: Vec<String>,
     /// The parts that may break a failover and are not simulated. With any of them, no drill passes.
     pub not_simulated: Vec<String>,
     /// The remarks for the user that no report of a run needs to repeat.
@@ -277,8 +281,6 @@ impl Draft {
         let profile = Profile {
             recovery: Span::millis(model.usual_recovery_ms),
             asynchronous: true,
-            unsynced: Span::millis(model.promises.unsynced),
-            fencing: Span::millis(model.promises.fencing.unwrap_or(0)),
             ..Profile::default()
         };
         let fit = Fit::of_model(facts, &topology, &profile, objectives);

@@ -70,7 +70,7 @@ pub enum Expect {
     /// A restore loses the writes of at most this many ms.
     RestoreLoss(u64),
     RestoreTime,
-    /// No more is lost than the server's promises allow. Without any promise, that is nothing.
+    /// No more is lost than asynchronous replication may lose in this kind of fault.
     #[doc(hidden)]
     Loses(Loss),
     /// The writes of at most this many ms are lost.
@@ -121,8 +121,10 @@ pub enum Loss {
 pub struct Objectives {
     pub rto_ms: Option<u64>,
     pub rpo_ms: Option<u64>,
-    /// The recovery target without an RTO. An update keeps it, so that a slower configuration cannot loosen its own target.
+    /// The limit on an outage without an RTO.
     pub assumed_recovery_ms: u64,
+    /// The time that a failover needs with the servers' settings. An update keeps it, so that a changed setting meets the same faults.
+    pub first_recovery_ms: u64,
     /// Short faults are shorter than this detection time. An update keeps it, so that a changed setting meets the same faults.
     pub first_detection_ms: u64,
 }
@@ -133,15 +135,17 @@ impl Objectives {
         self.rto_ms.unwrap_or(self.assumed_recovery_ms)
     }
 
-    /// Returns the time that drills leave for a failover, which usually takes `usual_ms`. A fault that ends before the target would let a
-    /// deployment pass without a failover.
+    /// Returns the time that drills leave for a failover, which usually takes `usual_ms`. Faults outlast the RTO,
+    /// so that a slow failover can still meet it. They need not outlast the default limit, because an outage that ends only with its
+    /// fault meets no limit.
     pub fn time_for_failover_ms(self, usual_ms: u64) -> u64 {
-        usual_ms.max(self.recovery_ms())
+        usual_ms.max(self.rto_ms.unwrap_or(self.first_recovery_ms))
     }
 
-    /// Returns the probes for real programs. They measure to 1 % of the target, but no finer than 100 ms.
+    /// Returns the probes for real programs. They measure to 1 % of the time for a failover, but no finer than 100 ms.
     pub(crate) fn probe(self) -> serde_json::Value {
-        let resolution = (self.recovery_ms() / 100).max(100);
+        let expected = self.rto_ms.unwrap_or(self.first_recovery_ms.min(self.assumed_recovery_ms));
+        let resolution = (expected / 100).max(100);
         serde_json::json!({ "every": ms(resolution.min(PROBE_INTERVAL_MAX_MS)), "deadline": "2s", "resolution": ms(resolution) })
     }
 

@@ -21,11 +21,11 @@ mod fault;
 mod fit;
 mod folder;
 pub mod kubernetes;
+mod limits;
 mod model;
 mod objectives;
 mod platform;
 mod profile;
-mod promises;
 mod quorum;
 mod read_profile;
 mod report;
@@ -56,15 +56,13 @@ pub use model::{Model, NodeConfig};
 #[doc(hidden)]
 pub use platform::kubernetes::DELETE;
 pub use profile::Profile;
-#[doc(hidden)]
-pub use promises::Promises;
 pub use quorum::tolerates_no_loss;
 #[doc(hidden)]
 pub use read_profile::InvalidProfile;
 pub use report::{Report, entry_for};
 pub use request::Request;
 pub use servers::Server;
-pub use sources::check_sources;
+pub use sources::{check_sources, may_be_outdated};
 
 use firedrill_input::{Error, Ledger};
 

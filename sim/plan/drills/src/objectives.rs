@@ -2,33 +2,12 @@
 
 use crate::draft::Draft;
 use crate::expect::Objectives;
+use crate::limits::LossLimits;
 use crate::profile::millis;
-use crate::promises::Promises;
 use firedrill_checkers::text;
 
 fn time(ms: u64) -> String {
     text::ms(ms as f64)
-}
-
-/// Says that the drills cannot test the user's RPO, because their clients read nothing back. For a managed database
-/// this is a warning. Otherwise it keeps every drill from passing.
-fn report_untested_rpo(deployment: &mut Draft) {
-    if deployment.topology.managed.is_some() {
-        let has_own_check = deployment.topology.application.as_ref().is_some_and(|it| it.own_check.is_some());
-        let how = if has_own_check {
-            "with `check: []` in firedrill.yaml"
-        } else {
-            "without a check of the application"
-        };
-        deployment.warnings.push(format!(
-            "--rpo is not tested: the standby of your single database is Firedrill's own, so its loss says nothing about yours. \
-             To test the loss of the database itself, also run the command {how}"
-        ));
-    } else {
-        deployment.add_not_simulated(
-"the loss of data that --rpo limits, because the workload only checks for answers (leave out --rpo)".to_owned(),
-);
-    }
 }
 
 impl Objectives {
@@ -43,7 +22,7 @@ impl Objectives {
         }
     }
 
-    /// Lists the user's RTO as used. Without `--rto`, it lists the assumed target and its origin instead.
+    /// Lists the user's RTO as used. Without `--rto`, it lists the default limit instead.
     fn report_recovery_target(self, deployment: &mut Draft) {
         if let Some(rto) = self.rto_ms {
             deployment.used.push(format!("RTO {}", time(rto)));
@@ -53,38 +32,27 @@ impl Objectives {
         let terms = if deployment.topology.managed.is_some() {
             "after the database is back".to_owned()
         } else {
-            let is_usual = self.assumed_recovery_ms == deployment.usual_recovery_ms();
-            let origin = if is_usual { "which is what these settings need" } else { "as before this update" };
             let planned = match deployment.model {
                 None => {
                     format!("{} for a switchover or a short fault", time(millis(deployment.profile.pause)))
                 }
                 Some(_) => "5 to 20 s for a planned restart".to_owned(),
             };
-            format!("for a failover, {origin}, and of {planned}")
+            format!("for a failover, and of {planned}")
         };
         deployment.assumed.push(format!("a recovery target (RTO) of {target} {terms} (`--rto` sets yours)"));
     }
 
-    /// Lists the user's RPO as used, or without `--rpo` the assumed target. If the drills cannot measure a loss, no
-    /// target is assumed, and a given RPO is reported as untested.
+    /// Lists the user's RPO as used, or without `--rpo` the default limit.
     fn report_loss_target(self, deployment: &mut Draft) {
-        if !deployment.topology.measures_loss() {
-            if self.rpo_ms.is_some() {
-                report_untested_rpo(deployment);
-            }
-            return;
-        }
         match self.rpo_ms {
             Some(0) => deployment.used.push("RPO 0".to_owned()),
             Some(rpo) => deployment.used.push(format!("RPO {}", time(rpo))),
             None => {
-                let target = match &deployment.model {
-                    Some(model) => model.promises.in_words(self.assumed_recovery_ms),
-                    None if deployment.profile.asynchronous => {
-                        Promises::of(&deployment.profile).in_words(self.assumed_recovery_ms)
-                    }
-                    None => "no write at all".to_owned(),
+                let target = if deployment.model.is_some() || deployment.profile.asynchronous {
+                    LossLimits::of(&deployment.profile).in_words()
+                } else {
+                    "no write at all".to_owned()
                 };
                 deployment.assumed.push(format!("a loss target (RPO) of {target} (`--rpo` sets yours)"));
             }

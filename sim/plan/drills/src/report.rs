@@ -45,6 +45,8 @@ struct Content {
     /// The roles and the client that were chosen for containers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     choices: Vec<String>,
+    #[serde(default)]
+    gaps: Vec<String>,
     warnings: Vec<String>,
     assumed: Vec<String>,
     used: Vec<String>,
@@ -122,6 +124,7 @@ impl Report {
             summary: deployment.summary,
             choices: deployment.choices,
             omitted: deployment.omitted,
+            gaps: deployment.gaps,
             warnings: deployment.warnings,
             assumed: deployment.assumed,
             used: deployment.used,
@@ -196,7 +199,7 @@ impl Report {
         self.content.findings(FOR_RUNS, self.is_minor)
     }
 
-    /// Returns the labelled findings that every run shows: what was read, the warnings, and the parts that are not simulated.
+    /// Returns the labelled findings that every run shows: what was read, the gaps, the warnings, and the parts that are not simulated.
     #[doc(hidden)]
     pub fn essentials(&self) -> Vec<(&'static str, String)> {
         self.content.lines(FOR_RUNS, self.is_minor).into_iter().filter(is_essential).collect()
@@ -210,7 +213,7 @@ impl Report {
 }
 
 fn is_essential((label, text): &(&str, String)) -> bool {
-    ["read", "warning", "cannot"].contains(label) || text.starts_with(BLOCKING)
+    ["read", "gap", "warning", "cannot"].contains(label) || text.starts_with(BLOCKING)
 }
 
 fn labelled(word: &str, text: &str) -> String {
@@ -230,6 +233,7 @@ impl Content {
         self.chart.iter().for_each(|chart| line("chart", chart));
         line("read", &format!("{}: {}", self.read.join(", "), self.summary));
         self.choices.iter().for_each(|text| line("chose", text));
+        self.gaps.iter().for_each(|text| line("gap", text));
         self.warnings.iter().for_each(|text| line("warning", text));
         self.assumed.iter().for_each(|text| line("assumed", text));
         if !self.used.is_empty() {

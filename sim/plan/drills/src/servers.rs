@@ -23,6 +23,8 @@ pub struct Server {
     pub system: Value,
     /// A folder of the user's may lack it.
     pub profile: Option<Profile>,
+    /// Whether the profile's `recovery` follows from the settings in the description.
+    has_derived_recovery: bool,
 }
 
 /// Whether the value of `--system` names a file or folder, and not a server that comes with Firedrill.
@@ -53,13 +55,16 @@ impl Server {
         let beside = file.with_file_name(SERVER);
         let mut profile = None;
         let mut usual = Map::new();
+        let mut derived_recovery = None;
         if let Some(product) = Product::of_description(&file)? {
             usual = product.drills_with(&system["programs"]["settings"])?;
             // A description may let its client read in a way for which the server promises less.
             if reads_stale(&system["programs"]) {
                 usual.remove("linearizable");
             }
-            profile = Some(Profile::of_product(&product, usual.clone())?);
+            let of_product = Profile::of_product(&product, usual.clone())?;
+            derived_recovery = product.formula_of("recovery").map(|_| of_product.recovery);
+            profile = Some(of_product);
         }
         if gallery::is_file(&beside) {
             profile = Some(Profile::parse(&read(&beside)?, &Place::of(&beside), usual)?);
@@ -77,7 +82,8 @@ impl Server {
                 Place::of(&beside).error(&what, "`firedrill manual drills` says what each drill needs")
             );
         }
-        Ok(Server { system, profile })
+        let has_derived_recovery = profile.as_ref().is_some_and(|it| Some(it.recovery) == derived_recovery);
+        Ok(Server { system, profile, has_derived_recovery })
     }
 
     /// Returns the deployment that runs the description as it is.
@@ -106,6 +112,7 @@ impl Server {
                 profile.about.clone()
             },
             detection_ms: millis(profile.detection),
+            has_derived_recovery: self.has_derived_recovery,
             warnings: profile.warnings.clone(),
             assumed: vec![origin],
             notes: Vec::from_iter(needs(programs)),

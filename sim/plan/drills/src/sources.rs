@@ -31,7 +31,8 @@ pub(crate) fn digests(ledger: &Ledger, folder: &Path) -> BTreeMap<String, String
     ledger.files().iter().filter(|path| !is_pipe(path) && path.is_file()).filter_map(digest).collect()
 }
 
-/// Checks that the drills in `given.out` still describe their files. It returns a warning if that cannot be told.
+/// Checks that the drills in `given.out` still describe their files. If that cannot be told, it returns the reason,
+/// which makes their run inconclusive.
 ///
 /// # Errors
 /// A file has changed.
@@ -41,7 +42,7 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
     let ledger = Ledger::default();
     let unknown = |why: Error| {
         let why = ledger.secrets().hide(why.to_string().lines().next().unwrap_or_default());
-        Ok(Some(format!("the drills in {} may be out of date: {why}", folder.display())))
+        Ok(Some(may_be_outdated(folder, &why)))
     };
     let record = match Record::read(folder) {
         Ok(Some(record)) if record.system.is_none() => record,
@@ -66,7 +67,7 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
 }
 
 /// Compares the keys of `firedrill.yaml` that no run reads with those from which the drills were written. Other
-/// objectives or files are an error. Other accepted risks change no run, so they give only a warning.
+/// objectives or files are an error. Other accepted risks change no run, so the drills may still run, but cannot pass.
 fn check_settings(folder: &Path, record: &Record) -> Result<Option<String>, Error> {
     let paths = Vec::from_iter(record.from.iter().map(|path| dot_if_empty(normalized(&folder.join(path)))));
     let (Some(taken), Some((path, files))) = (&record.settings, paths.split_last()) else { return Ok(None) };
@@ -123,6 +124,15 @@ fn changed_sources(
         Err(why) if changed.is_empty() => Err(why),
         _ => Ok(changed),
     }
+}
+
+/// Says why nobody can tell whether the drills in a folder describe their files, and what to do.
+pub fn may_be_outdated(folder: &Path, why: &str) -> String {
+    format!(
+        "the drills in {} may be out of date: {}. Restore their source files, or delete their {RECORD} to keep them as they are",
+        folder.display(),
+        why.trim_end_matches('.')
+    )
 }
 
 fn outdated(folder: &Path, changed: &[String]) -> Error {

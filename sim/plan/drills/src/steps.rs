@@ -58,12 +58,12 @@ pub(crate) fn write_drills(ledger: &Ledger, given: &Request, read: Reader) -> Re
     };
     changes.add_piped(&options.out, &deployment.piped, options.update)?;
 
-    // The next update needs these to keep the targets, and to tell the user's edits from the generated text.
+    // The next update needs these to keep the faults, and to tell the user's edits from the generated text.
     record.detection_of_run_ms = match given.written_by() {
         WrittenBy::Run => Some(deployment.detection_ms),
         WrittenBy::User => None,
     };
-    record.assumed_recovery_ms = Some(objectives.assumed_recovery_ms);
+    record.first_recovery_ms = Some(objectives.first_recovery_ms);
     record.first_detection_ms = Some(objectives.first_detection_ms);
     record.generated = files.into_iter().collect();
     record.copies = deployment.copies.iter().cloned().collect();
@@ -120,21 +120,22 @@ fn check_replacement(
     Ok(())
 }
 
-/// Returns the user's objectives, with the assumed recovery target and the detection time. An update keeps these two
-/// from the `remembered` record, so that worse settings cannot relax their own drills.
+/// Returns the user's objectives, with the times of a failover and of its detection. An update keeps these two
+/// from the `remembered` record, so that changed settings meet the same faults.
 fn objectives(
     record: &Record,
     remembered: Option<&Record>,
     given: &Request,
     deployment: &Draft,
 ) -> Objectives {
-    let kept_target = remembered.and_then(|earlier| earlier.assumed_recovery_ms);
+    let kept_recovery = remembered.and_then(|earlier| earlier.first_recovery_ms);
     let kept_detection = remembered.and_then(|earlier| earlier.first_detection_ms);
     let detection = deployment.detection_ms.max(given.least_detection_ms.unwrap_or(0));
     Objectives {
         rto_ms: record.rto_ms,
         rpo_ms: record.rpo_ms,
-        assumed_recovery_ms: kept_target.unwrap_or_else(|| deployment.usual_recovery_ms()),
+        assumed_recovery_ms: deployment.default_rto_ms(),
+        first_recovery_ms: kept_recovery.unwrap_or_else(|| deployment.usual_recovery_ms()),
         first_detection_ms: kept_detection.unwrap_or(detection),
     }
 }

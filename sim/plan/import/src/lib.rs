@@ -44,7 +44,7 @@ pub fn import_in_detail(options: &Options) -> Result<Report, Error> {
     firedrill_drills::write(&options.request(), draft_deployment)
 }
 
-/// Checks that the drills in `options.out` still describe their files. It returns a warning if that cannot be told.
+/// Checks that the drills in `options.out` still describe their files. If that cannot be told, it returns the reason.
 ///
 /// # Errors
 /// A file has changed.

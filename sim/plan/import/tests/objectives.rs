@@ -79,22 +79,42 @@ fn objectives_replace_every_assumed_target() {
 #[test]
 fn assumed_targets_and_the_load_are_reported() {
     let assumed = report(&project().options(&FILES))["assumed"].to_string();
-    for text in ["(RTO) of 10.0 s", "s for a failure", "200 operations a second"] {
+    for text in
+        ["(RTO) of 60.0 s", "2.00 s for a failure, 30.0 s for an isolated primary", "200 operations a second"]
+    {
         assert!(assumed.contains(text), "{assumed}");
     }
+}
+
+#[test]
+fn no_default_limit_follows_a_timeout_but_the_faults_outlast_it() {
+    let long_cut = |down_after: &str, redis: &str| {
+        let sentinel = SENTINEL.replace("5000", down_after);
+        let project = Project::new(&[("sentinel.conf", &sentinel), ("redis.conf", redis)]);
+        report(&project.options(&FILES));
+        project.output("long-cut.json")
+    };
+    let quick = long_cut("5000", "min-replicas-to-write 1\nmin-replicas-max-lag 2\n");
+    let slow = long_cut("180000", "min-replicas-to-write 1\nmin-replicas-max-lag 100\n");
+    assert_eq!(quick["expect"], slow["expect"]);
+    assert_eq!(
+        [&slow["expect"][0], &slow["expect"][1]],
+        ["rto.longest.max <= 60s", "rpo.longest.max <= 30250ms"]
+    );
+    assert_eq!(slow["faults"][0]["cut"]["for"], "205s");
 }
 
 #[test]
 fn an_update_reads_changed_files_and_does_not_loosen_the_target() {
     let project = imported();
     assert_eq!(report(&update(&project))["updated"], json!([]));
-    project.write("sentinel.conf", SENTINEL.replace("5000", "30000"));
+    project.write("sentinel.conf", SENTINEL.replace("5000", "120000"));
     let report = report(&update(&project));
-    assert_eq!(project.output("deployment.json")["sentinel"]["down-after-milliseconds"], "30000ms");
+    assert_eq!(project.output("deployment.json")["sentinel"]["down-after-milliseconds"], "120000ms");
     let frozen = project.output("frozen.json");
     assert_eq!(
         (&frozen["expect"][0], &frozen["faults"][0]["pause"]["for"]),
-        (&json!("rto.longest.max <= 10s"), &json!("55s"))
+        (&json!("rto.longest.max <= 60s"), &json!("145s"))
     );
     assert!(report["warnings"].to_string().contains("no failover can meet"), "{report}");
 }
@@ -173,7 +193,7 @@ fn a_folder_without_a_record_keeps_its_expectations_and_a_copy_of_each_changed_f
     let frozen = project.output("frozen.json");
     assert_eq!((&frozen["expect"], &frozen["faults"][0]["pause"]["for"]), (&before["expect"], &json!("55s")));
     assert_eq!(project.output("frozen.json.bak"), before);
-    assert_eq!(project.output("long-cut.json")["expect"][0], "rto.longest.max <= 10s");
+    assert_eq!(project.output("long-cut.json")["expect"][0], "rto.longest.max <= 60s");
 }
 
 #[test]

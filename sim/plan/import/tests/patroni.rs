@@ -24,7 +24,7 @@ fn the_copy_keeps_what_decides_a_failover_and_nothing_of_the_machine() {
     let settings = json!({ "ttl": 20, "loop_wait": 5, "retry_timeout": 5, "synchronous_mode": true,
         "synchronous_mode_strict": false, "check_timeline": false, "maximum_lag_on_failover": 1_048_576 });
     assert_eq!(project.output("deployment.json")["programs"]["settings"], settings);
-    assert_eq!(project.output("machine-lost.json")["expect"][0], "rto.longest.max <= 30s");
+    assert_eq!(project.output("machine-lost.json")["expect"][0], "rto.longest.max <= 60s");
 }
 
 #[test]

@@ -100,9 +100,9 @@ fn the_copies_keep_the_checks_and_lead_to_the_simulated_machines() {
         json!(["10.1.0.200:5000"])
     );
     let drill = project.output("proxy-lost.json");
-    assert_eq!(drill["expect"][0], "rto.longest.max <= 49s");
+    assert_eq!(drill["expect"][0], "rto.longest.max <= 60s");
     // The clients begin at 13 s, when HAProxy has found the primary.
-    assert_eq!(drill["faults"][0]["host_crash"]["at"], "15s..25s");
+    assert_eq!(drill["faults"][0]["host_crash"]["at"], "16s..26s");
 }
 
 #[test]

@@ -14,6 +14,10 @@ pub const RESERVATIONS: &str = "reservations";
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Reservations {
+    /// The parts that no drill tests and that the user has not excluded, each with the way to test or exclude it. With any of
+    /// them, a test run is at best inconclusive.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
     /// The risks in the configuration, and the parts that others stand in for.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

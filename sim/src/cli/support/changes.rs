@@ -1,6 +1,7 @@
 //! Keeps stored drills in step with the files from which they were written.
 
 use super::compose::environment;
+use super::cover::as_sentence;
 use super::real::warn_once;
 use crate::campaign::{Job, Setup};
 use crate::cli::Failure;
@@ -12,16 +13,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 
-/// Refuses drills that hold a translation of files which have changed since.
-pub(crate) fn must_be_current(jobs: &[Job]) -> Result<(), Failure> {
+/// Refuses drills that hold a translation of files which have changed since. Returns a sentence for each folder of drills that may
+/// be out of date, such as one whose files are missing.
+pub(crate) fn must_be_current(jobs: &[Job]) -> Result<Vec<String>, Failure> {
+    let mut doubts = Vec::new();
     let files = jobs.iter().map(|job| Path::new(&job.loaded.path)).filter(|path| path.is_file());
     for folder in BTreeSet::from_iter(files.filter_map(Path::parent)) {
         let mut options = firedrill_import::Options::default();
         options.out = if folder == Path::new("") { ".".into() } else { folder.to_owned() };
         options.environment = environment();
-        firedrill_import::check_sources(&options)?.into_iter().for_each(warn_once);
+        doubts.extend(firedrill_import::check_sources(&options)?.as_deref().map(as_sentence));
     }
-    Ok(())
+    Ok(doubts)
 }
 
 /// Renders the manifests of a scenario again, if its drills only refer to them and this machine has not kept them.

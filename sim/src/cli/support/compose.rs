@@ -65,7 +65,7 @@ pub(crate) struct ImportArgs {
     /// Writes in production, as bytes of the primary's log, such as 5MB/s. They decide what a crash replays and whether buffers overflow.
     #[arg(long, value_name = "SIZE/s")]
     write_rate: Option<ByteRate>,
-    /// Recovery time objective, such as 10s: the longest time until a write succeeds again and is kept. Default: derived from the servers' failover timeouts.
+    /// Recovery time objective, such as 10s: the longest time until a write succeeds again and is kept. Default: a fixed limit, such as 60s for Sentinel and Patroni.
     #[arg(long, value_name = "TIME")]
     rto: Option<Span>,
     /// Recovery point objective, such as 1s: the longest window of acknowledged writes that may be lost. 0 allows no loss.

@@ -36,7 +36,10 @@ pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
     let warnings = [comparisons.warnings(), terminal.account.growth()].concat();
     let warnings =
         String::from_iter(warnings.iter().map(|text| layout.marked("warning", Mood::Unsure, text)));
-    warnings + &risks + &layout.paragraphs("note", &notes)
+    // The gaps decide the verdict, so they stand next to it.
+    let gaps = terminal.campaign.cover.gaps.iter().map(|gap| layout.marked("gap", Mood::Unsure, gap));
+    let gaps = String::from_iter(gaps);
+    warnings + &risks + &layout.paragraphs("note", &notes) + &gaps
 }
 
 fn limits(terminal: &Terminal<'_>, layout: Layout) -> Vec<String> {
@@ -55,6 +58,7 @@ fn limits(terminal: &Terminal<'_>, layout: Layout) -> Vec<String> {
         summaries().filter(|s| !s.shortened.is_empty()).map(|s| format!("{}: {}.", s.name, s.shortened)),
     );
     all.extend(data_size::sentences(account.summaries()));
+    all.extend([account.size_of_rto(), account.own_machines()].into_iter().flatten());
     let waived = terminal.campaign.cover.waived.iter();
     all.extend(waived.map(|it| if layout.is_verbose { it.clone() } else { counted(it) }));
     all

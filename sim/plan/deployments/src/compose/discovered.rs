@@ -21,6 +21,9 @@ pub struct DiscoveredProject {
     pub software: String,
     /// The chosen roles, route and login, in phrases for the user.
     pub choices: Vec<String>,
+    /// The parts that no drill tests and that the user has not excluded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
     pub warnings: Vec<String>,
     pub assumed: Vec<String>,
     /// The parts that are not simulated, but keep no drill from passing.
@@ -94,6 +97,7 @@ impl DiscoveredProject {
         let mut discovered = DiscoveredProject {
             software: software.to_owned(),
             choices: summary::choices(subject, &config.containers, formation),
+            gaps: summary::gaps(subject, &config.containers, formation),
             warnings: [
                 summary::warnings(subject, &config.containers, formation),
                 Vec::from_iter(plan.warning_of_modes()),

@@ -137,11 +137,9 @@ impl DiscoveredProject {
         }
         let limits = if check.only_reads {
             self.profile["without"]["primary-read-only"] = json!(format!("{title} only reads"));
-            format!(
-                "lost data, or whether {name} can write again, because {title} only reads ({HOW_TO_CHOOSE})"
-            )
+            format!("whether {name} can write again, because {title} only reads ({HOW_TO_CHOOSE})")
         } else {
-            format!("lost data, or other requests than {title} (`check` in firedrill.yaml sets yours)")
+            format!("other requests than {title} (`check` in firedrill.yaml sets yours)")
         };
         self.warnings.push(format!("{UNTESTED_DATABASE}{limits}"));
         true

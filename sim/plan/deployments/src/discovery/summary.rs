@@ -202,8 +202,14 @@ fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> S
     }
 }
 
-/// Names each database that runs beside the tested one. Those without a folder for containers are known by the names of their images.
-fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
+/// Names each database that runs beside the tested one, with its containers. Those without a folder for containers are known by the
+/// names of their images. `are_excluded` selects either the containers that the user has given the role `service`, or the others.
+fn other_databases(
+    subject: &Subject,
+    nodes: &[Node],
+    formation: &Formation,
+    are_excluded: bool,
+) -> Vec<String> {
     let tested = &formation.with_role(NodeRole::Data)[0].product;
     let mut others = BTreeMap::<_, Vec<_>>::new();
     for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.role == NodeRole::Service) {
@@ -222,20 +228,29 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
             continue;
         };
         // A member without data belongs to the tested database, unless a hint has set it apart.
-        if store.name != tested.name || subject.instances[at].hints.role.is_some() {
+        let is_excluded = subject.instances[at].hints.role.is_some();
+        if is_excluded == are_excluded && (is_excluded || store.name != tested.name) {
             others.entry((&store.name, is_on_path(node, formation))).or_default().push(node.name.clone());
         }
     }
-    let warning = |((product, is_on_path), names): ((&String, bool), Vec<String>)| {
+    let in_words = |((product, is_on_path), names): ((&String, bool), Vec<String>)| {
         // A drill fails a database on the path, but no client checks what it has stored.
         let part = if is_on_path { "the data of " } else { "" };
+        format!("{UNTESTED_DATABASE}{part}{product} in {}", listed(&names))
+    };
+    others.into_iter().map(in_words).collect()
+}
+
+/// Returns the parts that keep a test run from passing, because no drill tests them and the user has not excluded them.
+pub(crate) fn gaps(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let [test, exclude] = ["role: data", "role: service"].map(|role| subject.wording().hint(role));
+    let with_steps = |database| {
         format!(
-            "{UNTESTED_DATABASE}{part}{product} in {} ({} chooses another database)",
-            listed(&names),
-            subject.wording().hint("role: data")
+            "{database}. Give it {test} to test it in the place of the other database, or {exclude} to exclude it"
         )
     };
-    others.into_iter().map(warning).collect()
+    let databases = other_databases(subject, nodes, formation, false).into_iter().map(with_steps);
+    databases.chain(formation.gaps.clone()).collect()
 }
 
 /// Names each group of unknown servers with the same image and port, which may be the database that the user wants to test.
@@ -305,7 +320,7 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
     problems
         .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
-        .chain(other_databases(subject, nodes, formation))
+        .chain(other_databases(subject, nodes, formation, true))
         .chain(unknown_groups(subject, nodes, formation))
         .chain(unused)
         .chain(formation.risks.clone())
@@ -374,12 +389,6 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
             "detection and election count as promotion, because the sentinels do not log to their output"
                 .to_owned(),
         );
-    }
-    if formation.hides_settings {
-        let hint = subject.wording().hint("drills: {unsynced: TIME, fencing: TIME}");
-        assumed.push(format!(
-            "the default settings limit a loss, because a data node does not report its own ({hint} sets yours)"
-        ));
     }
     if formation.timing.setting.is_none() {
         let detection = formation.timing.fields["detection"].as_str().unwrap_or_default();

@@ -25,6 +25,9 @@ pub struct DiscoveredCluster {
     pub software: String,
     /// The chosen roles, route and login, in phrases for the user.
     pub choices: Vec<String>,
+    /// The parts that no drill tests and that the user has not excluded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
     pub warnings: Vec<String>,
     pub assumed: Vec<String>,
     /// The objects that have no effect, but keep no drill from passing.
@@ -160,6 +163,7 @@ impl DiscoveredCluster {
         DiscoveredCluster {
             software: software.to_owned(),
             choices: summary::choices(subject, &nodes, formation),
+            gaps: summary::gaps(subject, &nodes, formation),
             warnings: summary::warnings(subject, &nodes, formation),
             assumed: [
                 assumed(&config),

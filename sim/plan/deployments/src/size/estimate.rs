@@ -5,7 +5,7 @@ use firedrill_binary::data::{CalculatedWork, Costs, MARKS_PER_VALUE, Tail, Trigg
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{Limit, WorkKind};
 use firedrill_checkers::text::{data_size, ms};
-use firedrill_contract::units::Span;
+use firedrill_contract::units::{Bytes, Span};
 use firedrill_servers::formula::{Formula, FormulaError, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -14,6 +14,8 @@ use std::time::Duration;
 /// A server that loads answers its clients after each mark. The sample grows to keep the first time between two marks, and a size is
 /// refused that would need more than the second.
 const STEPS: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(500)];
+/// Less data loads within a second, and the sample itself might not fit into it.
+const CAPACITY_MIN: u64 = 128 << 20;
 const VALUES_MIN: u64 = 64;
 /// A run in which the members need longer would take hours itself.
 const REBUILD_MAX: Duration = Duration::from_secs(24 * 3_600);
@@ -99,6 +101,21 @@ impl Estimate<'_> {
     pub fn bytes(&self, formula: &Formula) -> Result<Vec<Option<u64>>, String> {
         let all = self.nodes.iter().map(|node| self.scope_with(node, &[]).bytes(formula));
         all.collect::<Result<_, _>>().map_err(|why| self.mistake(why))
+    }
+
+    /// Returns the setting that limits the data of a server that keeps all of it in memory, with its smallest value on any node.
+    /// A deployment can grow to that size without any further change.
+    pub fn capacity(&self) -> Result<Option<(&str, Bytes)>, String> {
+        if !self.folder.in_memory {
+            return Ok(None);
+        }
+        for source in &self.folder.suggests {
+            let smallest = self.bytes(&source.bytes)?.into_iter().flatten().filter(|it| *it > 0).min();
+            if let Some(bytes) = smallest.filter(|it| *it >= CAPACITY_MIN) {
+                return Ok(Some((&source.setting, Bytes(bytes))));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the reason why no sample can stand for the data with these settings.
@@ -293,6 +310,22 @@ pub(super) mod tests {
             let nodes = &[NodeSettings { settings, memory_limit, ..NodeSettings::default() }];
             Estimate { nodes, ..estimate }.costs(None)
         })
+    }
+
+    #[test]
+    fn only_a_setting_that_limits_the_data_in_memory_is_a_capacity() {
+        let capacity = |server, setting: &str, value: &str| {
+            with_estimate(server, json!({}), &[(setting, value)], |it| {
+                it.capacity().unwrap().map(|(_, bytes)| bytes.0)
+            })
+        };
+        assert_eq!(capacity("redis", "maxmemory", "8589934592"), Some(8 << 30));
+        assert_eq!(capacity("valkey", "maxmemory", "1073741824"), Some(1 << 30));
+        assert_eq!(
+            [capacity("redis", "maxmemory", "0"), capacity("redis", "maxmemory", "2000000")],
+            [None; 2]
+        );
+        assert_eq!(capacity("postgresql", "shared-buffers", "1048576"), None);
     }
 
     #[test]

@@ -85,6 +85,9 @@ settings! {
         /// The data that each data node holds. `--data-size` sets this.
         #[serde(skip_serializing_if = "Option::is_none")]
         data_size: Option<Bytes> = None,
+        /// The size that a setting such as `maxmemory` declared. While `data_size` equals it, each run reads that setting again.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        capacity: Option<Bytes> = None,
         /// The bytes that a primary adds to its log in each second. `--write-rate` sets this.
         #[serde(skip_serializing_if = "Option::is_none")]
         write_rate: Option<ByteRate> = None,
@@ -157,7 +160,7 @@ impl Rates {
 }
 
 impl Size {
-    /// Whether the user has given a figure of production.
+    /// Whether the user or the files give a figure of production.
     pub fn is_declared(&self) -> bool {
         self.data_size.is_some() || self.write_rate.is_some()
     }
@@ -171,8 +174,13 @@ impl Size {
         self.time_at(self.rates.of_copy())
     }
 
+    /// Returns the bytes that the server loads in each second of its start, if its profile has that rate.
+    pub fn load_rate(&self) -> Option<u64> {
+        self.rates.load.map(|rate| self.rates.with_disk(Some(rate)))
+    }
+
     fn load_time(&self) -> Duration {
-        self.rates.load.map_or(Duration::ZERO, |rate| self.time_at(self.rates.with_disk(Some(rate))))
+        self.load_rate().map_or(Duration::ZERO, |rate| self.time_at(rate))
     }
 
     /// The time that a restore may need before its members rebuild: it fetches the backup, and unpacks or executes it.

@@ -56,6 +56,7 @@ impl From<DiscoveredProject> for FirstStart {
             topology,
             system: serde_json::json!({ "compose": discovered.config }),
             choices: discovered.choices,
+            gaps: discovered.gaps,
             warnings: discovered.warnings,
             assumed: discovered.assumed,
             left_out: discovered.left_out,

@@ -49,6 +49,7 @@ impl From<DiscoveredCluster> for FirstStart {
             system: serde_json::json!({ "kubernetes": discovered.config }),
             summary: format!("{} in {}", discovered.software, plural(pods as u64, "pod")),
             choices: discovered.choices,
+            gaps: discovered.gaps,
             warnings: discovered.warnings,
             assumed: discovered.assumed,
             left_out: discovered.left_out,

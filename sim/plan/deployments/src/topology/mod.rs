@@ -106,6 +106,8 @@ pub struct FirstStart {
     pub summary: String,
     /// The chosen roles, route and login, in phrases for the user.
     pub choices: Vec<String>,
+    /// The parts that no drill tests and that the user has not excluded.
+    pub gaps: Vec<String>,
     pub warnings: Vec<String>,
     pub assumed: Vec<String>,
     /// The parts that are not simulated, but keep no drill from passing.
@@ -142,7 +144,7 @@ impl Topology {
         if let PlatformKind::Kubernetes(pods) = &self.platform { Some(pods) } else { None }
     }
 
-    /// Whether the clients read back what they have written. Beside a managed database, they only tell when it is back.
+    /// Whether every drill limits the loss. A managed database has its own drills for that, because its standby is Firedrill's.
     pub fn measures_loss(&self) -> bool {
         self.managed.is_none() || matches!(self.route, Route::Application(_))
     }

@@ -29,11 +29,14 @@ pub(super) const OF_ANY_DATABASE: Group = Group {
 
 pub(super) const OF_MANAGED_DATABASE: Group = Group {
     title: "A managed database",
-    about: "If an application has a single database, Firedrill treats it as a cloud provider's managed service, and tests the application.",
+    about: "If an application has a single database, Firedrill treats it as a cloud provider's managed service, and tests the application. \
+            Only `database-crash` and `database-power-loss` limit the lost writes, because they need no standby.",
     needs: &[Need::Application],
     drills: &[
         CONNECTIONS_RESET,
         DATABASE_RESTART,
+        DATABASE_CRASH,
+        DATABASE_POWER_LOSS,
         DATABASE_AWAY,
         START_WHILE_AWAY,
         PRIMARY_SILENT,
@@ -50,6 +53,11 @@ fn plan(fit: &Fit<'_>, description: &str, faults: Vec<Fault>, lasts: u64, loss: 
         plan.expect.retain(|expect| matches!(expect, Expect::Loses(_)));
     }
     plan
+}
+
+/// Plans a short failure of the single database itself. No standby takes over, so the user's own settings decide what it loses.
+fn loses(fit: &Fit<'_>, description: &str, fault: Fault, loss: Loss) -> Plan {
+    Plan { expect: vec![fit.lost(loss)], ..plan(fit, description, vec![fault], RESTART_MS, loss) }
 }
 
 fn users(fit: &Fit<'_>) -> Result<Target, Reason> {
@@ -182,6 +190,42 @@ const DATABASE_RESTART: Drill = Drill {
         let (stop, grace) = stop(fit, RESTART_MS)?;
         let description = "The database restarts, as for a minor upgrade.";
         Ok(plan(fit, description, vec![stop.starting(fit.start())], grace + RESTART_MS, Loss::None))
+    }),
+};
+
+const DATABASE_CRASH: Drill = Drill {
+    name: "database-crash",
+    title: "The database crashes",
+    topic: Topic::Crashes,
+    failure_rank: None,
+    about: "Its process is killed, and starts again 2 s later. It must keep its writes.",
+    needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
+    evidence: &[],
+    pitfalls: &[],
+    plan: One(|fit| {
+        let crash = fault::crash(&database(fit)?, RESTART_MS).starting(fit.start());
+        let description =
+            format!("The database's process is killed, and starts again {} later.", in_words(RESTART_MS));
+        Ok(loses(fit, &description, crash, Loss::None))
+    }),
+};
+
+const DATABASE_POWER_LOSS: Drill = Drill {
+    name: "database-power-loss",
+    title: "The database's machine loses power",
+    topic: Topic::Crashes,
+    failure_rank: None,
+    about: "The machine starts again 2 s later, without the writes that were not synced.",
+    needs: &[Need::ManagedDatabase],
+    on_models: OnModels::Never,
+    evidence: &[],
+    pitfalls: &[Pitfall::ShortRace],
+    plan: One(|fit| {
+        let power_loss = fault::host_crash(&database(fit)?, RESTART_MS).starting(fit.start());
+        let description =
+            format!("The database's machine loses power, and starts again {} later.", in_words(RESTART_MS));
+        Ok(loses(fit, &description, power_loss, Loss::Failures(1)))
     }),
 };
 

@@ -28,6 +28,7 @@ pub(super) enum Need {
     UnattendedStart,
     Kubernetes,
     NoKubernetes,
+    Containers,
     NoContainers,
     DockerNames,
     Application,
@@ -75,7 +76,11 @@ impl Need {
             Need::LongOutage => "`long_outage`",
             Need::Renewal => "`renew`",
             Need::UnattendedStart => "`all-restart` without `repairs`",
-            Need::Kubernetes | Need::NoKubernetes | Need::NoContainers | Need::DockerNames => return None,
+            Need::Kubernetes
+            | Need::NoKubernetes
+            | Need::Containers
+            | Need::NoContainers
+            | Need::DockerNames => return None,
             Need::Application => "`--check` or `--test`",
             Need::ManagedDatabase => "a single database",
             Need::Standby => "a standby of the managed database",
@@ -116,7 +121,9 @@ impl Need {
             Need::Kubernetes => form == Form::Manifests,
             Need::NoKubernetes => form != Form::Manifests,
             Need::NoContainers => form == Form::Description,
-            Need::Renewal | Need::Standby | Need::Dependency | Need::Operator => form != Form::Description,
+            Need::Containers | Need::Renewal | Need::Standby | Need::Dependency | Need::Operator => {
+                form != Form::Description
+            }
             Need::ManagedDatabase | Need::DockerNames => form == Form::Compose,
             _ => true,
         }
@@ -173,6 +180,7 @@ impl Need {
             }
             Need::Kubernetes => fit.cluster().map(drop),
             Need::NoKubernetes => require(topology.pods().is_none(), "`pod-deleted` takes its place"),
+            Need::Containers => require(topology.runs_containers(), "the programs do not run in containers"),
             Need::NoContainers => {
                 require(!topology.runs_containers(), "a fault cannot kill a single process of a container")
             }

@@ -4,9 +4,9 @@ use super::{Fit, Plan};
 use crate::expect::{Expect, Loss, PROBE_INTERVAL_MAX_MS};
 use crate::experiment::Experiment;
 use crate::fault::{self, Fault};
+use crate::limits::LossLimits;
 use crate::model::ModelFacts;
 use crate::platform::models::{GONE_MS, LATEST_START_MS};
-use crate::promises::Promises;
 use crate::standard::{SHORT_MS, ms};
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_scenario::NOT_SIMULATED;
@@ -133,11 +133,17 @@ impl Fit<'_> {
 
     fn expectations_of_model(&self, plan: &Plan) -> Vec<String> {
         let mut expect = plan.expect.clone();
+        for expectation in &mut expect {
+            // Some of these limits grow with the model's timeouts.
+            if let Expect::RecoveryWithin(limit) = expectation {
+                *limit = self.objectives.assumed_recovery_ms.min(*limit);
+            }
+        }
         // The stored drills of models have these two in the other order.
         let is_pair = |pair: &[Expect]| matches!(pair, [Expect::Handover, Expect::Converged]);
         if let Some(first) = expect.windows(2).position(is_pair) {
             expect.swap(first, first + 1);
         }
-        Promises::of(self.profile).texts(&expect, self.objectives, PROBE_INTERVAL_MAX_MS)
+        LossLimits::of(self.profile).texts(&expect, self.objectives, PROBE_INTERVAL_MAX_MS)
     }
 }

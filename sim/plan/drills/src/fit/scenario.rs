@@ -5,8 +5,8 @@ use super::{Fit, Load, Plan};
 use crate::expect::{Expect, Loss, PROBE_INTERVAL_MAX_MS};
 use crate::experiment::Experiment;
 use crate::fault;
+use crate::limits::LossLimits;
 use crate::profile::millis;
-use crate::promises::Promises;
 use crate::standard::ms;
 use firedrill_deployments::topology::Route;
 use firedrill_gallery::DEPLOYMENT;
@@ -82,8 +82,8 @@ impl Fit<'_> {
             time_after_healing = longest_wait;
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
-        let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);
-        let expectations = Promises::of(self.profile).texts(&expect, self.objectives, interval);
+        let interval = self.pause_between_writes(plan).unwrap_or(PROBE_INTERVAL_MAX_MS);
+        let expectations = LossLimits::of(self.profile).texts(&expect, self.objectives, interval);
         let mut scenario = json!({
             "version": 1,
             "name": name,
@@ -147,12 +147,13 @@ impl Fit<'_> {
     }
 
     /// Returns the pause of a load that only writes now and then.
-    fn pause_between_writes(&self, kind: Load) -> Option<u64> {
-        match kind {
+    fn pause_between_writes(&self, plan: &Plan) -> Option<u64> {
+        let limits_loss = plan.expect.iter().any(|expect| matches!(expect, Expect::Loses(_)));
+        match plan.load {
             Load::Sparse(pause) => Some(pause),
             // Our clients only tell when a managed database is back, and a run may wait for the application for 20 minutes.
             Load::Usual | Load::LargeValues | Load::Contended => {
-                (!self.topology.measures_loss()).then_some(1_000)
+                (!self.topology.measures_loss() && !limits_loss).then_some(1_000)
             }
         }
     }
@@ -164,7 +165,7 @@ impl Fit<'_> {
         if let Load::LargeValues = kind {
             load["value"] = json!("1KiB");
         }
-        if let Some(pause) = self.pause_between_writes(kind) {
+        if let Some(pause) = self.pause_between_writes(plan) {
             load["rate"] = json!(format!("{}/s", (100_000 / pause) as f64 / 100.0));
             load["reads"] = json!("0%");
             probe["every"] = json!(ms(pause));

@@ -66,7 +66,9 @@ pub(crate) struct Record {
     /// It is set if the last of the input files is a `firedrill.yaml`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<SettingsRecord>,
-    pub assumed_recovery_ms: Option<u64>,
+    /// The time of a failover at the first import, from which the lengths of long faults follow.
+    #[serde(rename = "assumed_recovery_ms")]
+    pub first_recovery_ms: Option<u64>,
     /// The detection time of the first import, from which the lengths of short faults follow.
     pub first_detection_ms: Option<u64>,
     /// The present detection time, if a command has written the drills for its own run. Such a folder is replaced by the next run.

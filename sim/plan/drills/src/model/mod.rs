@@ -9,8 +9,6 @@ pub use pods::{HookFailover, NEW_POD_MS, NO_HOOK, Pods};
 
 use crate::Files;
 use crate::expect::Objectives;
-use crate::profile::Profile;
-use crate::promises::Promises;
 use serde::{Deserialize, Serialize};
 
 /// Makes the drills for these objectives, with this prefix in their names.
@@ -26,8 +24,6 @@ pub struct Model {
     pub facts: Option<ModelFacts>,
     /// The time in ms that a healthy failover needs.
     pub usual_recovery_ms: u64,
-    #[doc(hidden)]
-    pub promises: Promises,
     /// Whether nothing replaces a primary.
     pub is_unwatched: bool,
     /// The load of the drills, in words.
@@ -47,7 +43,6 @@ impl Default for Model {
             drills: Box::new(|_, _| Vec::new()),
             facts: None,
             usual_recovery_ms: 0,
-            promises: Promises::of(&Profile::default()),
             is_unwatched: false,
             load: String::new(),
             chart: None,

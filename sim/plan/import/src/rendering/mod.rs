@@ -102,7 +102,7 @@ pub(crate) fn check(folder: &Path) -> Result<Option<String>, Error> {
         Ok(changed) => listed(&changed),
         Err(why) => {
             let why = ledger.secrets().hide(why.to_string().lines().next().unwrap_or_default());
-            return Ok(Some(format!("the drills in {shown} may be out of date: {why}")));
+            return Ok(Some(firedrill_drills::may_be_outdated(folder, &why)));
         }
     };
     let what = format!(

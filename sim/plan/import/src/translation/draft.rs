@@ -31,12 +31,13 @@ impl Deployment {
         (draft.not_simulated, draft.copies) = (take(&mut self.not_simulated), take(&mut self.copies));
         if let Some(profile) = self.profile.take() {
             (draft.profile, draft.notes) = (profile, self.notes);
+            // Only Patroni's files give a profile, whose times follow from their `ttl`.
+            draft.has_derived_recovery = true;
             return draft;
         }
         draft.experiments = take(&mut self.experiments);
         let model = draft.use_model(self.model_facts());
         model.usual_recovery_ms = self.usual_recovery_ms();
-        model.promises = self.promises();
         model.nodes = node_config::of(&self);
         model.closing_notes = closing_notes;
         model.is_minor = is_bookkeeping;

@@ -35,7 +35,7 @@ impl<'a> Session<'a> {
 
         // A pipe shows what it holds only before it is read.
         let chooses_seeds = chooses_seeds(args);
-        let (mut all_jobs, mut drills) =
+        let (mut all_jobs, mut drills, doubts) =
             write_drills_and_load_jobs(cli, args, seeds.as_ref(), baseline.as_deref().unwrap_or_default())?;
         let first_seeds = if chooses_seeds {
             keep_first_seeds(&mut all_jobs, &drills.with_given_seeds)
@@ -49,6 +49,7 @@ impl<'a> Session<'a> {
             advise::announce(&all_jobs);
         }
         let mut cover = cover::of(&all_jobs);
+        cover.gaps.extend(doubts);
         if let Some(path) = &args.accept {
             accept::add_from(path, &mut all_jobs)?;
         }
@@ -117,13 +118,13 @@ fn keep_first_seeds(jobs: &mut [Job], with_given_seeds: &[PathBuf]) -> Vec<usize
 
 /// Returns the jobs that the command line names. The files of a deployment stand for its standard drills, which are
 /// written here; with real programs, that boots the deployment once. A job that its backend cannot run is an error if
-/// it needs that backend, and is skipped otherwise.
+/// it needs that backend, and is skipped otherwise. The texts say why stored drills may be out of date.
 fn write_drills_and_load_jobs(
     cli: &Cli,
     args: &Args,
     seeds: Option<&Seeds>,
     baseline: &[RunLine],
-) -> Result<(Vec<Job>, Drills), Failure> {
+) -> Result<(Vec<Job>, Drills, Vec<String>), Failure> {
     let names_deployment = args.compose.first_file(&args.names).is_some();
     if names_deployment && args.partition.is_some() && args.names.iter().any(|name| compose::is_pipe(name)) {
         let what = "all parts of a test run must read the same files, so they cannot read a pipe\n  help: save it in a file, and give that";
@@ -139,10 +140,9 @@ fn write_drills_and_load_jobs(
         None => select::jobs(cli, &drills.names, seeds, backend)?,
     };
 
-    if !names_deployment {
-        // Stored drills of a model may describe files that have changed since. Those of containers read their files at each start.
-        changes::must_be_current(&jobs)?;
-    } else if args.real.chosen().is_none() && jobs.iter().all(select::has_model) {
+    // Stored drills of a model may describe files that have changed since. Those of containers read their files at each start.
+    let doubts = if names_deployment { Vec::new() } else { changes::must_be_current(&jobs)? };
+    if names_deployment && args.real.chosen().is_none() && jobs.iter().all(select::has_model) {
         eprintln!(
             "note: these drills run on a model of your deployment. With --real, they run its real programs"
         );
@@ -155,7 +155,7 @@ fn write_drills_and_load_jobs(
     }
     let jobs = select::skip_or_refuse_unsupported(jobs)?;
     inputs::note_unread_files(args, &jobs);
-    Ok((jobs, drills))
+    Ok((jobs, drills, doubts))
 }
 
 /// Filters the scenarios when the command names none. The backend `binary` keeps the systems that accept a server

@@ -6,6 +6,7 @@ use crate::campaign::Job;
 use crate::faults::{Direction, Fault};
 use crate::scenario::{Scenario, Span};
 use crate::systems::SystemConfig;
+use crate::systems::compose::NodeRole;
 use firedrill_reports::text::number;
 use std::collections::BTreeSet;
 
@@ -93,6 +94,23 @@ fn clients(job: &Job) -> String {
                          may recover later."
             .to_owned(),
     }
+}
+
+/// Whether a Compose project has several members, and no setting puts any of its containers on a machine.
+pub(super) fn assumes_own_machines(scenario: &Scenario) -> bool {
+    let SystemConfig::Compose(config) = &scenario.system else { return false };
+    let members = config.containers.iter().filter(|node| node.role < NodeRole::Service).count();
+    config.managed.is_none() && members > 1 && config.machines().is_empty()
+}
+
+/// Returns the bytes that the server in a scenario's containers loads in each second of its start.
+pub(super) fn load_rate(scenario: &Scenario) -> Option<u64> {
+    let size = match &scenario.system {
+        SystemConfig::Compose(config) => config.size.as_ref(),
+        SystemConfig::Kubernetes(config) => config.size.as_ref(),
+        _ => None,
+    };
+    size?.load_rate()
 }
 
 fn has_data_size(scenario: &Scenario) -> bool {

@@ -8,6 +8,7 @@ mod programs;
 mod provenance;
 mod system;
 
+pub(crate) use origin::as_sentence;
 pub(crate) use provenance::{add_command, set_seeds};
 
 use crate::campaign::{COVER, Job};
@@ -65,6 +66,8 @@ fn describe_limits(jobs: &[Job], cover: &mut Cover) {
     let unlike_linux = jobs.iter().filter(|job| limits::needs_acknowledgements(job));
     cover.unlike_linux = unlike_linux.map(|job| job.loaded.scenario.name.clone()).collect();
     cover.untested.extend(limits::untested(jobs));
+    cover.assumes_own_machines = scenarios(jobs).any(limits::assumes_own_machines);
+    cover.load_rate = scenarios(jobs).filter_map(limits::load_rate).min();
 }
 
 /// Returns the kinds of a scenario's faults. A real certificate expires without a fault, so its drill has a tag.

@@ -4,11 +4,13 @@ use super::distinct;
 use super::provenance::add_inputs;
 use crate::backends::{Backend, file_fingerprint};
 use crate::campaign::Job;
+use crate::faults::Fault;
 use crate::gallery::{BUILT_IN, DEPLOYMENT};
 use firedrill_engine::reservations::{RESERVATIONS, Reservations};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::{Cover, Topic};
 use firedrill_reports::screen::NOT_RUN;
+use firedrill_reports::text::capitalised;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -19,6 +21,8 @@ const OF_RTO: [&str; 6] =
     ["rto.longest", "rto.max", "write_gap.max", "application.outage", "application.rto", "application.delay"];
 const OF_RPO: [&str; 5] =
     ["rpo.longest", "rpo.before_host_crash", "rpo.writes_max", "rpo.span_max", "restore.loss"];
+/// A restore can show that the RTO is met only if it has the size of the real data.
+const OF_RESTORE_WITH_SIZE: &str = "restore.rto";
 
 const EDITED: &str =
     "The scenarios were edited after the import, so some of the import's assumptions may no longer apply.";
@@ -40,8 +44,8 @@ pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
             add_caveats(job, reservations, cover);
         }
     }
-    let Cover { sources, warnings, assumptions, left_out, untested, waived, .. } = cover;
-    for list in [sources, warnings, assumptions, left_out, untested, waived] {
+    let Cover { sources, gaps, warnings, assumptions, left_out, untested, waived, .. } = cover;
+    for list in [sources, gaps, warnings, assumptions, left_out, untested, waived] {
         *list = distinct(std::mem::take(list).into_iter());
     }
 }
@@ -93,6 +97,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         add_inputs(cover.provenance.get_or_insert_default(), import.inputs());
         cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
         cover.given_rto_ms.extend(derived.iter().filter_map(|job| import.given_rto_ms(job)));
+        cover.gaps.extend(import.untested_objectives(folder, &derived));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
         cover.waived.extend(import.waived(folder, &Vec::from_iter(names.clone())));
         let is_edited = names.chain([DEPLOYMENT]).any(|name| import.is_edited(folder, name));
@@ -115,12 +120,13 @@ const WITHOUT_DRILL: &str = "The deployment gets no standard drill for: ";
 /// Copies to the cover the caveats that were stored with a job's drills. On the backend `binary`, a part that the model
 /// leaves out is not listed if the real programs cover it.
 fn add_caveats(job: &Job, reservations: Reservations, cover: &mut Cover) {
-    let Reservations { warnings, assumed, mut left_out, waived, without_drill, .. } = reservations;
+    let Reservations { gaps, warnings, assumed, mut left_out, waived, without_drill, .. } = reservations;
     cover.untested.extend(
         (!without_drill.is_empty())
             .then(|| format!("{WITHOUT_DRILL}{}.", without_drill.join("; ").to_lowercase())),
     );
     cover.waived.extend(waived);
+    cover.gaps.extend(gaps.iter().map(|gap| as_sentence(gap)));
     // An entry may begin with the name of an option, which must not be capitalised.
     cover.warnings.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
     cover.assumptions.extend(assumed.iter().map(|text| format!("Assumed: {}.", text.trim_end_matches('.'))));
@@ -136,6 +142,14 @@ fn add_caveats(job: &Job, reservations: Reservations, cover: &mut Cover) {
     cover.left_out.extend(left_out);
 }
 
+fn has_restore(job: &Job) -> bool {
+    job.loaded.scenario.faults.iter().any(|fault| matches!(fault, Fault::Restore(_)))
+}
+
+pub(crate) fn as_sentence(text: &str) -> String {
+    format!("{}.", capitalised(text.trim_end_matches('.')))
+}
+
 /// Runs do not need these files, so a folder without readable ones is described without them.
 fn read(path: &Path) -> Option<Value> {
     serde_json::from_str(&crate::scenario::decode(&std::fs::read(path).ok()?, "").ok()?).ok()
@@ -148,6 +162,8 @@ struct Import {
     system: Option<String>,
     rto_ms: Option<u64>,
     rpo_ms: Option<u64>,
+    /// It is set if a command has written the drills for its own run.
+    detection_of_run_ms: Option<u64>,
     /// The scenarios and their deployment before any edit.
     #[serde(default)]
     generated: BTreeMap<String, Value>,
@@ -188,6 +204,40 @@ impl Import {
         let path = path.strip_prefix(std::env::current_dir().ok()?).ok()?.display().to_string();
         let is_edited = self.is_edited(folder, Path::new(&job.loaded.path).file_name()?.to_str()?);
         (!is_edited).then(|| (job.loaded.scenario.name.clone(), path))
+    }
+
+    /// Returns a sentence for each objective of the user's that none of these jobs tests. A user who picks some files from
+    /// stored drills has not asked this command about the objectives.
+    fn untested_objectives(&self, folder: &str, jobs: &[&Job]) -> Vec<String> {
+        let is_chosen = |file: &String| jobs.iter().any(|job| Path::new(&job.loaded.path).ends_with(file));
+        let drills = || self.generated.iter().filter(|(file, _)| *file != DEPLOYMENT);
+        let has_all = drills().all(|(file, _)| is_chosen(file) || !Path::new(folder).join(file).exists());
+        if self.detection_of_run_ms.is_none() && !has_all {
+            return Vec::new();
+        }
+        let of_rto = [&OF_RTO[..], &[OF_RESTORE_WITH_SIZE]].concat();
+        let gap = |(objective, given, metrics): (&str, Option<u64>, &[&str])| {
+            given?;
+            let tests_it = |text: &str| metrics.iter().any(|metric| text.starts_with(metric));
+            if jobs.iter().flat_map(|job| &job.loaded.scenario.expect).any(|text| tests_it(text)) {
+                return None;
+            }
+            let would_test_it = |drill: &Value| {
+                drill["expect"].as_array().into_iter().flatten().filter_map(Value::as_str).any(tests_it)
+            };
+            let step = match drills().find(|(file, drill)| !is_chosen(file) && would_test_it(drill)) {
+                Some((file, _)) => format!("Also run a drill such as {}", file.trim_end_matches(".json")),
+                None if jobs.iter().copied().any(has_restore) => {
+                    "Give the restore a `--data-size`".to_owned()
+                }
+                None => "Keep the drills that limit it".to_owned(),
+            };
+            Some(format!("No drill tested your {objective}. {step}, or leave the {objective} out."))
+        };
+        [("RTO", self.rto_ms, &of_rto[..]), ("RPO", self.rpo_ms, &OF_RPO[..])]
+            .into_iter()
+            .filter_map(gap)
+            .collect()
     }
 
     /// Names the generated drills that are not among these files, and those whose faults or expectations were edited.

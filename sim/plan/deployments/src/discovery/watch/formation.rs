@@ -56,8 +56,8 @@ pub(crate) struct Formation {
     pub(crate) size: Option<crate::size::Findings>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
     pub(crate) never_syncs: bool,
-    /// A data node has not told the settings that limit its loss.
-    pub(crate) hides_settings: bool,
+    /// The parts that no drill tests and that the user has not excluded.
+    pub(crate) gaps: Vec<String>,
     pub(crate) jobs: Vec<usize>,
     pub(crate) operators: Vec<usize>,
     /// The containers that run without listening, and may still start a server.

@@ -158,7 +158,7 @@ impl Watch<'_> {
         }
         // These settings only shape the drills, so a run need not ask for them in each round.
         if !self.subject.has_stored_roles() {
-            self.examine_durability(&data, formation)?;
+            self.examine_durability(&data, formation);
         }
         if data.iter().any(|server| self.is_in_cluster(server)) {
             self.examine_redis_cluster(&data, formation)
@@ -167,14 +167,12 @@ impl Watch<'_> {
         }
     }
 
-    /// Asks the data nodes for the settings that limit what a failure can lose.
-    fn examine_durability(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
+    /// Asks the data nodes for the settings that limit what a failure can lose, which the report lists.
+    fn examine_durability(&mut self, data: &[Server], formation: &mut Formation) {
         formation.never_syncs = data.iter().any(|it| self.never_syncs(it));
-        let asked = data.iter().filter(|it| !it.product.settings.is_empty());
-        let told = Vec::from_iter(asked.map(|server| (&*server.product, self.told_settings(server))));
-        formation.hides_settings =
-            told.iter().any(|(product, told)| product.settings.keys().all(|name| told[name].is_null()));
-        formation.timing.add_promises(&told).map_err(Obstacle::new_final)
+        for server in data.iter().filter(|it| !it.product.settings.is_empty()) {
+            self.told_settings(server);
+        }
     }
 
     fn examine_sentinels(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {

@@ -122,12 +122,13 @@ impl Watch<'_> {
         let movers = self.subject.catalog.with_purpose(Purpose::FloatingAddress).collect::<Vec<_>>();
         let moves_addresses = |process: &Running| movers.iter().any(|it| it.has_program(&process.program));
         let holders: Vec<String> = (0..self.subject.instances.len())
+            .filter(|node| self.subject.instances[*node].hints.role != Some(NodeRole::Service))
             .filter(|node| self.world.running(*node).iter().any(moves_addresses))
             .map(|node| self.subject.instances[node].name.clone())
             .collect();
         (!holders.is_empty()).then(|| {
             format!(
-                "clients bypass the floating address of {}, so no drill tests it ({} sends them there)",
+                "clients bypass the floating address of {}, so no drill tests it. To send them there, give {}. `role: service` excludes a container",
                 firedrill_checkers::text::listed(&holders),
                 self.subject.wording().hint("client: {protocol: NAME, servers: [ADDRESS:PORT]}")
             )
@@ -207,7 +208,7 @@ impl Watch<'_> {
         if formation.route == Route::Direct {
             self.route_through_routers(formation)?;
         }
-        formation.bypassed.extend(self.bypassed_address());
+        formation.gaps.extend(self.bypassed_address());
         Ok(())
     }
 

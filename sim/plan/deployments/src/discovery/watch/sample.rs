@@ -6,6 +6,7 @@ use crate::discovery::audit::Audit;
 use crate::size::{Estimate, Folder, NodeSettings, Size};
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::data::sample_value;
+use firedrill_checkers::text::data_size;
 use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
 use firedrill_servers::Purpose;
 
@@ -14,12 +15,33 @@ const ATTEMPTS: usize = 5;
 
 fn not_covered(why: &str) -> String {
     format!(
-        "--data-size is not supported here: {why}\n  help: leave out --data-size, --write-rate and their settings. `firedrill manual data-size` lists the servers"
+        "--data-size is not supported here: {why}\n  help: give `--data-size 0B` to test an empty database, and leave out --write-rate and its setting. `firedrill manual data-size` lists the servers"
     )
 }
 
 fn name_of(path: &str) -> String {
     path.rsplit('/').next().unwrap_or_default().to_owned()
+}
+
+/// Takes the size that a setting declares, and returns the words for that assumption. A size for which no sample can stand is a gap.
+fn use_capacity(
+    size: &mut Size,
+    (folder, nodes): (&Folder, &[NodeSettings]),
+    formation: &mut Formation,
+) -> Result<Option<String>, String> {
+    let without = Estimate { folder, size, nodes };
+    let Some((setting, bytes)) = without.capacity()? else { return Ok(None) };
+    let amount = format!("the {} of data for which `{setting}` has room", data_size(bytes.0));
+    let full = Size { data_size: Some(bytes), capacity: Some(bytes), ..size.clone() };
+    let estimate = Estimate { folder, size: &full, nodes };
+    if let Some(why) = estimate.exception()?.or(estimate.values().err()) {
+        formation.gaps.push(format!(
+            "no drill tests {amount}: {why}. To test an empty database, give `--data-size 0B`"
+        ));
+        return Ok(None);
+    }
+    *size = full;
+    Ok(Some(format!("each node holds {amount} (`--data-size` sets yours)")))
 }
 
 impl Watch<'_> {
@@ -88,11 +110,21 @@ impl Watch<'_> {
         let data = formation.with_role(NodeRole::Data);
         let hints = &self.subject.hints;
         size.data_size = size.data_size.or(hints.data_size);
+        let is_size_given = size.data_size.is_some();
+        // A size of 0 only keeps the size in the files from being used.
+        size.data_size = size.data_size.filter(|it| it.0 > 0);
         size.write_rate = size.write_rate.or(hints.write_rate);
         let folder = self.folder_for_size(&data[0], &size)?;
         size.rates = hints.rates.or(&folder.rates);
         size.basis = hints.about_size();
+        // The time that a managed database needs is its provider's concern, and a restore with a size counts the data itself.
+        let has_other_size = self.subject.managed.is_some()
+            || hints.drills.get("restore").is_some_and(|restore| !restore["size"].is_null());
         let nodes = self.settings_for_size(&data, formation, &size)?;
+        let mut origin = None;
+        if !is_size_given && !has_other_size {
+            origin = use_capacity(&mut size, (&folder, &nodes), formation)?;
+        }
         let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
         if let Some(why) = estimate.exception()?
             && size.is_declared()
@@ -100,11 +132,12 @@ impl Watch<'_> {
             return Err(not_covered(&why));
         }
         let replicas = data.len().div_ceil(formation.shards.len().max(1)) - 1;
-        let found = estimate.findings(
+        let mut found = estimate.findings(
             &|fields| self.subject.wording().hint(fields),
             replicas,
             self.subject.largest_volume,
         )?;
+        found.assumed.extend(origin);
         formation.risks.extend_from_slice(&found.warnings);
         formation.size = Some(found);
         Ok(())
@@ -126,6 +159,12 @@ impl Watch<'_> {
         size.rates = size.rates.or(&folder.rates);
         let nodes =
             if size.is_declared() { self.settings_for_size(&data, formation, &size)? } else { Vec::new() };
+        if size.capacity.is_some() && size.data_size == size.capacity {
+            // The setting may have changed since the drills were written.
+            let without = Estimate { folder: &folder, size: &size, nodes: &nodes };
+            let now = without.capacity()?.map(|(_, bytes)| bytes);
+            size.data_size = now.or(size.data_size);
+        }
         let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
         estimate.exception()?.map_or(Ok(()), |why| Err(not_covered(&why)))?;
         let mut costs = estimate.costs(data.iter().filter_map(|it| self.held_by(it, &folder)).max())?;

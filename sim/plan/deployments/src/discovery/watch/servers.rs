@@ -286,8 +286,8 @@ impl Watch<'_> {
             primaries.retain(|it| it.node != node);
             let own = formation.servers.iter_mut().filter(|it| it.node == node && it.role == NodeRole::Data);
             own.for_each(|it| it.role = NodeRole::Service);
-            formation.bypassed.push(format!(
-                "{UNTESTED_DATABASE}{}, which is a primary outside the managed cluster (`{}` settles this with `role: data` or `role: service`)",
+            formation.gaps.push(format!(
+                "{UNTESTED_DATABASE}{}, which is a primary outside the managed cluster. In its `{}`, `role: data` makes it a member, and `role: service` excludes it",
                 self.name(node),
                 self.subject.wording().key()
             ));

@@ -2,11 +2,8 @@
 
 use super::cluster::shards_of_replicas;
 use super::{Deployment, Kind};
-use firedrill_drills::standard::ms;
-use firedrill_drills::{ModelFacts, ModelKind, Profile, Promises};
+use firedrill_drills::{ModelFacts, ModelKind};
 use firedrill_protocols::cluster::slots::even_split;
-use firedrill_servers::{Catalog, Timing};
-use serde_json::{Value, json};
 
 impl Deployment {
     pub fn model_facts(&self) -> ModelFacts {
@@ -63,26 +60,5 @@ impl Deployment {
                 self.profile.as_ref().map_or(0, |profile| profile.recovery.0.as_millis() as u64)
             }
         }
-    }
-
-    /// Returns what the folders of the servers promise with the settings of a model, so that it gets the same limits as its containers would.
-    pub fn promises(&self) -> Promises {
-        let (data, folders) = match self.kind {
-            Kind::Sentinel => (&self.system["sentinel"]["data"], &["redis"][..]),
-            Kind::Cluster => (&self.system["cluster"], &["redis", "cluster"][..]),
-            Kind::Memgraph | Kind::Programs => (&Value::Null, &[][..]),
-        };
-        let settings = json!({
-            "appendonly": if data["persistence"] == "log_every_second" { "yes" } else { "no" },
-            "min-replicas-to-write": data["min-replicas-to-write"],
-            "min-replicas-max-lag": data["min-replicas-max-lag"],
-            "cluster-node-timeout": ms(self.detection_ms),
-        });
-        let mut timing = Timing::default();
-        for product in folders.iter().filter_map(|id| Catalog::built_in().by_id(id)) {
-            // A time of more than a day is an error, and promises nothing.
-            _ = timing.add_promises(&[(product, settings.clone())]);
-        }
-        Promises::of(&Profile::of_fields(timing.fields.into()).unwrap_or_default())
     }
 }

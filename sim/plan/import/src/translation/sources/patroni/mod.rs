@@ -177,7 +177,6 @@ fn profile(mut profile: Profile, dynamic: &Options, placement: &Placement) -> Re
     (profile.settles, profile.round, profile.rejoins) = (fitted.settles, fitted.round, fitted.rejoins);
     (profile.coordinator, profile.asynchronous) =
         (Some(placement.names(STORE).join("+")), fitted.asynchronous);
-    profile.fencing = fitted.fencing;
     // The drills are about the user's own settings.
     profile.keep_settings();
     Ok(profile)

@@ -1,0 +1,2 @@
+services:
+  sessions: {x-firedrill: {role: service}}
