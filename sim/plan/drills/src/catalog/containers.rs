@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Group, OnModels, Pitfall, Topic};
+use super::{Drill, Group, Need, OnModels, Pitfall, Topic};
 use crate::expect::Expect::RecoveryAfterLag;
 use crate::expect::Loss;
 use crate::fault::{Timed, at};
@@ -13,7 +13,7 @@ pub(super) const GROUP: Group = Group {
             the new ones follow `depends_on`. They keep their named volumes, their anonymous volumes including those of the image, and their bind \
             mounts. All other files are lost, and so is the host name unless `hostname` sets it. Jobs that have finished do not run again.\n\n\
             In Kubernetes, the pods of the data nodes, arbiters and proxies are deleted, and their successors keep only the claims.",
-    needs: &[],
+    needs: &[Need::Containers],
     drills: &[RECREATED],
 };
 
