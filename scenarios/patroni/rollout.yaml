@@ -15,7 +15,8 @@ shell: |
   option() { config=$(patronictl show-config) && echo "$config" | while read -r name value; do [ "$name" != "$1:" ] || echo "$value"; done; }
   export PGUSER="${FIREDRILL_USER:-postgres}" PGPASSWORD="$FIREDRILL_PASSWORD"
   ask() { psql -XAtw -p "$FIREDRILL_PORT" -d postgres "$@"; }
-  sql() { ask -h 127.0.0.1 -c "$1" 2> /dev/null || ask -c "$1"; }
+  # Only a failed login, with the status 2, is tried again at the socket. Its error would hide that of a statement.
+  sql() { said=$(ask -h 127.0.0.1 -c "$1" 2>&1); case $? in 0) echo "$said" ;; 2) ask -c "$1" ;; *) echo "$said" >&2 && return 1 ;; esac; }
 # An existing cluster ignores `bootstrap.dcs`, and keeps these options in its store.
 options:
   - names: ttl|loop_wait|retry_timeout|(?:primary|master)_(?:start|stop)_timeout|maximum_lag_on_\w+|synchronous_(?:mode|mode_strict|node_count)|failsafe_mode|check_timeline|max_timelines_history|member_slots_ttl

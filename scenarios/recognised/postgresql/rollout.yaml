@@ -4,7 +4,8 @@ shell: |
   export PGUSER="${FIREDRILL_USER:-postgres}" PGPASSWORD="$FIREDRILL_PASSWORD" PGPORT="$FIREDRILL_PORT"
   unset PGHOST PGHOSTADDR
   ask() { psql -XAtw -d postgres "$@"; }
-  sql() { ask -h 127.0.0.1 -c "$1" 2> /dev/null || ask -c "$1"; }
+  # Only a failed login, with the status 2, is tried again at the socket. Its error would hide that of a statement.
+  sql() { said=$(ask -h 127.0.0.1 -c "$1" 2>&1); case $? in 0) echo "$said" ;; 2) ask -c "$1" ;; *) echo "$said" >&2 && return 1 ;; esac; }
 options:
   # Initialisation scripts do not run again, and `postgresql.auto.conf` overrides the other files. The command line overrides both.
   - set:
