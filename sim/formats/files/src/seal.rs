@@ -30,7 +30,8 @@ pub fn sealed(text: &str, place: Place) -> String {
         Place::CommentAtEnd | Place::LastLine => (text.strip_suffix('\n').unwrap_or(&text), ""),
     };
     let (open, close) = if place == Place::LastLine { ("# ", "") } else { ("<!-- ", " -->") };
-    let (before, after) = (format!("{head}\n{open}{LABEL}"), format!("{close}\n{tail}"));
+    let before = format!("{head}\n{open}{LABEL}");
+    let after = format!("{close}\n{tail}");
     format!("{before}{}{after}", checksum(&before, &after))
 }
 

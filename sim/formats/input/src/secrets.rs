@@ -27,7 +27,8 @@ fn stand_in(index: usize) -> String {
 
 /// Splits the text of a configuration after each word. Spaces between double quotes end no word.
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    let (mut is_quoted, mut is_escaped) = (false, false);
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     text.split_inclusive(move |c: char| {
         is_quoted = c != '\n' && is_quoted != (c == '"' && !is_escaped);
         is_escaped = c == '\\' && !is_escaped;
