@@ -14,13 +14,14 @@ x-firedrill:
         Sentinel promotes a replica without stopping the primary, which takes writes until it has lost its replicas
         (https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/#consistency-under-partitions)
       rpo: 3s
+      kinds: [split_brain]
     partial-cut-arbiters: *late-stop
     partial-cut-replicas:
       reason: >-
         A primary without replicas refuses writes, and Sentinel replaces only a primary that does not answer it
         (https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/#sdown-and-odown-failure-state)
-      rto: 60s
+      rto: fault + 15s
     disk-full:
       reason: >-
         Redis exits if it cannot append with `appendfsync always` (flushAppendOnlyFile in aof.c), and is back before the sentinels replace it
-      rto: 60s
+      rto: fault + 15s

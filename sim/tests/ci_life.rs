@@ -46,7 +46,7 @@ fn checkout(home: &Path, name: &str, down_after: u32) -> PathBuf {
         fs::write(folder.join(file), content.replace("sessions 5000", &format!("sessions {down_after}")))
             .expect("there is room");
     }
-    fs::write(folder.join("risks.yaml"), "frozen: {reason: The network is slow, rto: 60s}\n")
+    fs::write(folder.join("risks.yaml"), "frozen: {reason: The network is slow, rto: fault + 60s}\n")
         .expect("there is room");
     folder
 }

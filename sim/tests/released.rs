@@ -41,8 +41,8 @@ fn changed(name: &str, from: &str, old: &str, new: &str) -> PathBuf {
 
 #[test]
 fn files_of_a_newer_version_are_refused_by_their_number() {
-    let plan = changed("plan", "campaign", "{\n", "{\n  \"campaign\": 2, \"news\": 1,\n");
-    ends(&["report", text(&plan)], 66, &["version 2 of the format `campaign`", "use a newer firedrill"]);
+    let plan = changed("plan", "campaign", "{\n", "{\n  \"campaign\": 3, \"news\": 1,\n");
+    ends(&["report", text(&plan)], 66, &["version 3 of the format `campaign`", "use a newer firedrill"]);
     let runs = changed("runs", "campaign", "{\"scenario\"", "{\"run\":2,\"scenario\"");
     ends(&["report", text(&runs)], 66, &["line 1: a run of version 2", "use a newer firedrill"]);
     let baseline = runs.join("runs.jsonl");

@@ -96,7 +96,7 @@ pub struct Cause {
 pub struct NamedCause {
     /// It is the same for all seeds and members, such as `not-replicated`.
     pub name: String,
-    /// Whether the name only describes a fault or a symptom. It can then be accepted only for certain drills.
+    /// Whether the name only describes a fault or a symptom. It can then stand for several weaknesses.
     pub is_vague: bool,
     /// The seed of its worst run.
     pub seed: Seed,
@@ -110,18 +110,37 @@ pub struct NamedCause {
 }
 
 /// An expectation that a cause has broken.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Harm {
+    /// The expectation as its scenario has it.
     pub expect: String,
+    /// The kind of failure under which a user accepts it.
     pub kind: Option<Symptom>,
-    /// The longest loss or recovery in the runs with this cause. It is `None` if one of them has no measured limit, and
-    /// for other kinds of failure.
+    /// What `ms` measures. Other kinds of failure have no figure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub figure: Option<Figure>,
+    /// Whether the figure describes all of the harm, so that a bound for it is enough to accept the harm.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_all_in_figure: bool,
+    /// The longest loss or outage in the runs with this cause. It is `None` if one of them has no measured limit.
     pub ms: Option<f64>,
+    /// Whether one of them ended only because the drill ended the fault.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lasts_with_fault: bool,
+    /// Whether data is gone that the workload did not write.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_own_data: bool,
+}
+
+/// The lengths that an accepted risk can bound.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Figure {
+    /// The longest outage, which `rto` bounds.
+    Outage,
+    /// The longest loss, which `rpo` bounds.
+    Loss,
 }
 
 /// Collects the causes of all runs of a scenario. Its size does not grow with their number.
@@ -129,6 +148,8 @@ pub struct Harm {
 #[derive(Debug, Default)]
 pub struct CauseTally {
     pub(crate) causes: Vec<NamedCause>,
+    /// The longest loss of all runs, whether or not it has broken an expectation.
+    pub(crate) worst_loss: Option<Harm>,
 }
 
 /// A cause is stated with this many clues, and with more if a symptom would otherwise have none.

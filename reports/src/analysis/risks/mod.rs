@@ -1,4 +1,4 @@
-//! Gives the figures with which an accepted risk is compared, and describes the outcome.
+//! Gives the harms with which an accepted risk is compared, and describes the outcome.
 
 mod harms;
 mod names;
@@ -34,8 +34,7 @@ impl ScenarioSummary {
 }
 
 impl ScenarioResult {
-    #[doc(hidden)]
-    pub const RECOVERY_METRICS: [&str; 5] =
+    const RECOVERY_METRICS: [&str; 5] =
         ["rto", "rto.write_gap", "application.rto", "application.delay", "restore.rto"];
 
     /// The recovery times of the verdict rule.
@@ -45,41 +44,5 @@ impl ScenarioResult {
     #[doc(hidden)]
     pub fn is_recovery_metric(metric: &str) -> bool {
         Self::RECOVERY_METRICS.contains(&metric) || Self::OUTAGE_METRICS.contains(&metric)
-    }
-
-    /// Returns the largest value of the metrics that were measured, or `None` if it is only a lower bound.
-    fn worst(&self, metrics: &[&str]) -> Option<f64> {
-        let gathered = self.gathered();
-        let own = gathered.figures.iter().filter(|(metric, _)| metrics.contains(&metric.0.name));
-        let all: Option<Vec<f64>> =
-            own.map(|(_, figure)| (figure.censored == 0).then_some(figure.max)).collect();
-        all?.into_iter().reduce(f64::max)
-    }
-
-    /// Returns the longest recovery, by the metrics that the scenario limits if it limits any.
-    #[doc(hidden)]
-    pub fn worst_recovery_ms(&self) -> Option<f64> {
-        if self.summary.stuck > 0 {
-            return None;
-        }
-        let all = Self::RECOVERY_METRICS.into_iter().chain(Self::OUTAGE_METRICS);
-        let limited = Vec::from_iter(all.filter(|metric| self.summary.limits(metric)));
-        self.worst(if limited.is_empty() { &Self::RECOVERY_METRICS } else { &limited })
-    }
-
-    #[doc(hidden)]
-    pub fn worst_loss_ms(&self) -> Option<f64> {
-        let s = &self.summary;
-        let span = match s.restore {
-            Some(_) => self.worst(&["restore.loss"])?,
-            None if s.rpo.runs_with_nothing_left > 0 => return None,
-            // A run in which a fault had no effect is not among the figures, but its loss counts.
-            None => {
-                let metric = if s.rpo.judges_longest { "rpo.longest" } else { "rpo.span" };
-                self.worst(&[metric])?.max(s.rpo.judged_ms_max().unwrap_or(0.0))
-            }
-        };
-        // A single lost write spans no time, but exceeds a bound of 0.
-        (s.rpo.runs_unknown == 0).then_some(if s.rpo.runs_with_loss > 0 { span.max(0.001) } else { span })
     }
 }

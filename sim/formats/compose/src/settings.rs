@@ -28,7 +28,7 @@ const SERVICES: &str = "services";
 #[non_exhaustive]
 pub struct Settings {
     pub path: PathBuf,
-    /// All keys that have a value.
+    /// All keys that have a value, and the objectives in any case.
     pub fields: Map<String, Value>,
     pub passwords: Passwords,
     /// The line of each key and item, by its path.
@@ -108,7 +108,8 @@ impl Settings {
             Value::Null => Map::new(),
             _ => return Err(top.place().error("expected lines such as `rto: 30s`", HELP)),
         };
-        fields.retain(|_, value| !value.is_null());
+        // An objective without a value must be refused, because the drills would pass without it.
+        fields.retain(|key, value| !value.is_null() || ["rto", "rpo"].contains(&key.as_str()));
         // All other keys have been marked as used.
         if let Some(repeated) = ledger.account().not_understood.into_iter().find(|it| it.why.is_some()) {
             let what = format!("{}: {}", repeated.name, repeated.why.unwrap_or_default());

@@ -189,10 +189,14 @@ fn write_file(path: &Path, form: Form, text: String) -> Result<(), Failure> {
         (Some(folder), Some(name)) if is_in_output_folder && REPORTS.contains(&name) => {
             write_into(folder, &[(name.to_owned(), text)])
         }
-        _ => match form.place_of_checksum().filter(|_| !crate::files::is_device(path)) {
-            Some(place) => crate::cli::write(path, Content::Exact(seal::sealed(&text, place).as_bytes())),
-            None => crate::cli::write(path, Content::Text(&text)),
-        },
+        _ => {
+            let place = form.place_of_checksum().filter(|_| !crate::files::is_device(path));
+            let sealed = place.map(|place| seal::sealed(&text, place));
+            crate::cli::write(
+                path,
+                sealed.as_ref().map_or(Content::Text(&text), |it| Content::Exact(it.as_bytes())),
+            )
+        }
     }
 }
 
@@ -223,7 +227,10 @@ fn folder_of(path: &Path) -> Result<PathBuf, Failure> {
 pub(crate) fn planned_jobs(plan: &Plan) -> Result<Vec<Job>, Failure> {
     let mut jobs = Vec::new();
     for planned in &plan.jobs {
-        let loaded = load_recorded(&planned.text, &planned.path)?;
+        let mut loaded = load_recorded(&planned.text, &planned.path)?;
+        if plan.has_wide_risks() {
+            crate::cli::support::accept::upgrade_stored(&mut loaded);
+        }
         let backend = Backend::from_str(&planned.backend, true).unwrap_or_default();
         let seeds = if plan.part.is_some() { Vec::new() } else { planned.seeds.list(0)? };
         jobs.push(Job { loaded, seeds, own_seeds: planned.own_seeds, backend });

@@ -1,89 +1,184 @@
 //! Applies the risks that the user has accepted, in a hint or with `--accept`.
 
-use super::risk_terms;
+use super::risk_terms::{Drill, Entry, bound_for, terms};
 use crate::campaign::{Job, judge, read_plan};
 use crate::cli::Failure;
-use crate::scenario::risks::{self, Risk, Risks};
+use crate::scenario::risks::{self, Day, Kind, Risks};
 use crate::scenario::{Loaded, load_recorded};
 use firedrill_engine::reservations::Reservations;
 use firedrill_reports::cover::listed;
-use firedrill_reports::result::{Campaign, RunLine, ScenarioResult, ScenarioSummary};
+use firedrill_reports::result::cause::{Figure, NamedCause, Symptom};
+use firedrill_reports::result::{Acceptance, Campaign, RunLine, ScenarioResult, ScenarioSummary, Verdict};
 use firedrill_reports::text::printable;
+use std::collections::BTreeSet;
 use std::path::Path;
-
-pub(crate) use risk_terms::{accepts_every_kind, cause_objection, causes, includes, names_harm, terms};
 
 /// The risks that can apply to one scenario.
 pub(crate) struct Accepted {
-    /// The entry that is named after the scenario.
-    own: Option<Risk>,
-    /// The entries that name a cause.
-    pub(crate) causes: Risks,
+    pub(crate) drill: Drill,
+    pub(crate) entries: Vec<Entry>,
+}
+
+/// The figure of an accepted failure, and the limit that its risk sets.
+pub(crate) struct Room {
+    pub(crate) figure: Figure,
+    pub(crate) ms: f64,
+    pub(crate) limit_ms: f64,
 }
 
 impl Accepted {
     pub(crate) fn of(job: &Job) -> Accepted {
+        let scenario = &job.loaded.scenario;
         let mut all = job.loaded.reservations().unwrap_or_default();
-        Accepted { own: all.accepted.remove(&job.loaded.scenario.name), causes: all.accepted_causes }
+        let own = all.accepted.remove_entry(&scenario.name);
+        let entries = own.into_iter().chain(all.accepted_causes).map(|(key, risk)| Entry { key, risk });
+        Accepted { drill: Drill::of(scenario), entries: entries.collect() }
     }
 
     /// Whether a failed run may be accepted in the end. Only all runs together decide that.
     pub(crate) fn may_cover(&self, job: &Job, line: &RunLine) -> bool {
         let covers_causes = || {
             let summary = judge(job, vec![line.clone()]).summary;
-            let covering = self.covering(&summary, &super::cover::real_day());
-            !covering.is_empty() && covering.iter().all(Option::is_some)
+            let causes = causes(&summary);
+            !causes.is_empty() && causes.iter().all(|cause| self.covering(cause, Some(today())).is_some())
         };
-        self.own.is_some() || !self.causes.is_empty() && covers_causes()
+        self.own().is_some() || !self.is_empty() && covers_causes()
     }
 
     /// Whether the risks accept a failed result today.
-    pub(crate) fn accepts(&self, mut result: ScenarioResult) -> bool {
-        self.apply(&mut result, &super::cover::real_day());
-        result.summary.is_accepted()
+    pub(crate) fn accepts(&self, result: ScenarioResult) -> bool {
+        self.judge(&result.summary, Some(today())).is_some_and(|acceptance| acceptance.applies)
     }
 
-    /// Whether no risk can apply to the scenario.
+    /// Whether the risks accept a failed result, apart from their last days.
+    pub(crate) fn accepts_on_some_day(&self, result: &ScenarioResult) -> bool {
+        self.judge(&result.summary, None).is_some_and(|acceptance| acceptance.applies)
+    }
+
+    /// Whether no risk names the scenario.
     pub(crate) fn is_empty(&self) -> bool {
-        self.own.is_none() && self.causes.is_empty()
+        !self.entries.iter().any(|entry| entry.includes(&self.drill))
     }
 
-    /// Returns the entries that together accept a failed result, apart from their last days. There are none if it fails.
-    pub(crate) fn accepting(&self, result: &ScenarioResult) -> Vec<&Risk> {
-        if let Some(own) = self.own.as_ref().filter(|risk| risk_terms::holds_on_some_day(risk, result)) {
-            return vec![own];
+    /// Returns each figure of a result that an accepted bound covers.
+    pub(crate) fn rooms(&self, result: &ScenarioResult) -> Vec<Room> {
+        let mut rooms = Vec::new();
+        for cause in causes(&result.summary) {
+            let Some(entry) = self.covering(cause, None) else { continue };
+            rooms.extend(cause.harms.iter().filter_map(|harm| {
+                let limit_ms = self.drill.limit_ms(bound_for(&entry.risk, harm)?);
+                Some(Room { figure: harm.figure?, ms: harm.ms?, limit_ms })
+            }));
         }
-        if !result.summary.has_certainly_failed() {
-            return Vec::new();
+        rooms
+    }
+
+    /// Returns the entry that is about every cause in this scenario.
+    fn own(&self) -> Option<&Entry> {
+        self.entries.iter().find(|entry| entry.risk.cause.is_none() && entry.includes(&self.drill))
+    }
+
+    /// Returns the entry that covers a cause, or else the nearest one with the objection to it.
+    fn closest(&self, cause: &NamedCause, today: Option<Day>) -> Option<(&Entry, Option<String>)> {
+        let about = self.entries.iter().filter(|entry| entry.is_about(&self.drill, cause));
+        about
+            .map(|entry| (entry, entry.objection(&self.drill, cause, today)))
+            .min_by_key(|(entry, objection)| (objection.is_some(), !entry.includes(&self.drill)))
+    }
+
+    fn covering(&self, cause: &NamedCause, today: Option<Day>) -> Option<&Entry> {
+        self.closest(cause, today).filter(|(_, objection)| objection.is_none()).map(|(entry, _)| entry)
+    }
+
+    /// Compares each cause of a failure with the risks. Returns `None` if no risk is about the scenario or one of its causes.
+    fn judge(&self, summary: &ScenarioSummary, today: Option<Day>) -> Option<Acceptance> {
+        let mut used: Vec<&Entry> = Vec::new();
+        let mut objections = Vec::new();
+        if !summary.has_certainly_failed() {
+            objections.push("the runs lack evidence".to_owned());
         }
-        let all: Option<Vec<&Risk>> = self.covering(&result.summary, "").into_iter().collect();
-        all.unwrap_or_default()
+        for cause in causes(summary) {
+            match self.closest(cause, today) {
+                Some((entry, objection)) => {
+                    if !used.iter().any(|other| std::ptr::eq(*other, entry)) {
+                        used.push(entry);
+                    }
+                    objections.extend(objection);
+                }
+                None => objections.push(format!("`{}` is another cause", cause.name)),
+            }
+        }
+        if causes(summary).is_empty() {
+            objections.push("no run shows a failure that a risk can describe".to_owned());
+        }
+        if used.is_empty() {
+            used.push(self.own()?);
+        }
+
+        let mut reasons = Vec::from_iter(used.iter().map(|entry| entry.risk.reason.trim()));
+        reasons.dedup();
+        let mut acceptance = Acceptance::default();
+        acceptance.reason = reasons.join("; ");
+        acceptance.terms = used.iter().flat_map(|entry| terms(&entry.risk)).collect();
+        if summary.verdict != Verdict::Ok {
+            acceptance.applies = objections.is_empty();
+            acceptance.objection = objections.into_iter().next();
+        }
+        Some(acceptance)
     }
 
-    /// Returns the entry that covers each cause of a scenario.
-    fn covering(&self, s: &ScenarioSummary, day: &str) -> Vec<Option<&Risk>> {
-        let closest = causes(s).iter().map(|it| risk_terms::closest_risk(&self.causes, &s.name, it, day));
-        closest.map(|it| it.filter(|(_, objection)| objection.is_none()).map(|(risk, _)| risk)).collect()
-    }
-
-    /// Either the scenario's own entry or the entries of its causes must cover the whole failure.
-    fn apply(&self, result: &mut ScenarioResult, day: &str) {
-        let by_drill = self.own.as_ref().map(|risk| risk_terms::judge(risk, result, day));
-        let s = &mut result.summary;
-        let by_causes = risk_terms::judge_causes(&self.causes, s, day);
-        let was_accepted = s.is_accepted();
-        s.acceptance = by_drill.into_iter().chain(by_causes).min_by_key(|it| !it.applies);
-        if s.is_accepted() {
-            s.exit = 0;
+    fn apply(&self, summary: &mut ScenarioSummary, today: Day) {
+        let was_accepted = summary.is_accepted();
+        summary.acceptance = self.judge(summary, Some(today));
+        if summary.is_accepted() {
+            summary.exit = 0;
         } else if was_accepted {
-            s.exit = s.verdict.exit();
+            summary.exit = summary.verdict.exit();
         }
-        let covering = self.covering(s, day);
-        let is_certain = s.has_certainly_failed();
-        for (cause, risk) in s.cause.iter_mut().flat_map(|it| &mut it.named).zip(covering) {
-            cause.is_accepted = is_certain && risk.is_some();
+        let is_certain = summary.has_certainly_failed();
+        for cause in summary.cause.iter_mut().flat_map(|cause| &mut cause.named) {
+            cause.is_accepted = is_certain && self.covering(cause, Some(today)).is_some();
         }
     }
+}
+
+/// Returns the causes of all failed runs of a scenario.
+pub(crate) fn causes(summary: &ScenarioSummary) -> &[NamedCause] {
+    summary.cause.as_ref().map_or(&[], |cause| &cause.named)
+}
+
+/// The real date counts, because an old `SOURCE_DATE_EPOCH` or an old campaign must not keep a risk alive.
+pub(crate) fn today() -> Day {
+    Day::try_from(super::cover::real_day()).expect("the clock gives a valid date")
+}
+
+/// Writes out what the risks in the results of an earlier release covered, so that these results keep their verdicts.
+pub(crate) fn upgrade_stored(loaded: &mut Loaded) {
+    use Symptom::{
+        Application, Failover, Inconsistency, Loss, Outage, Property, Redundancy, SideService, SplitBrain,
+    };
+    const SYMPTOMS: [Symptom; 9] =
+        [Loss, Outage, Redundancy, Application, SplitBrain, Inconsistency, Failover, SideService, Property];
+
+    let Some(mut stored) = loaded.reservations() else { return };
+    let name = loaded.scenario.name.clone();
+    let forbids_two_primaries =
+        loaded.scenario.expect.iter().any(|text| Symptom::of(text) == Some(SplitBrain));
+    for risk in stored.accepted.values_mut().chain(stored.accepted_causes.values_mut()) {
+        let accepts_loss = risk.rpo.is_some() || risk.kinds.contains(&Kind(Some(Loss)));
+        if !risk.has_terms() {
+            risk.kinds = SYMPTOMS.map(Some).into_iter().chain([None]).map(Kind).collect();
+        } else if accepts_loss && !forbids_two_primaries {
+            risk.kinds.push(Kind(Some(SplitBrain)));
+        }
+        if risk.cause.is_some() && risk.drills.is_empty() {
+            risk.drills.push(drill_name(&name).to_owned());
+        }
+    }
+    if let Some(risk) = stored.accepted.remove(&name) {
+        loaded.accept(risk);
+    }
+    loaded.accept_causes(&stored.accepted_causes);
 }
 
 /// Returns the name of a drill without the prefix that its scenario may have.
@@ -126,28 +221,33 @@ pub(crate) fn add_from(path: &Path, jobs: &mut [Job]) -> Result<(), Failure> {
 }
 
 /// Compares each result with its accepted risks, and sets the scenario's exit code to 0 if they cover it. The verdict
-/// stays. The real date of today counts, because an old `SOURCE_DATE_EPOCH` or an old campaign must not keep a risk alive.
+/// stays.
 pub(crate) fn apply_risks(jobs: &[Job], campaign: &mut Campaign) {
-    let day = super::cover::real_day();
+    let today = today();
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
         if result.summary.runs > 0 {
-            Accepted::of(job).apply(result, &day);
+            Accepted::of(job).apply(&mut result.summary, today);
         }
     }
 }
 
 /// Returns a note on the entries whose causes no drill has shown. There is none unless all drills of a deployment ran.
 pub(crate) fn note_on_unused(jobs: &[Job], campaign: &Campaign) -> Option<String> {
-    let mut unused = Risks::from_iter(jobs.iter().flat_map(|job| Accepted::of(job).causes));
-    for s in campaign.scenarios.iter().map(|result| &result.summary) {
-        let shows = |risk: &Risk| causes(s).iter().any(|it| risk.cause.as_ref() == Some(&it.name));
-        unused.retain(|_, risk| !(shows(risk) && includes(risk, &s.name)));
+    let mut unused = BTreeSet::new();
+    let mut used = BTreeSet::new();
+    for (job, result) in jobs.iter().zip(&campaign.scenarios) {
+        let Accepted { drill, entries } = Accepted::of(job);
+        for entry in entries.into_iter().filter(|entry| entry.risk.cause.is_some()) {
+            let has_shown = causes(&result.summary).iter().any(|cause| entry.is_about(&drill, cause));
+            if has_shown && entry.includes(&drill) { &mut used } else { &mut unused }.insert(entry.key);
+        }
     }
+    unused.retain(|key| !used.contains(key));
     if unused.is_empty() || campaign.partial || !campaign.cover.are_drills || !are_all_drills(jobs) {
         return None;
     }
-    let names = listed(&Vec::from_iter(unused.keys().map(|key| format!("`{key}`"))));
-    let advice = "remove an entry once its cause is fixed, and keep it if only some seeds show the cause";
+    let names = listed(&Vec::from_iter(unused.iter().map(|key| format!("`{key}`"))));
+    let advice = "remove an entry once its cause is fixed or if it names no drill, and keep it if only some seeds show the cause";
     Some(printable(&format!("note: no failure matched {names} under `accept`; {advice}")))
 }
 

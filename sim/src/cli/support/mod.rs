@@ -28,7 +28,7 @@ pub(super) mod outputs;
 pub(super) mod page;
 pub(super) mod progress;
 pub(super) mod real;
-mod risk_terms;
+pub(crate) mod risk_terms;
 pub(super) mod seed_choice;
 pub(super) mod seeds;
 pub(super) mod select;

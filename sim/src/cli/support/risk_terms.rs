@@ -1,182 +1,194 @@
-//! Decides whether a result stays within the terms on which the user has accepted a risk.
+//! Decides whether a failure stays within the terms on which the user has accepted a risk.
 
 use super::accept::drill_name;
-use crate::scenario::Span;
-use crate::scenario::risks::{Risk, Risks};
+use crate::faults::Fault;
+use crate::scenario::risks::{Bound, Day, Kind, Risk};
+use crate::scenario::{At, Scenario};
 use firedrill_reports::cover::listed;
-use firedrill_reports::result::cause::{Harm, NamedCause, Symptom};
-use firedrill_reports::result::{Acceptance, ScenarioResult, ScenarioSummary, Verdict};
+use firedrill_reports::result::cause::{Figure, Harm, NamedCause, Symptom};
 use firedrill_reports::text::ms;
 
-/// These metrics count only writes that the time of a loss includes.
-const LOSS_METRICS: [&str; 10] = [
-    "rpo.before_host_crash",
-    "rpo.longest",
-    "rpo.span",
-    "rpo.writes",
-    "rpo.bytes",
-    "rpo.runs_with_loss",
-    "clients.lost_later",
-    "restore.loss",
-    "split_brain.divergent_writes",
-    "split_brain.lost_writes",
-];
-
-const LACKS_EVIDENCE: &str = "the runs lack evidence";
-const LACKS_OWN_DATA: &str = "a loss of your own data is another kind of failure";
-
-/// Compares a result with the terms of its drill's risk on a day such as `2027-03-31`.
-pub(crate) fn judge(risk: &Risk, result: &ScenarioResult, day: &str) -> Acceptance {
-    let mut acceptance = Acceptance::default();
-    acceptance.reason.clone_from(&risk.reason);
-    acceptance.terms = terms(risk);
-    if result.summary.verdict != Verdict::Ok {
-        acceptance.objection = objection(risk, result, day);
-        acceptance.applies = acceptance.objection.is_none();
-    }
-    acceptance
+/// An accepted risk with its name.
+#[derive(Clone, Debug)]
+pub(crate) struct Entry {
+    pub(crate) key: String,
+    pub(crate) risk: Risk,
 }
 
-/// Compares each cause of a failure with the risks that name a cause. Returns `None` if no risk names any of them.
-pub(crate) fn judge_causes(risks: &Risks, s: &ScenarioSummary, day: &str) -> Option<Acceptance> {
-    let mut used: Vec<&Risk> = Vec::new();
-    let mut objections = Vec::from_iter((!s.has_certainly_failed()).then(|| LACKS_EVIDENCE.to_owned()));
-    for cause in causes(s) {
-        match closest_risk(risks, &s.name, cause, day) {
-            Some((risk, objection)) => {
-                used.push(risk);
-                objections.extend(objection);
+/// What the terms must know about a drill.
+#[derive(Clone, Debug)]
+pub(crate) struct Drill {
+    /// The name of its scenario.
+    pub(crate) name: String,
+    /// The length of its longest fault, to which [`Bound::AfterFault`] adds.
+    pub(crate) fault_ms: f64,
+}
+
+impl Drill {
+    pub(crate) fn of(scenario: &Scenario) -> Drill {
+        let micros = |fault: &Fault| match (fault.over_after(), fault.at()) {
+            (Some(length), _) => length.micros(),
+            _ if fault.stays() => 0,
+            (None, At::Range(earliest, _) | At::Time(earliest)) => {
+                scenario.heal_at().micros().saturating_sub(earliest.micros())
             }
-            None => objections.push(format!("`{}` is another cause", cause.name)),
+            (None, _) => scenario.heal_at().micros(),
+        };
+        let longest = scenario.faults.iter().map(micros).max().unwrap_or(0);
+        Drill { name: scenario.name.clone(), fault_ms: longest as f64 / 1e3 }
+    }
+
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        name == self.name || name == drill_name(&self.name)
+    }
+
+    pub(crate) fn limit_ms(&self, bound: Bound) -> f64 {
+        match bound {
+            Bound::Time(time) => time.micros() as f64 / 1e3,
+            Bound::AfterFault(time) => self.fault_ms + time.micros() as f64 / 1e3,
         }
     }
-    let mut reasons = Vec::from_iter(used.iter().map(|risk| risk.reason.trim()));
-    reasons.dedup();
-    let mut acceptance = Acceptance::default();
-    acceptance.reason = reasons.join("; ");
-    acceptance.terms = used.iter().flat_map(|risk| terms(risk)).collect();
-    acceptance.applies = objections.is_empty();
-    acceptance.objection = objections.into_iter().next();
-    (!used.is_empty()).then_some(acceptance)
 }
 
-/// Returns the risk that covers a cause in a scenario, or else another one for that cause with the objection to it.
-pub(crate) fn closest_risk<'a>(
-    risks: &'a Risks,
-    scenario: &str,
-    cause: &NamedCause,
-    day: &str,
-) -> Option<(&'a Risk, Option<String>)> {
-    let own = risks.values().filter(|risk| risk.cause.as_ref() == Some(&cause.name));
-    own.map(|risk| (risk, cause_objection(risk, scenario, cause, day)))
-        .min_by_key(|(risk, objection)| (objection.is_some(), !includes(risk, scenario)))
+impl Entry {
+    pub(crate) fn includes(&self, drill: &Drill) -> bool {
+        match &self.risk.drills[..] {
+            [] => drill.has_name(&self.key),
+            names => names.iter().any(|name| drill.has_name(name)),
+        }
+    }
+
+    /// Whether it names this cause, or is the drill's own entry for any cause.
+    pub(crate) fn is_about(&self, drill: &Drill, cause: &NamedCause) -> bool {
+        self.risk.cause.as_ref().map_or_else(|| self.includes(drill), |name| *name == cause.name)
+    }
+
+    pub(crate) fn has_expired(&self, today: Day) -> bool {
+        self.risk.until.is_some_and(|until| until < today)
+    }
+
+    /// Returns the reason why it does not cover a cause that it [is about](Self::is_about). Without a day, its expiry
+    /// does not count.
+    pub(crate) fn objection(&self, drill: &Drill, cause: &NamedCause, today: Option<Day>) -> Option<String> {
+        if let Err(why) = self.risk.validate() {
+            return Some(why.to_string());
+        }
+        if !self.includes(drill) {
+            return Some("it does not name this drill".to_owned());
+        }
+        if let Some(until) = self.risk.until
+            && today.is_some_and(|today| self.has_expired(today))
+        {
+            return Some(format!("it was accepted only until {until}"));
+        }
+        cause.harms.iter().find_map(|harm| objection_to(&self.risk, drill, harm))
+    }
 }
 
-/// Returns the causes of all failed runs of a scenario.
-pub(crate) fn causes(s: &ScenarioSummary) -> &[NamedCause] {
-    s.cause.as_ref().map_or(&[], |cause| &cause.named)
+pub(crate) fn bound_for(risk: &Risk, harm: &Harm) -> Option<Bound> {
+    match harm.figure? {
+        Figure::Outage => risk.rto,
+        Figure::Loss => risk.rpo,
+    }
+}
+
+/// Whether a kind or a bound of the risk is about this harm. A bound covers only what it measures.
+pub(crate) fn names_harm(risk: &Risk, harm: &Harm) -> bool {
+    risk.kinds.contains(&Kind(harm.kind)) || harm.is_all_in_figure && bound_for(risk, harm).is_some()
+}
+
+fn objection_to(risk: &Risk, drill: &Drill, harm: &Harm) -> Option<String> {
+    if !names_harm(risk, harm) {
+        return Some(format!("`{}` is another kind of failure (`{}`)", harm.expect, Kind(harm.kind)));
+    }
+    if harm.lacks_own_data && !risk.kinds.contains(&Kind(Some(Symptom::Loss))) {
+        return Some("a loss of your own data is another kind of failure".to_owned());
+    }
+    let bound = bound_for(risk, harm)?;
+    let what = if harm.figure == Some(Figure::Loss) { "loss" } else { "outage" };
+    match (harm.ms, bound) {
+        (None, _) => Some(format!("the {what} has no measured limit, and only {bound} is accepted")),
+        (_, Bound::Time(_)) if harm.lasts_with_fault => {
+            Some(format!("the {what} lasts as long as the fault, and only {bound} is accepted"))
+        }
+        (Some(length), _) if length <= drill.limit_ms(bound) => None,
+        (Some(length), _) => Some(format!("the {what} of {} exceeds the accepted {bound}", ms(length))),
+    }
 }
 
 /// Returns the cause, the drills, the date and the bounds of a risk in words.
 pub(crate) fn terms(risk: &Risk) -> Vec<String> {
+    let recovery = |bound| match bound {
+        Bound::Time(time) => format!("recovery within {time}"),
+        Bound::AfterFault(time) => format!("an outage as long as the fault lasts, plus {time}"),
+    };
+    let loss = |bound| match bound {
+        Bound::Time(time) => format!("a loss of at most {time}"),
+        Bound::AfterFault(time) => format!("a loss as long as the fault lasts, plus {time}"),
+    };
     let all = [
         risk.cause.as_ref().map(|cause| format!("cause `{cause}`")),
         (!risk.drills.is_empty()).then(|| format!("only in {}", listed(&risk.drills))),
-        risk.until.as_ref().map(|day| format!("until {day}")),
-        risk.rto.map(|time| format!("recovery within {time}")),
-        risk.rpo.map(|time| format!("a loss of at most {time}")),
+        risk.until.map(|day| format!("until {day}")),
+        risk.rto.map(recovery),
+        risk.rpo.map(loss),
     ];
     all.into_iter().flatten().collect()
 }
 
-/// Whether a result has failed within the terms of a risk, apart from their last day.
-pub(crate) fn holds_on_some_day(risk: &Risk, result: &ScenarioResult) -> bool {
-    // Days are compared as texts, and the empty one is before all others.
-    judge(risk, result, "").applies
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
 
-/// Whether a risk that names a cause is about this scenario.
-pub(crate) fn includes(risk: &Risk, scenario: &str) -> bool {
-    risk.drills.is_empty() || risk.drills.iter().any(|it| it == scenario || it == drill_name(scenario))
-}
-
-/// Without a bound or a kind, the user has accepted every failure of the drill or by the cause.
-pub(crate) fn accepts_every_kind(risk: &Risk) -> bool {
-    risk.kinds.is_empty() && risk.rto.is_none() && risk.rpo.is_none()
-}
-
-/// Whether a bound or a kind of the risk is about this expectation. A bound covers only what it measures.
-fn names(risk: &Risk, expectation: &str) -> bool {
-    let parsed = firedrill_checkers::expect::parse(expectation).ok();
-    let metric = parsed.as_ref().map_or("", |it| it.subject.name());
-    risk.rto.is_some() && ScenarioResult::is_recovery_metric(metric)
-        || risk.rpo.is_some() && LOSS_METRICS.contains(&metric)
-        || risk.kinds.iter().any(|kind| match metric {
-            "split_brain.divergent_writes" | "split_brain.lost_writes" => {
-                [Symptom::Loss, Symptom::SplitBrain].contains(kind)
-            }
-            "runbook.succeeds" => false,
-            _ => Harm::kind_of(expectation, metric) == Some(*kind),
-        })
-}
-
-/// Works as [`names`] for a risk with a cause. A harm without a kind is part of its cause's name.
-pub(crate) fn names_harm(risk: &Risk, harm: &Harm) -> bool {
-    harm.kind.is_none_or(|kind| risk.kinds.contains(&kind)) || names(risk, &harm.expect)
-}
-
-fn objection(risk: &Risk, result: &ScenarioResult, day: &str) -> Option<String> {
-    let s = &result.summary;
-    if let Some(why) = invalidity(risk, day) {
-        return Some(why);
-    } else if !s.has_certainly_failed() {
-        return Some(LACKS_EVIDENCE.to_owned());
-    } else if let Some(failure) = s.unmet().find(|it| !accepts_every_kind(risk) && !names(risk, it)) {
-        return Some(format!("`{failure}` is another kind of failure"));
-    } else if forbids_loss_of_own_data(risk) && s.whole.as_ref().is_some_and(|it| it.lacks_own_data) {
-        return Some(LACKS_OWN_DATA.to_owned());
-    }
-    excess("recovery", risk.rto, result.worst_recovery_ms())
-        .or_else(|| excess("loss", risk.rpo, result.worst_loss_ms()))
-}
-
-/// Returns the reason why a risk that names this cause does not cover its harms in a scenario.
-pub(crate) fn cause_objection(risk: &Risk, scenario: &str, cause: &NamedCause, day: &str) -> Option<String> {
-    if let Some(why) = invalidity(risk, day) {
-        return Some(why);
-    } else if !includes(risk, scenario) {
-        return Some("it does not name this drill".to_owned());
-    } else if cause.is_vague && risk.drills.is_empty() {
-        return Some(format!(
-            "`{}` can stand for several weaknesses, so its entry needs `drills`",
-            cause.name
-        ));
-    }
-    cause.harms.iter().find_map(|harm| match harm.kind {
-        _ if !accepts_every_kind(risk) && !names_harm(risk, harm) => {
-            Some(format!("`{}` is another kind of failure", harm.expect))
+    /// Returns the objection of an entry to a loss in `long-cut`, whose partition lasts 30 s.
+    fn objection(key: &str, mut fields: Value, mut harm: Value) -> Option<String> {
+        fields["reason"] = json!("rare");
+        harm["figure"] = json!("loss");
+        if harm.get("kind").is_none() {
+            harm["kind"] = json!("loss");
+            harm["is_all_in_figure"] = json!(true);
         }
-        Some(Symptom::Outage | Symptom::Application) => excess("recovery", risk.rto, harm.ms),
-        Some(Symptom::Loss) => excess("loss", risk.rpo, harm.ms),
-        _ => (harm.lacks_own_data && forbids_loss_of_own_data(risk)).then(|| LACKS_OWN_DATA.to_owned()),
-    })
-}
+        let entry = Entry { key: key.to_owned(), risk: serde_json::from_value(fields).unwrap() };
+        let cause = serde_json::from_value(json!({"name": "lag", "harms": [harm]})).unwrap();
+        entry.objection(&Drill { name: "shop/long-cut".to_owned(), fault_ms: 30_000.0 }, &cause, None)
+    }
 
-fn invalidity(risk: &Risk, day: &str) -> Option<String> {
-    let expired = risk.until.as_deref().filter(|until| *until < day);
-    let invalid = risk.validate().err().map(|why| why.to_string());
-    invalid.or_else(|| expired.map(|until| format!("it was accepted only until {until}")))
-}
+    #[test]
+    fn a_loss_that_lasts_with_the_fault_needs_a_bound_that_says_so() {
+        let with_fault = |ms: f64| json!({"ms": ms, "lasts_with_fault": true});
+        for (rpo, harm, expected) in [
+            ("45s", json!({"ms": 40_000.0}), ""),
+            ("45s", with_fault(40_000.0), "the loss lasts as long as the fault, and only 45s is accepted"),
+            ("fault + 10s", with_fault(40_000.0), ""),
+            ("fault+10s", json!({"ms": 2_000.0}), ""),
+            ("fault + 10s", with_fault(41_000.0), "the loss of 41.0 s exceeds the accepted fault + 10s"),
+            ("fault + 1h", json!({}), "the loss has no measured limit, and only fault + 1h is accepted"),
+        ] {
+            assert_eq!(objection("long-cut", json!({"rpo": rpo}), harm).unwrap_or_default(), expected);
+        }
+    }
 
-fn forbids_loss_of_own_data(risk: &Risk) -> bool {
-    !risk.kinds.is_empty() && !risk.kinds.contains(&Symptom::Loss)
-}
+    #[test]
+    fn an_entry_covers_only_the_drills_that_it_names() {
+        let covers = |key, fields| objection(key, fields, json!({"ms": 1.0})).is_none();
+        assert!(covers("long-cut", json!({"cause": "lag", "rpo": "5s"})));
+        assert!(covers("lag", json!({"cause": "lag", "rpo": "5s", "drills": ["long-cut"]})));
+        assert!(!covers("lag", json!({"cause": "lag", "rpo": "5s"})));
+        assert!(!covers("long-cut", json!({"cause": "lag", "rpo": "5s", "drills": ["frozen"]})));
+    }
 
-fn excess(what: &str, bound: Option<Span>, figure_ms: Option<f64>) -> Option<String> {
-    let bound = bound?;
-    match figure_ms {
-        Some(figure) if figure * 1e3 <= bound.micros() as f64 => None,
-        Some(figure) => Some(format!("the {what} of {} exceeds the accepted {bound}", ms(figure))),
-        None => Some(format!("the {what} has no measured limit, and only {bound} is accepted")),
+    #[test]
+    fn split_brain_needs_its_kind_and_stays_within_the_bound_for_a_loss() {
+        let covers =
+            |fields, ms| objection("long-cut", fields, json!({"kind": "split_brain", "ms": ms})).is_none();
+        assert!(!covers(json!({"rpo": "5s"}), 1_000.0));
+        assert!(covers(json!({"rpo": "5s", "kinds": ["split_brain"]}), 1_000.0));
+        assert!(!covers(json!({"rpo": "5s", "kinds": ["split_brain"]}), 6_000.0));
+    }
+
+    #[test]
+    fn a_stored_entry_without_a_bound_covers_nothing() {
+        assert!(objection("long-cut", json!({}), json!({"ms": 1.0})).unwrap().contains("needs a bound"));
     }
 }

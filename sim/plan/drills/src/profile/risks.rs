@@ -7,6 +7,7 @@ use serde_json::json;
 /// Returns the schema of the accepted risks, by their names.
 pub(crate) fn schema(generator: &mut SchemaGenerator) -> Schema {
     let time = generator.subschema_for::<Span>();
+    let bound = json!([time, { "type": "string", "pattern": "^fault *\\+ *[0-9]" }]);
     let kinds = [
         "loss",
         "outage",
@@ -17,15 +18,16 @@ pub(crate) fn schema(generator: &mut SchemaGenerator) -> Schema {
         "failover",
         "side_service",
         "property",
+        "other",
     ];
     let fields = json!({
         "reason": { "description": "Why the risk is acceptable.", "type": "string" },
         "cause": { "description": "The name of the accepted cause.", "type": "string" },
-        "drills": { "description": "The only drills for that cause.", "type": "array", "items": { "type": "string" } },
+        "drills": { "description": "The drills for that cause. The default is the name of the entry.", "type": "array", "minItems": 1, "items": { "type": "string" } },
         "until": { "description": "The last day, in UTC.", "type": ["string", "null"], "format": "date" },
-        "rto": { "description": "The longest outage that is accepted.", "allOf": [time] },
-        "rpo": { "description": "The longest window of lost writes that is accepted.", "allOf": [time] },
-        "kinds": { "description": "The accepted kinds of failure.", "type": "array", "items": { "enum": kinds } },
+        "rto": { "description": "The longest outage that is accepted.", "anyOf": bound },
+        "rpo": { "description": "The longest window of lost writes that is accepted.", "anyOf": bound },
+        "kinds": { "description": "The accepted kinds of failure.", "type": "array", "minItems": 1, "items": { "enum": kinds } },
     });
     json_schema!({
         "type": ["object", "null"],

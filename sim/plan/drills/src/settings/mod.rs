@@ -167,7 +167,6 @@ fn risks(file: &Settings) -> Result<Risks, Error> {
             file.error(&["accept", name], &why.to_string(), "`firedrill manual risks` has the fields")
         };
         let profile = Profile::of_fields(json!({ "accept": { name: risk } })).map_err(|why| invalid(&why))?;
-        profile.accept.values().try_for_each(|risk| risk.validate_cause()).map_err(|why| invalid(&why))?;
         all.extend(profile.accept);
     }
     Ok(all)

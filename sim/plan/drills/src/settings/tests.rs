@@ -41,6 +41,8 @@ fn a_wrong_value_or_a_repeated_key_gets_its_line_and_shows_no_password() {
     for text in [
         "\nrto: 30",
         "\nrto: 2h",
+        "\nrto:",
+        "\nrpo: # later",
         "\nrpo: 2s\nrpo: 3s",
         "\nstart_time: fast",
         "\nnodes: many",
@@ -48,6 +50,8 @@ fn a_wrong_value_or_a_repeated_key_gets_its_line_and_shows_no_password() {
         "\naccept: [frozen]",
         "drills:\n  recovery: 0s",
         "accept:\n  frozen: {until: 2030-01-01}",
+        "accept:\n  frozen: {reason: rare}",
+        "accept:\n  frozen: {reason: rare, rto: 1m, rpo: }",
         "services:\n  db: {password: 918273645}",
     ] {
         let error = error(text);
@@ -95,7 +99,9 @@ fn the_schema_has_the_keys_that_are_read() {
     let of_risk = |value| expected_names(&serde_json::from_value::<Risk>(value).unwrap_err().to_string());
     assert!(of_risk(json!({ "?": 1 })).is_subset(&keys_of(risk)));
     let kinds = serde_json::from_value(risk["properties"]["kinds"]["items"]["enum"].clone()).unwrap();
-    assert_eq!(of_risk(json!({ "kinds": ["?"] })), kinds);
+    let mut read = of_risk(json!({ "kinds": ["?"] }));
+    read.insert("other".to_owned());
+    assert_eq!(read, kinds);
 }
 
 #[test]

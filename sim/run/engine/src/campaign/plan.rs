@@ -35,7 +35,8 @@ pub struct PlannedJob {
     pub backend: String,
 }
 
-const VERSION: u32 = 1;
+/// In version 1, an accepted risk without drills or bounds covered all of them.
+const VERSION: u32 = 2;
 
 fn first() -> u32 {
     1
@@ -61,6 +62,11 @@ impl Plan {
             backend: job.backend.name().to_owned(),
         });
         Plan { campaign: VERSION, engine: ENGINE.to_owned(), part, jobs: planned.collect() }
+    }
+
+    /// Whether its accepted risks have the wider meaning of the first format.
+    pub fn has_wide_risks(&self) -> bool {
+        self.campaign == first()
     }
 
     /// Describes how another plan differs from this one, or returns `None` if they match.

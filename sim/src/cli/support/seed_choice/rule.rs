@@ -2,14 +2,14 @@
 //! choice.
 
 use crate::campaign::{Job, judge};
-use crate::cli::support::accept::Accepted;
+use crate::cli::support::accept::{Accepted, Room};
 use crate::faults::Fault;
-use crate::scenario::risks::Risk;
 use crate::scenario::{At, Scenario};
 use firedrill_checkers::expect::registry::Unit;
 use firedrill_checkers::expect::{Subject, parse};
 use firedrill_checkers::symptoms::Symptom;
 use firedrill_reports::compare::compare;
+use firedrill_reports::result::cause::Figure;
 use firedrill_reports::result::seed_choice::SeedReason;
 use firedrill_reports::result::{ExpectationResult, Judgement, RunLine, ScenarioResult, Verdict};
 use std::time::Duration;
@@ -39,20 +39,19 @@ pub(super) fn need(job: &Job, lines: &[RunLine], purpose: Purpose<'_>) -> Need {
     let scenario = &job.loaded.scenario;
     let result = judge(job, lines.to_vec());
     let risks = Accepted::of(job);
-    let accepted = risks.accepting(&result);
     let verdict = result.summary.verdict;
     // An expectation such as `rpo.writes_max >= 1` fails no single run, and a later run can still meet it.
     let has_failed =
         verdict != Verdict::Ok && (result.summary.stuck > 0 || lines.iter().any(RunLine::failed));
 
-    if has_failed && accepted.is_empty() {
+    if has_failed && !risks.accepts_on_some_day(&result) {
         return if purpose.measures_advice { Need::AllSeeds(SeedReason::Advice) } else { Need::Nothing };
     }
     let reason = if verdict != Verdict::Ok && !has_failed {
         SeedReason::Inconclusive
     } else if is_short_race(scenario) {
         SeedReason::ShortRace
-    } else if is_near_a_limit(scenario, &result, &accepted) {
+    } else if is_near_a_limit(scenario, &result, &risks) {
         SeedReason::NearLimit
     } else if purpose
         .baseline
@@ -82,15 +81,15 @@ fn is_short_race(scenario: &Scenario) -> bool {
 
 /// Whether a figure is near the limit of an expectation that holds, of the wait for a full recovery, or of a risk
 /// under which the drill has failed.
-fn is_near_a_limit(scenario: &Scenario, result: &ScenarioResult, accepted: &[&Risk]) -> bool {
+fn is_near_a_limit(scenario: &Scenario, result: &ScenarioResult, risks: &Accepted) -> bool {
     let window_ms = widest_window_ms(scenario);
-    let is_near_bound = |risk: &Risk| {
-        let [rto, rpo] = [risk.rto, risk.rpo].map(|bound| bound.map(|bound| in_ms(bound.0)));
-        is_near(result.worst_recovery_ms(), rto, window_ms) || is_near(result.worst_loss_ms(), rpo, 0.0)
+    let is_near_bound = |room: &Room| {
+        let spread = if room.figure == Figure::Outage { window_ms } else { 0.0 };
+        is_near(Some(room.ms), Some(room.limit_ms), spread)
     };
     result.summary.expectations.iter().any(|expectation| is_nearly_broken(expectation, window_ms))
         || has_nearly_missed_full_recovery(scenario, result)
-        || accepted.iter().copied().any(is_near_bound)
+        || risks.rooms(result).iter().any(is_near_bound)
 }
 
 /// Returns the longest range from which a seed draws the time of a fault. Such a range covers one period of a server's
@@ -159,9 +158,8 @@ fn is_doubtful_in(baseline: &[RunLine], job: &Job) -> bool {
     let seeds = Vec::from_iter(earlier.iter().map(|line| line.seed.0));
     let result = judge(&Job { seeds, own_seeds: false, ..job.clone() }, earlier);
     let risks = Accepted::of(job);
-    let accepted = risks.accepting(&result);
-    let has_failed = result.summary.verdict != Verdict::Ok && accepted.is_empty();
-    has_failed || is_near_a_limit(scenario, &result, &accepted)
+    let has_failed = result.summary.verdict != Verdict::Ok && !risks.accepts_on_some_day(&result);
+    has_failed || is_near_a_limit(scenario, &result, &risks)
 }
 
 #[cfg(test)]

@@ -95,8 +95,8 @@ fn with_entries(text: &str, recorded: &Risks, risks: &Risks) -> Option<String> {
         let earlier = recorded.get(key);
         let old_values = earlier.map(single_fields).unwrap_or_default();
         for ((field, value), (_, old)) in single_fields(risk).into_iter().zip(old_values) {
-            if value != old {
-                text = yaml::set(&text, &["accept", key, field], value.as_deref().unwrap_or("null"))?;
+            if let Some(value) = value.filter(|value| Some(value) != old.as_ref()) {
+                text = yaml::set(&text, &["accept", key, field], &value)?;
             }
         }
         let old_lists = earlier.map(list_fields).unwrap_or_default();
@@ -114,14 +114,14 @@ fn single_fields(risk: &Risk) -> [(&'static str, Option<String>); 5] {
     [
         ("cause", risk.cause.as_deref().map(scalar)),
         ("reason", Some(scalar(&risk.reason))),
-        ("until", risk.until.clone()),
-        ("rto", risk.rto.map(|time| time.to_string())),
-        ("rpo", risk.rpo.map(|time| time.to_string())),
+        ("until", risk.until.map(String::from)),
+        ("rto", risk.rto.map(String::from)),
+        ("rpo", risk.rpo.map(String::from)),
     ]
 }
 
 fn list_fields(risk: &Risk) -> [(&'static str, Vec<String>); 2] {
-    let kinds = risk.kinds.iter().filter_map(|kind| serde_json::json!(kind).as_str().map(scalar));
+    let kinds = risk.kinds.iter().map(ToString::to_string);
     [("kinds", kinds.collect()), ("drills", risk.drills.iter().map(|drill| scalar(drill)).collect())]
 }
 
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn an_entry_is_added_among_the_comments_and_keys_of_the_user() {
-        let old = "accept:  # größer\n  frozen:\n    reason: >-\n      slow\n      # text\n";
+        let old = "accept:  # größer\n  frozen:\n    rto: 1m\n    reason: >-\n      slow\n      # text\n";
         for (before, after) in [
             (String::new(), format!("accept:\n{ENTRY}")),
             ("# é\nrto: 1s # é".to_owned(), format!("# é\nrto: 1s # é\naccept:\n{ENTRY}")),
@@ -167,7 +167,13 @@ mod tests {
         ] {
             assert_eq!(edited(&before, lag()), after);
         }
-        assert!(written(b"{\"accept\": {\"frozen\": {\"reason\": \"slow\"}}, \"rto\": \"1s\"}", lag()).1);
+        assert!(
+            written(
+                b"{\"accept\": {\"frozen\": {\"reason\": \"slow\", \"rto\": \"1m\"}}, \"rto\": \"1s\"}",
+                lag()
+            )
+            .1
+        );
     }
 
     #[test]
@@ -213,10 +219,13 @@ mod tests {
         let path = folder.path().join(FILE_NAME);
         let risks = serde_json::from_value(json!({"lag": lag()})).unwrap();
         for (text, cause) in [
-            ("accept:\n  lag: &a {reason: a, cause: b}\n  other: *a\n", "because it has an alias"),
-            ("accept:\n  frozen:\n    reason: |+\n      slow\n\nrto: 1s\n", "because it has a block"),
+            ("accept:\n  lag: &a {reason: a, cause: b, rpo: 1s}\n  other: *a\n", "because it has an alias"),
             (
-                "accept:\r  frozen:\r    reason: slow\rrto: 1s\r",
+                "accept:\n  frozen:\n    rto: 1m\n    reason: |+\n      slow\n\nrto: 1s\n",
+                "because it has a block",
+            ),
+            (
+                "accept:\r  frozen:\r    rto: 1m\r    reason: slow\rrto: 1s\r",
                 "because it has lines that end with a carriage",
             ),
         ] {

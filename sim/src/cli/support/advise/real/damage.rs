@@ -38,7 +38,7 @@ impl Damage {
         let of_no_recovery = if summary.stuck > 0 { weight(ENDLESS_MS) } else { 0.0 };
         // A failure that leaves its accepted bounds turns the command from green to red.
         let accepted = Accepted::of(job);
-        let is_beyond_risk = !accepted.is_empty() && accepted.accepting(result).is_empty();
+        let is_beyond_risk = !accepted.is_empty() && !accepted.accepts_on_some_day(result);
         Damage::Of((of_expectations + of_no_recovery).max(1.0) + f64::from(u8::from(is_beyond_risk)))
     }
 
