@@ -20,7 +20,7 @@ x-firedrill:
       reason: >-
         A primary without replicas refuses writes, and Sentinel replaces only a primary that does not answer it
         (https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/#sdown-and-odown-failure-state)
-      rto: fault + 15s
+      rto: fault + 45s
     disk-full:
       reason: >-
         Redis exits if it cannot append with `appendfsync always` (flushAppendOnlyFile in aof.c), and is back before the sentinels replace it

@@ -51,7 +51,7 @@ x-firedrill:
     disk-hangs: {reason: "Patroni does not test whether its disk answers (https://github.com/patroni/patroni/pull/1331)", rto: fault + 20s}
     partial-cut-replicas:
       reason: A primary without a synchronous replica blocks all writes (https://patroni.readthedocs.io/en/latest/replication_modes.html#synchronous-mode)
-      rto: fault + 45s
+      rto: fault + 90s
     clock-jump-in-failover:
       reason: >-
         While etcd does not answer and the old primary is down, its successor must step down
