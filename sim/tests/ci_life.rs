@@ -175,8 +175,7 @@ fn stored_drills_are_refused_when_a_setting_has_changed_but_not_for_a_comment() 
         Some(0)
     );
     assert_eq!(after("sed -i s/5000/9000/ sentinel.conf").0, Some(65));
-    let (code, said) = after("rm sentinel.conf");
-    assert!(code == Some(0) && said.contains("may be out of date"), "{said}");
+    assert_eq!(after("rm sentinel.conf").0, Some(6));
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn options_override_the_settings_and_an_update_follows_them() {
     folder.says(run, 65, &["firedrill.yaml:2: rto", "firedrill new --update --out drills"]);
     assert_eq!(objectives("--update"), [Some(300_000), Some(3_600_000)]);
     write("rto: 5m\naccept: {frozen: {reason: It is rare, rto: 10m}}");
-    folder.says(run, 0, &["the changes of `accept` in firedrill.yaml apply only after"]);
+    folder.says(run, 6, &["The changes of `accept` in firedrill.yaml apply only after"]);
 }
 
 #[test]

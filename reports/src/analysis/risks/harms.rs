@@ -58,8 +58,11 @@ impl CauseTally {
             if let (Some(Figure::Loss), Some(worst)) = (harm.figure, &self.worst_loss) {
                 harm.ms = worst.ms;
                 harm.lasts_with_fault = worst.lasts_with_fault;
-            } else if ScenarioResult::is_recovery_metric(metric) && !result.censored {
+            } else if ScenarioResult::is_recovery_metric(metric)
+                && (!result.censored || result.lasts_with_fault)
+            {
                 harm.ms = result.measured;
+                harm.lasts_with_fault = result.lasts_with_fault;
             }
             let mut cause = NamedCause::unknown(Seed::default(), metric);
             cause.harms.push(harm);

@@ -190,7 +190,7 @@ fn write_file(path: &Path, form: Form, text: String) -> Result<(), Failure> {
             write_into(folder, &[(name.to_owned(), text)])
         }
         _ => {
-            let place = form.place_of_checksum().filter(|_| !crate::files::is_device(path));
+            let place = if crate::files::is_device(path) { None } else { form.place_of_checksum() };
             let sealed = place.map(|place| seal::sealed(&text, place));
             crate::cli::write(
                 path,

@@ -18,6 +18,7 @@ pub(crate) fn schema(generator: &mut SchemaGenerator) -> Schema {
         "failover",
         "side_service",
         "property",
+        "damage",
         "other",
     ];
     let fields = json!({
