@@ -34,6 +34,8 @@ pub enum Symptom {
     SideService,
     /// An assertion of a program, or a test command, failed.
     Property,
+    /// Something is worse after the recovery than before the fault.
+    Damage,
 }
 
 impl Symptom {
@@ -50,6 +52,7 @@ impl Symptom {
             Symptom::Failover => "failover",
             Symptom::SideService => "change of another container",
             Symptom::Property => "failure of a property",
+            Symptom::Damage => "damage",
         }
     }
 }

@@ -29,6 +29,7 @@ whole:
   - redis: CLUSTER NODES
     lists: '(?m)^\w{40} \S+ (?:myself,)?(?:master|slave)'
     entries: known cluster nodes
+    harmless: true
     usually: members
     means: A node that returns without its `nodes.conf` gets a new id, and the old id stays until `CLUSTER FORGET` removes it
 audit:

@@ -101,6 +101,14 @@ audit:
     - {has: '\b(?:mysql|mariadb-)dump\b.*--(?:skip-lock-tables|skip-opt|lock-tables=(?:false|0))', unless: single-transaction, means: "dumps without a lock or a transaction, so its tables are from different moments"}
     - {has: 'sql_(?:slave|replica)_skip_counter', means: "skips changes that a replica cannot apply, which leaves it with other data than its primary"}
     - {has: 'master_use_gtid|(?:master|source)_auto_position', unless: 'dump|backup|\bclone\b|\bstop (?:slave|replica)', means: "starts a replica without a copy of the data. After a loss of its volume, that works only while no binary log has expired"}
+whole:
+  - statement: show global variables
+    guarantees:
+      innodb_flush_log_at_trx_commit: ["0", "2", "1|3"]
+      sync_binlog: ["0", '[2-9]|\d\d+', "1"]
+      log_bin: ["off", "on"]
+      rpl_semi_sync_source_enabled: ["off", "on"]
+      rpl_semi_sync_master_enabled: ["off", "on"]
 signs:
   - {kind: torn-relay-log, log: [Relay log read failure], means: "cannot read its relay log, and replicates only after `RESET REPLICA`", explains: [redundancy, outage]}
 options:

@@ -48,6 +48,7 @@ whole:
   - redis: SENTINEL SLAVES {group}
     lists: 'flags\s+\$\d+\s+\S*(?:s_down|disconnected)'
     entries: known replicas that are gone
+    harmless: true
     means: >-
       Sentinel never forgets a replica, and would reconfigure any Redis that gets such an address later. Let each data node announce
       an address that outlives it (`replica-announce-ip`)

@@ -171,7 +171,9 @@ impl<'a> Judging<'a> {
     pub fn add(&mut self, run: &Measurement) -> bool {
         let index = self.runs;
         self.runs += 1;
-        if run.inert() && self.expectation.class() != ExitClass::Safety {
+        // Damage is real whichever fault has done it, and it can be the very reason why a later fault had no effect.
+        let is_damage = self.expectation.subject.name() == super::registry::DAMAGE;
+        if run.inert() && self.expectation.class() != ExitClass::Safety && !is_damage {
             return false;
         }
         let Some(mut sample) = self.read_and_count_anomalies(run) else {

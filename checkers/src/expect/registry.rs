@@ -96,6 +96,9 @@ pub const BROKEN_PROMISES: &str = "transactions.broken";
 #[doc(hidden)]
 pub const FAILED_PROPERTIES: &str = "properties.failed";
 
+/// The metric of the account's damage. Every scenario expects it to be 0, unless it names the metric or is meant to show harm.
+pub const DAMAGE: &str = "damage";
+
 /// The minimum of this metric counts all runs of a scenario together.
 #[doc(hidden)]
 pub const UNREACHED_PROPERTIES: &str = "properties.unreached";
@@ -337,6 +340,9 @@ const ENTRIES: &[Entry] = &[
         "longest time from a fault until the deployment had fully recovered").shows(Redundancy).needs(RecoveryChecks),
     metric("whole.watched", &["whole.watched_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.whole.as_ref()?.watched),
         "time for which the load continued after the full recovery").shows(Redundancy).needs(RecoveryChecks),
+    metric(DAMAGE, &[], Count, NoProgress, LeftOut, EachRun, |m| number(Some(m.account.damage.len() as u64)),
+        "things that are worse after the recovery than before the fault; they fail the run unless the scenario names this metric")
+        .shows(Symptom::Damage),
     metric("steady_state.changed", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(Some(m.steady_state.as_ref()?.changed()? as f64)),
         "containers of `probe.steady_state` that have changed permanently, except for accepted changes").shows(SideService),
     metric("size.fits", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(m.data.as_ref()?.exceeded.is_empty()),

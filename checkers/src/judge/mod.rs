@@ -3,6 +3,7 @@
 
 mod aftermath;
 mod concurrency;
+mod damage;
 mod data_size;
 mod evidence;
 mod linearizability;
@@ -12,10 +13,11 @@ mod transactions;
 pub use aftermath::digests_among;
 pub use evidence::Evidence;
 pub use linearizability::{columns_of_run, linearizability};
-pub use steady_state::{Watch, needs_run_without_faults};
+pub use steady_state::{Watch, service_of};
 pub use transactions::{ConditionalPromise, Promises};
 
 use crate::expect::parse;
+use crate::measure::steady_state::{NotCompared, SteadyState};
 use crate::measure::{Linearizability, Measurement};
 use crate::meter::{self, MeterOptions};
 use crate::record::programs::Programs;
@@ -92,6 +94,10 @@ pub fn measure(
     aftermath::add_named_figures(terms, records, &mut measured.extra);
     data_size::add_figures_and_limits(records, &mut measured);
     measured.steady_state = terms.watch.as_ref().map(|watch| steady_state::measure(records, watch));
+    if is_unconfirmed(measured.steady_state.as_ref()) {
+        measured.missing_evidence.push(UNCONFIRMED_CHANGE.to_owned());
+    }
+    measured.account.damage = damage::find(records, terms, &measured);
     let stale_reads = transactions::add_figures(records, &terms.promises, &terms.expectations, &mut measured);
     evidence::note_missing(&terms.evidence, &terms.promises, records, &mut measured);
     if terms.uses_verdict_rule() && terms.mentions("rpo.") {
@@ -101,6 +107,21 @@ pub fn measure(
     stale_reads.add_to(&mut measured);
     measured.account.anomalies = crate::account::anomaly::of(&measured);
     measured
+}
+
+const UNCONFIRMED_CHANGE: &str =
+    "a container seems to have changed, but the run without faults, which must confirm that, has failed";
+
+fn is_unconfirmed(compared: Option<&SteadyState>) -> bool {
+    compared.is_some_and(|state| state.not_compared == Some(NotCompared::NotConfirmed))
+}
+
+/// Returns the time until which a run must be repeated without its faults, if a container seems to have changed or the user's own
+/// data seems to be lost. Only a difference from that run counts.
+pub fn needs_run_without_faults(records: &Records, watch: Option<&Watch>) -> Option<SimTime> {
+    let compared = watch.map(|watch| steady_state::measure(records, watch));
+    let is_open = is_unconfirmed(compared.as_ref()) || damage::seems_lost(records);
+    if is_open { steady_state::load_end(records) } else { None }
 }
 
 /// The simulation itself may have caused what happened in a run with such problems. The run therefore counts as one whose fault had no

@@ -60,6 +60,9 @@ pub struct Change {
     pub before: u64,
     /// The figure of the period after the recovery, or 0 if the event has stopped during it.
     pub after: u64,
+    /// Whether the container has stopped some of its work. Any other change is harmless.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_work: bool,
     /// The reason for which the user accepts the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accepted: Option<String>,
@@ -69,6 +72,11 @@ impl ComparedContainer {
     /// Returns the changes that the user has not accepted.
     pub fn open_changes(&self) -> impl Iterator<Item = &Change> {
         self.changes.iter().filter(|change| change.accepted.is_none())
+    }
+
+    /// Whether it has stopped some of its work, and the user has not accepted that.
+    pub fn has_stopped_work(&self) -> bool {
+        self.open_changes().any(|change| change.ends_work)
     }
 
     /// Whether it has a change that the user has not accepted.
@@ -85,7 +93,8 @@ impl SteadyState {
         has_evidence.then(|| self.containers.iter().filter(|it| it.has_changed()).count())
     }
 
-    /// Adds another run of the same scenario. Each container keeps the changes of the first run in which it has changed.
+    /// Adds another run of the same scenario. Each container keeps the changes of the first run in which it has stopped
+    /// some work, or else has changed.
     #[doc(hidden)]
     pub fn add(&mut self, run: &SteadyState) {
         self.not_compared = self.not_compared.or(run.not_compared);
@@ -94,6 +103,7 @@ impl SteadyState {
         }
         for (own, other) in self.containers.iter_mut().zip(&run.containers) {
             if !own.has_changed() && !other.changes.is_empty()
+                || !own.has_stopped_work() && other.has_stopped_work()
                 || own.signals.is_empty() && own.changes.is_empty()
             {
                 own.clone_from(other);

@@ -15,6 +15,20 @@ pub struct Behaviour {
     /// The series of the same seed without the faults. That run is made only if something seems to have changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub without_faults: Option<Vec<Series>>,
+    /// The requests that the containers have given up while the deployment started.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub abandoned: Vec<AbandonedRequest>,
+}
+
+/// A request that a data node has refused during the start with a passing error, and whose command its sender never sent again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AbandonedRequest {
+    /// The sender.
+    pub container: String,
+    /// The first words of the request.
+    pub request: String,
+    /// The code of the error, such as `LOADING`.
+    pub error: String,
 }
 
 /// All events of one container that look alike.

@@ -118,6 +118,7 @@ stored_kinds! {
         NewConnectionsRefused = "new-connections-refused",
 
         // The state of a member.
+        UnhealthyStart = "unhealthy-start",
         NotWhole = "not-whole",
         StaysDown = "stays-down",
         NewAddress = "new-address",
@@ -154,6 +155,19 @@ stored_kinds! {
         RateLimit = "rate-limit",
         ChangedContainer = "changed-container",
 
+        // Damage.
+        LostData = "lost-data",
+        IncompleteCopy = "incomplete-copy",
+        FewerReplicas = "fewer-replicas",
+        GrownList = "grown-list",
+        WeakerSetting = "weaker-setting",
+        LivenessKills = "liveness-kills",
+        StoppedWork = "stopped-work",
+        AbandonedWork = "abandoned-work",
+        Duplicates = "duplicates",
+        HungCommand = "hung-command",
+        ServerError = "server-error",
+
         // The checks of the programs themselves.
         FailedProperty = "failed-property",
 
@@ -183,6 +197,16 @@ impl ClueKind {
     /// Whether such a clue names anomalies of transactions.
     pub fn is_anomaly(self) -> bool {
         (ClueKind::CorruptTransaction..=ClueKind::ReplicaAnomaly).contains(&self)
+    }
+
+    /// Whether such a clue states a problem that the deployment had before the first fault.
+    pub fn precedes_faults(self) -> bool {
+        matches!(self, ClueKind::UnhealthyStart | ClueKind::AbandonedWork)
+    }
+
+    /// Whether such a clue states one entry of a run's damage.
+    pub fn is_damage(self) -> bool {
+        (ClueKind::LostData..=ClueKind::ServerError).contains(&self)
     }
 }
 

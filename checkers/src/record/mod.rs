@@ -36,6 +36,7 @@ mod sentence;
 pub mod setup;
 #[doc(hidden)]
 pub mod stacks;
+pub mod state;
 #[doc(hidden)]
 pub mod transactions;
 #[doc(hidden)]
@@ -319,6 +320,9 @@ pub const FAILOVER_BLOCKED: &str = "failover blocked: ";
 /// because it shows that a fault is still unfolding.
 #[doc(hidden)]
 pub const KUBERNETES_STEP: &str = "Kubernetes: ";
+
+/// The name of the gauge by which the user's own server shows that it has returned an error. A note with that error follows it.
+pub const RETURNED_ERROR: &str = "returned_error";
 
 /// What a node can announce.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

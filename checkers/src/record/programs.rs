@@ -118,8 +118,8 @@ pub struct Programs {
     pub connections: Option<super::connections::Connections>,
 }
 
-fn is_zero(number: &u32) -> bool {
-    *number == 0
+pub(super) fn is_zero<N: Default + PartialEq>(number: &N) -> bool {
+    *number == N::default()
 }
 
 impl Programs {

@@ -101,6 +101,9 @@ pub struct TestCommand {
     pub started: u64,
     pub succeeded: u64,
     pub failed: u64,
+    /// How often it was killed, because it still ran long after the last fault had ended.
+    #[serde(skip_serializing_if = "super::programs::is_zero")]
+    pub hung: u64,
 }
 
 impl PropertyKind {
@@ -211,6 +214,7 @@ impl Properties {
             own.started += command.started;
             own.succeeded += command.succeeded;
             own.failed += command.failed;
+            own.hung += command.hung;
         }
         other.problems.iter().for_each(|problem| self.add_problem(problem.clone()));
         other.warnings.iter().for_each(|warning| self.warn(warning.clone()));

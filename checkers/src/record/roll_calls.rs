@@ -55,6 +55,9 @@ pub struct Growth {
     /// The lengths of the longest list that any member had.
     pub at_start: u64,
     pub at_end: u64,
+    /// Whether the further entries cost the deployment nothing that a failover needs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_harmless: bool,
 }
 
 impl Growth {

@@ -3,6 +3,7 @@
 use super::NodeIndex;
 use super::cluster::Cluster;
 use super::roll_calls::Growth;
+use super::state::State;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -29,6 +30,8 @@ pub struct Witnessed {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub grown: Vec<Growth>,
+    /// The state of the containers before the first fault and after each recovery.
+    pub state: State,
     /// Only runs in Kubernetes have this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<Cluster>,

@@ -5,7 +5,7 @@ use crate::text::{measured, of_metric};
 use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Subject, parse};
 
 /// The sentence for each metric that the standard drills judge, with `{}` in the place of its value.
-const SENTENCES: [(&str, &str); 36] = [
+const SENTENCES: [(&str, &str); 37] = [
     ("rto", "the recovery took {}"),
     ("rto.longest", "the longest outage lasted {}"),
     ("rpo.longest", "the acknowledged writes of {} were lost"),
@@ -38,6 +38,7 @@ const SENTENCES: [(&str, &str); 36] = [
         "sentinels.primaries",
         "at the end, the sentinels follow different primaries, so a failover may find no quorum",
     ),
+    ("damage", "something is worse after the recovery than before the fault"),
     ("size.fits", "the declared data or writes do not fit the limits"),
     ("application.rto", "the application's recovery took {}"),
     ("application.delay", "the application needed {} after it could have recovered"),

@@ -59,7 +59,8 @@ pub(crate) fn warning(container: &ComparedContainer, watched_ms: f64) -> String 
     stated.truncate(if rises.is_empty() { 2 } else { 1 });
     stated.extend(rises.into_iter().take(2 - stated.len()));
     let sentences = stated.into_iter().map(|change| format!(". It {}", evidence(change, watched_ms)));
-    format!("{} has changed permanently{}", container.name, String::from_iter(sentences))
+    let verb = if container.has_stopped_work() { "has stopped working" } else { "has changed permanently" };
+    format!("{} {verb}{}", container.name, String::from_iter(sentences))
 }
 
 /// The comparisons of all drills of a campaign.
@@ -141,12 +142,15 @@ impl<'a> Comparisons<'a> {
 
     /// Returns one warning for each container that has changed. A drill that fails for that change states it as its cause instead.
     pub fn warnings(&self) -> Vec<String> {
-        let is_expected = |summary: &ScenarioSummary| {
-            summary.expectations.iter().any(|it| it.expect.starts_with("steady_state."))
+        let is_cause = |summary: &ScenarioSummary, own: &ComparedContainer| {
+            own.has_stopped_work() && summary.is_damaged()
+                || summary.expectations.iter().any(|it| it.expect.starts_with("steady_state."))
         };
         let of_container = |results: &Results<'_>| {
-            let changed =
-                results.drills.iter().filter(|(summary, own, _)| own.has_changed() && !is_expected(summary));
+            let changed = results
+                .drills
+                .iter()
+                .filter(|(summary, own, _)| own.has_changed() && !is_cause(summary, own));
             let drills = Vec::from_iter(changed.clone().map(|(summary, ..)| &summary.name));
             let (_, first, watched_ms) = changed.clone().next()?;
             Some(format!("{}: {}.", listed(&drills), warning(first, *watched_ms)))

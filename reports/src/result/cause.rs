@@ -31,6 +31,9 @@ pub struct Clue {
     /// The details on which advice can depend, such as `voters=2`. Only the renderers read `text`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub facts: Vec<String>,
+    /// The things that tell its cause from others of its kind, such as the tables that have lost rows.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub subjects: Vec<String>,
     /// The symptoms that it can explain.
     pub explains: Vec<Symptom>,
     /// Whether it deserves a note even if the run passes.
@@ -210,7 +213,9 @@ impl Cause {
         }
         let mut tally = CauseTally::default();
         for symptom in &self.symptoms {
-            tally.insert(NamedCause::of(self.seed, &self.clues, *symptom));
+            for cause in NamedCause::all_of(self.seed, &self.clues, *symptom) {
+                tally.insert(cause);
+            }
         }
         tally.causes
     }
@@ -225,9 +230,10 @@ impl Cause {
 
     /// Returns the sentences about one of `all` causes, which are those of [`Cause::all_named`].
     pub(crate) fn sentences_about(&self, cause: &NamedCause, all: &[NamedCause]) -> Vec<String> {
-        // An anomaly has its example, and the other clues of an inconsistency are about the workload.
-        if let Some(anomaly) = cause.clue.as_ref().filter(|clue| clue.clue_kind().is_anomaly()) {
-            return vec![anomaly.sentence()];
+        // An anomaly has its example, and the other clues of an inconsistency are about the workload. Each damage stands alone too.
+        let stands_alone = |clue: &&Clue| clue.clue_kind().is_anomaly() || clue.clue_kind().is_damage();
+        if let Some(clue) = cause.clue.as_ref().filter(stands_alone) {
+            return vec![clue.sentence()];
         }
         if all.len() == 1 {
             return self.sentences();

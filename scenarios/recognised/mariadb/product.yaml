@@ -19,6 +19,13 @@ fills_disk: true
 # A replica gives up after a number of attempts, which last 10 minutes by default in MySQL 8.4.
 long_outage: 15m
 size: {rates: {import: 17MB/s, replay: 110MB/s}}
+whole:
+  - statement: show global variables
+    guarantees:
+      innodb_flush_log_at_trx_commit: ["0", "2", "1|3"]
+      sync_binlog: ["0", '[2-9]|\d\d+', "1"]
+      log_bin: ["off", "on"]
+      rpl_semi_sync_master_enabled: ["off", "on"]
 advice_from: mysql
 standby:
   # With a binary log, only an administrator could create triggers and functions.

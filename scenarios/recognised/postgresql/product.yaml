@@ -32,6 +32,14 @@ whole:
     entries: replication slots
     usually: replicas
     means: An unused slot keeps WAL on the disk, and takes one of the `max_replication_slots` until it is dropped
+  - statement: select name, reset_val from pg_settings where category ~ 'Write-Ahead Log|Replication'
+    guarantees:
+      # A list without a number waits for one standby.
+      synchronous_standby_names: ["", '[^(]+|(?:any|first)? *1 *\(.*', '(?:any|first)? *2 *\(.*', .+]
+      synchronous_commit: ["off", local, remote_write, "on", remote_apply]
+      fsync: ["off", "on"]
+      full_page_writes: ["off", "on"]
+      archive_mode: ["off", on|always]
 needs_operator:
   - log: the lock file is the remnant of a previous server startup crash
     reason: a crash during PostgreSQL's start left an empty lock file, which must be deleted

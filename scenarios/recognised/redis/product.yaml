@@ -30,6 +30,12 @@ access:
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}
+  - statement: CONFIG GET *
+    guarantees:
+      min-replicas-to-write: ["0", "1", "2", '\d+']
+      appendonly: ["no", "yes"]
+      appendfsync: ["no", everysec, always]
+      maxmemory-policy: ['.+-.+', noeviction]
 needs_operator:
   - log: Bad file format reading the append only file
     after_power_loss: true

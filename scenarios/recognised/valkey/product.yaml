@@ -14,6 +14,12 @@ checkpoint: "redis:BGREWRITEAOF"
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}
+  - statement: CONFIG GET *
+    guarantees:
+      min-replicas-to-write: ["0", "1", "2", '\d+']
+      appendonly: ["no", "yes"]
+      appendfsync: ["no", everysec, always]
+      maxmemory-policy: ['.+-.+', noeviction]
 size: {rates: {load: 100MB/s, copy: 100MB/s, fork: 14GB/s}}
 advice_from: redis
 standby:

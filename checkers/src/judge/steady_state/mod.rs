@@ -2,11 +2,13 @@
 //!
 //! The period after the recovery is first compared with the one before the fault. If that shows a change, the run is repeated without
 //! its faults, and only a change against that whole run counts. `flows` sums the events, and `trend` judges each sum.
+//! `work` says which changes are the end of some work.
 
 mod flows;
 #[cfg(test)]
 mod tests;
 mod trend;
+mod work;
 
 use crate::CompactSort;
 use crate::measure::steady_state::{Change, ComparedContainer, NotCompared, SteadyState};
@@ -15,6 +17,7 @@ use crate::record::{Purpose, Records, SimTime};
 use flows::{Flows, Scope, Shift, only_searches_replicas};
 use std::collections::BTreeMap;
 use trend::{Periods, Trend};
+use work::ends_work;
 
 /// A container keeps this many rises and this many falls, and as many accepted ones. Further ones are usually their consequences.
 const CHANGES_MAX: usize = 4;
@@ -28,6 +31,17 @@ pub struct Watch {
     pub roles_matter: bool,
     /// The reasons for the accepted changes. A key is a container, or a container and a part of an event, as in `cache: GET price`.
     pub accepted: BTreeMap<String, String>,
+}
+
+impl Watch {
+    /// Returns the reason for which the user accepts a change of this event.
+    pub(super) fn reason_to_accept(&self, container: &str, event: &str) -> Option<&String> {
+        let covers = |key: &str| {
+            let (name, part) = key.split_once(':').unwrap_or((key, ""));
+            name.trim() == container && event.contains(part.trim())
+        };
+        self.accepted.iter().find(|(key, _)| covers(key)).map(|(_, reason)| reason)
+    }
 }
 
 pub(super) fn measure(records: &Records, watch: &Watch) -> SteadyState {
@@ -45,13 +59,7 @@ pub(super) fn measure(records: &Records, watch: &Watch) -> SteadyState {
     result
 }
 
-/// Returns the time until which the run must be repeated without its faults, if a container seems to have changed.
-pub fn needs_run_without_faults(records: &Records, watch: &Watch) -> Option<SimTime> {
-    let is_open = measure(records, watch).not_compared == Some(NotCompared::NotConfirmed);
-    if is_open { load_end(records) } else { None }
-}
-
-fn load_end(records: &Records) -> Option<SimTime> {
+pub(super) fn load_end(records: &Records) -> Option<SimTime> {
     let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe)?;
     Some(last_probe.invoked.at)
 }
@@ -78,7 +86,7 @@ fn periods(records: &Records, length: SimTime, has_twin: bool) -> Result<Periods
 }
 
 /// Returns the part of a name that the replicas of one service share.
-fn service_of(container: &str) -> String {
+pub fn service_of(container: &str) -> String {
     let is_number = |part: &str| part.len() == 1 || part.chars().all(|it| it.is_ascii_digit());
     let parts =
         container.split(['-', '_', '.']).enumerate().filter(|(at, part)| *at == 0 || !is_number(part));
@@ -203,11 +211,14 @@ impl<'a> Watched<'a> {
         shifts.compact_sort_by_key(|shift| {
             // An indented line is usually a frame of a stack trace, whose first or last line says more.
             let is_indented = shift.example.starts_with(char::is_whitespace);
-            (shift.trend, is_indented, shift.signal.clone(), u64::MAX - shift.before.max(shift.after))
+            // The ends of work name a cause, so their order must not depend on the counts of one seed.
+            let is_harmless = !ends_work(shift, &own.shifts);
+            let rarity = if is_harmless { u64::MAX - shift.before.max(shift.after) } else { 0 };
+            (is_harmless, shift.trend, is_indented, shift.signal.clone(), rarity)
         });
 
         let mut changes: Vec<Change> = Vec::new();
-        for change in shifts.into_iter().map(|shift| self.change(own.name, shift)) {
+        for change in shifts.into_iter().map(|shift| self.change(own, shift)) {
             let kind = |it: &Change| (it.accepted.is_some(), it.after < it.before);
             if changes.iter().filter(|other| kind(other) == kind(&change)).count() < CHANGES_MAX {
                 changes.push(change);
@@ -216,23 +227,15 @@ impl<'a> Watched<'a> {
         ComparedContainer { name: own.name.to_owned(), signals: own.flows.recurring_signals(), changes }
     }
 
-    fn change(&self, container: &str, shift: &Shift) -> Change {
-        let covers = |key: &str| {
-            let (name, part) = key.split_once(':').unwrap_or((key, ""));
-            name.trim() == container && shift.example.contains(part.trim())
-        };
+    fn change(&self, container: &Observed<'_>, shift: &Shift) -> Change {
         Change {
             signal: shift.signal.clone(),
             example: shift.example.clone(),
             counts_bytes: shift.trend.is_of_size(),
             before: shift.before,
             after: shift.after,
-            accepted: self
-                .watch
-                .accepted
-                .iter()
-                .find(|(key, _)| covers(key))
-                .map(|(_, reason)| reason.clone()),
+            ends_work: ends_work(shift, &container.shifts),
+            accepted: self.watch.reason_to_accept(container.name, &shift.example).cloned(),
         }
     }
 }

@@ -121,6 +121,45 @@ fn an_accepted_change_does_not_hide_another_one() {
     assert_eq!(open("jobs").len(), 2);
 }
 
+/// Whether a worker has stopped some work, if it goes on polling while one event of a signal ends and perhaps another begins.
+fn stops_work(signal: Signal, ended: &str, begun: Option<&str>) -> bool {
+    let mut run = vec![request("worker", Peer::Primary, "RPOP jobs", ALWAYS)];
+    run.push(series("worker", signal.clone(), ended, BEFORE));
+    run.extend(begun.map(|words| series("worker", signal, words, AFTER)));
+    let worker = compared(run, &Watch::default()).remove(0);
+    assert!(worker.has_changed());
+    worker.has_stopped_work()
+}
+
+#[test]
+fn a_poll_at_the_usual_rate_does_not_hide_the_end_of_the_work() {
+    assert!(stops_work(Signal::Sent(Peer::Primary), "INSERT INTO", None));
+    assert!(stops_work(Signal::Received(Peer::Primary), "order", Some("$-N")));
+    assert!(stops_work(Signal::Log, "job 7 is done", None));
+    assert!(stops_work(Signal::Log, "invoice stored", Some("invoice dropped")));
+    assert!(stops_work(Signal::File, "/backups/N", None));
+}
+
+#[test]
+fn other_words_and_the_end_of_an_error_are_harmless() {
+    assert!(!stops_work(Signal::Log, "stored in the usual place", Some("stored in the spare place")));
+    assert!(!stops_work(Signal::Log, "ConnectionError: retrying", None));
+    assert!(!stops_work(Signal::Received(Peer::Primary), "role master", Some("role slave")));
+    assert!(!stops_work(Signal::Sent(Peer::Arbiter), "SENTINEL replicas", None));
+    assert!(!stops_work(Signal::File, "/backups/ east", Some("/backups/ west")));
+}
+
+#[test]
+fn a_new_line_and_reads_that_move_to_the_primary_end_no_work() {
+    let run = vec![
+        request("reader", Peer::Replica, "GET", BEFORE),
+        request("reader", Peer::Primary, "GET", AFTER),
+        series("reader", Signal::Log, "ERROR no spare", AFTER),
+    ];
+    let reader = compared(run, &Watch { roles_matter: true, ..Watch::default() }).remove(0);
+    assert!(reader.has_changed() && !reader.has_stopped_work());
+}
+
 #[test]
 fn idle_containers_prove_nothing() {
     let containers = compared(vec![series("admin", Signal::Log, "ready", 10..12)], &Watch::default());

@@ -2,8 +2,8 @@
 
 use super::Account;
 use crate::analysis::cover::listed;
-use crate::result::cause::{Clue, NamedCause};
-use crate::result::{Campaign, ScenarioSummary, Verdict};
+use crate::result::cause::{Clue, ClueKind, NamedCause, Symptom};
+use crate::result::{Campaign, ScenarioSummary, Seed, Verdict};
 use crate::text::capitalised;
 
 /// Scenarios that have the same cause or the same trouble.
@@ -38,11 +38,13 @@ struct Explained {
     identity: Option<String>,
     cause: Option<NamedCause>,
     place: Place,
+    /// Whether it was there before the first fault. It then comes first, because the other causes may follow from it.
+    precedes_faults: bool,
 }
 
 impl Explained {
     fn unnamed(sentences: Vec<String>) -> Explained {
-        Explained { sentences, identity: None, cause: None, place: Place::Decisive }
+        Explained { sentences, identity: None, cause: None, place: Place::Decisive, precedes_faults: false }
     }
 }
 
@@ -68,8 +70,34 @@ impl ScenarioSummary {
         self.programs.as_ref().map(|it| &it.software).or(of_model)
     }
 
-    /// Returns each of its causes. A scenario that still fails leaves out those that are accepted.
+    /// Returns the clue for a problem that the deployment had before the first fault.
+    pub(crate) fn unhealthy_start(&self) -> Option<&Clue> {
+        self.trouble.iter().find(|clue| clue.clue_kind() == ClueKind::UnhealthyStart)
+    }
+
+    /// Returns each of its causes. A problem from before the first fault is one of them, even if it has broken no expectation.
     fn explained_causes(&self, campaign: &Campaign) -> Vec<Explained> {
+        let mut all = self.explained_failures(campaign);
+        let Some((clue, software)) = self.unhealthy_start().zip(self.software(campaign)) else { return all };
+        let named = NamedCause::of(Seed::default(), std::slice::from_ref(clue), Symptom::Redundancy);
+        let identity = Some(format!("{software} {}", named.name));
+        // Without a failure, that problem is the reason why the drill is inconclusive.
+        if self.cause.is_none() {
+            all.clear();
+        }
+        if all.iter().all(|cause| cause.identity != identity) {
+            all.push(Explained {
+                identity,
+                cause: Some(named),
+                precedes_faults: true,
+                ..Explained::unnamed(vec![clue.sentence()])
+            });
+        }
+        all
+    }
+
+    /// Returns the causes of its failures. A scenario that still fails leaves out those that are accepted.
+    fn explained_failures(&self, campaign: &Campaign) -> Vec<Explained> {
         if let Some((cause, software)) = self.cause.as_ref().zip(self.software(campaign)) {
             let all = cause.all_named();
             let has_open_cause = !self.is_accepted() && all.iter().any(|it| !it.is_accepted);
@@ -84,6 +112,7 @@ impl ScenarioSummary {
                         Some(clue) if all.len() > 1 => Place::Moment { ms: clue.at_ms },
                         _ => Place::Decisive,
                     },
+                    precedes_faults: it.clue.iter().any(|clue| clue.clue_kind().precedes_faults()),
                 };
                 return shown.map(explained).collect();
             }
@@ -101,6 +130,7 @@ impl ScenarioSummary {
     pub(crate) fn further_trouble(&self) -> impl Iterator<Item = &Clue> {
         self.trouble
             .iter()
+            .filter(|clue| clue.clue_kind() != ClueKind::UnhealthyStart)
             .filter(|clue| self.cause.as_ref().is_none_or(|cause| !cause.states(clue) && !cause.names(clue)))
     }
 }
@@ -137,7 +167,7 @@ impl<'a> Account<'a> {
             for cause in causes {
                 let identity = cause.identity.clone();
                 let first = identities.iter().position(|other| identity.is_some() && *other == identity);
-                let rank = (first.unwrap_or(identities.len()), simplicity);
+                let rank = (!cause.precedes_faults, first.unwrap_or(identities.len()), simplicity);
                 identities.push(identity);
                 cases.push((rank, (index, s, cause)));
             }
@@ -168,7 +198,7 @@ fn grouped<'a>(
 ) -> Vec<Explanation<'a>> {
     let mut groups: Vec<(String, Explanation)> = Vec::new();
     for (index, summary, cause) in all.filter(|(.., cause)| !cause.sentences.is_empty()) {
-        let Explained { sentences, identity, cause, place } = cause;
+        let Explained { sentences, identity, cause, place, .. } = cause;
         let identity =
             identity.unwrap_or_else(|| sentences.concat().replace(|c: char| c.is_ascii_digit(), ""));
         match groups.iter_mut().find(|(other, _)| *other == identity) {
@@ -225,8 +255,8 @@ impl Explanation<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::result::cause::{Cause, Symptom};
-    use crate::result::{ScenarioResult, Seed};
+    use crate::result::ScenarioResult;
+    use crate::result::cause::Cause;
 
     /// Returns a failed drill with one clue of each of these kinds.
     fn drill(name: &str, kinds: &[(&str, Symptom)]) -> ScenarioResult {
@@ -257,5 +287,24 @@ mod tests {
             Vec::from_iter(Account::of(&campaign).causes().iter().map(Explanation::text)),
             ["not-replicated in b. The same cause occurred in c and a.", "torn-file in a."]
         );
+    }
+
+    #[test]
+    fn a_problem_from_before_the_first_fault_is_one_finding_and_comes_first() {
+        let start = ("unhealthy-start", Symptom::Redundancy);
+        let mut scenarios =
+            vec![drill("a", &[("not-stored", Symptom::Loss)]), drill("b", &[start]), drill("c", &[])];
+        let clues = scenarios[1].summary.cause.as_ref().unwrap().clues.clone();
+        scenarios.iter_mut().for_each(|result| result.summary.trouble.clone_from(&clues));
+        scenarios[2].summary.cause = None;
+        scenarios[2].summary.verdict = Verdict::Inconclusive;
+        let mut campaign = Campaign { scenarios, ..Campaign::default() };
+        campaign.cover.are_drills = true;
+        let account = Account::of(&campaign);
+        assert_eq!(
+            Vec::from_iter(account.causes().iter().map(Explanation::text)),
+            ["unhealthy-start in b. The same cause occurred in c and a.", "not-stored in a."]
+        );
+        assert!(account.trouble().is_empty());
     }
 }

@@ -16,7 +16,9 @@ fn warnings<'a>(summaries: impl Iterator<Item = &'a ScenarioSummary>) -> Vec<Str
     let mut largest = Vec::new();
     let mut scenarios = std::collections::BTreeMap::new();
     for summary in summaries {
-        for growth in summary.whole.iter().flat_map(|whole| &whole.grown) {
+        let grown = summary.whole.iter().flat_map(|whole| &whole.grown);
+        // A drill that fails for a list states it as its cause.
+        for growth in grown.filter(|growth| growth.is_harmless || !summary.is_damaged()) {
             scenarios.extend(growth.add_to(&mut largest).map(|at| (at, summary.name.as_str())));
         }
     }

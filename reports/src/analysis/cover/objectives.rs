@@ -557,6 +557,7 @@ pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
             Some("restore.holes") => "a wrong state was restored",
             Some("runbook.succeeds") => "a command failed",
             Some("whole") => "redundancy not restored",
+            Some("damage") => "lasting damage",
             Some("converged") => "nodes disagree at the end",
             Some("sentinels.primaries") => "sentinels follow different primaries",
             Some("failovers") if s.failovers.unwanted == 0 => "too many failovers",

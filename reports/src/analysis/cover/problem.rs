@@ -67,6 +67,7 @@ fn of_symptom(symptom: Symptom) -> &'static str {
         Symptom::Failover => "An unwanted failover takes place",
         Symptom::SideService => "A container does not return to its steady state",
         Symptom::Property => "A property fails",
+        Symptom::Damage => "The fault leaves damage",
         _ => "An expectation is broken",
     }
 }
@@ -119,6 +120,7 @@ fn of_kind(kind: ClueKind) -> Option<&'static str> {
         Kind::AfterReturn => "Clients still cannot write after the primary is back",
         Kind::ClientError => "Clients get errors for too long",
 
+        Kind::UnhealthyStart => "The deployment is not healthy before any fault",
         Kind::NotWhole => of_symptom(Symptom::Redundancy),
         Kind::StaysDown => "A process stays down",
         Kind::NewAddress => "A member returns with a new address",
@@ -151,6 +153,18 @@ fn of_kind(kind: ClueKind) -> Option<&'static str> {
         Kind::CheckFailed => of_symptom(Symptom::Application),
         Kind::RateLimit => "A rate limit slows the check down",
         Kind::ChangedContainer => of_symptom(Symptom::SideService),
+
+        Kind::LostData => "Your own data is lost",
+        Kind::IncompleteCopy => "A replica returns without some of your data",
+        Kind::FewerReplicas => "A shard is left with fewer replicas",
+        Kind::GrownList => "Dead entries pile up in a list of members",
+        Kind::WeakerSetting => "The new primary guarantees less than the old one",
+        Kind::LivenessKills => "A liveness probe kills a container that no fault has touched",
+        Kind::StoppedWork => "A container stops working for good",
+        Kind::AbandonedWork => "A container gives up its work during the start",
+        Kind::Duplicates => "Writes are applied twice",
+        Kind::HungCommand => "A test command hangs",
+        Kind::ServerError => "A server returns an error",
 
         Kind::FailedProperty => of_symptom(Symptom::Property),
 

@@ -4,9 +4,13 @@
 
 use crate::result::Seed;
 use crate::result::cause::{Cause, Clue, ClueKind, NamedCause, Symptom};
+use firedrill_checkers::judge::service_of;
+use std::collections::BTreeSet;
 
 /// A name quotes at most this many words of a log line.
 const WORDS_MAX: usize = 16;
+/// A name lists this many subjects, and counts the others.
+const SUBJECTS_MAX: usize = 4;
 
 impl NamedCause {
     /// Names the cause of one symptom from the clues of a run.
@@ -17,6 +21,19 @@ impl NamedCause {
             None => (format!("unknown: {}", symptom.noun()), true),
         };
         NamedCause { name, is_vague, seed, clue, symptoms: vec![symptom], ..NamedCause::default() }
+    }
+
+    /// Names the causes of one symptom. Each damage is a cause of its own, so that an accepted one hides no other.
+    pub(crate) fn all_of(seed: Seed, clues: &[Clue], symptom: Symptom) -> Vec<NamedCause> {
+        let explains = |clue: &Clue| clue.explains.contains(&symptom);
+        let (damage, others): (Vec<Clue>, Vec<Clue>) =
+            clues.iter().cloned().partition(|clue| clue.clue_kind().is_damage());
+        let own = damage.chunks(1).filter(|clue| explains(&clue[0]));
+        let mut all = Vec::from_iter(own.map(|clue| NamedCause::of(seed, clue, symptom)));
+        if all.is_empty() || others.iter().any(explains) {
+            all.push(NamedCause::of(seed, &others, symptom));
+        }
+        all
     }
 
     /// Names the failure of an expectation that no clue can explain.
@@ -79,6 +96,17 @@ fn name_of(clue: &Clue, all: &[Clue]) -> (String, bool) {
             let changed = all.iter().filter(|it| it.kind == clue.kind).map(|it| it.member.as_str());
             (with(&clue.kind, Some(Vec::from_iter(changed).join(", "))), false)
         }
+        Kind::UnhealthyStart => {
+            let problem = clue.subjects.first().and_then(|problem| constant_words(problem, &clue.member));
+            (with(&clue.kind, problem), false)
+        }
+        Kind::StoppedWork | Kind::AbandonedWork => {
+            let events = clue.subjects.iter().filter_map(|event| constant_words(event, &clue.member));
+            (with(&format!("{}: {}", clue.kind, service_of(&clue.member)), list_of(events)), false)
+        }
+        Kind::LivenessKills => (with(&clue.kind, Some(service_of(&clue.member))), false),
+        Kind::ServerError => (with(&clue.kind, logged), is_silent),
+        kind if kind.is_damage() => (with(&clue.kind, list_of(clue.subjects.iter().cloned())), false),
         Kind::FailedProperty => (with(&clue.kind, Some(clue.property.clone())), false),
         Kind::CheckFailed => (with(&clue.kind, logged), true),
         Kind::Failover | Kind::TwoPrimaries | Kind::NotLinearizable | Kind::LostInRestart => {
@@ -86,6 +114,16 @@ fn name_of(clue: &Clue, all: &[Clue]) -> (String, bool) {
         }
         _ => (clue.kind.clone(), false),
     }
+}
+
+/// Lists subjects in the order of the alphabet, which is the same in all runs.
+fn list_of(subjects: impl Iterator<Item = String>) -> Option<String> {
+    let mut all = Vec::from_iter(BTreeSet::from_iter(subjects));
+    if all.len() > SUBJECTS_MAX {
+        let more = all.split_off(SUBJECTS_MAX).len();
+        all.push(format!("{more} more"));
+    }
+    (!all.is_empty()).then(|| all.join(", "))
 }
 
 /// Returns the longest series of words in one sentence that has no number and no name of the member. Times, addresses
@@ -148,6 +186,31 @@ mod tests {
         assert_eq!(named(&clues, Symptom::Loss), expected);
         assert_eq!(named(&clues, Symptom::SplitBrain), expected);
         assert_eq!(named(&clues[1..], Symptom::SplitBrain), ("two-primaries".to_owned(), true));
+    }
+
+    #[test]
+    fn each_damage_is_a_cause_whose_name_is_the_same_for_all_members() {
+        let damage = |kind, member, subjects: &[&str]| Clue {
+            subjects: subjects.iter().map(|subject| (*subject).to_owned()).collect(),
+            ..clue(kind, member, "", Symptom::Damage)
+        };
+        let mut clues = [
+            damage("lost-data", "db-2", &["the table b", "the table a"]),
+            damage("liveness-kills", "db-2.sentinel", &[]),
+            damage("stopped-work", "worker-2", &["INCR invoices", "10:04 job 7 is done"]),
+            clue("changed-container", "web", "", Symptom::SideService),
+        ];
+        clues[2].explains.push(Symptom::SideService);
+        let names = |symptom| {
+            Vec::from_iter(NamedCause::all_of(Seed(1), &clues, symptom).into_iter().map(|cause| cause.name))
+        };
+        let stopped = "stopped-work: worker: INCR invoices, is done";
+        assert_eq!(
+            names(Symptom::Damage),
+            ["lost-data: the table a, the table b", "liveness-kills: db-sentinel", stopped]
+        );
+        assert_eq!(names(Symptom::SideService), [stopped, "changed-container: web"]);
+        assert_eq!(names(Symptom::Loss), ["unknown: loss"]);
     }
 
     #[test]

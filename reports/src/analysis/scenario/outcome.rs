@@ -2,6 +2,7 @@
 
 use crate::analysis::clients::remarks;
 use crate::analysis::{damage, full_recovery};
+use crate::result::cause::Symptom;
 use crate::result::{Judgement, ScenarioSummary, Verdict, judgement_word};
 use crate::text::{Mood, count, plural};
 use firedrill_checkers::record::SummaryNote;
@@ -37,6 +38,12 @@ impl ScenarioSummary {
         self.verdict == Verdict::Stuck && self.stuck == 0 && is_unhealthy && !self.only_lacks_application()
     }
 
+    /// Whether it fails for something that is worse after the recovery than before the fault.
+    pub(crate) fn is_damaged(&self) -> bool {
+        let mut broken = self.expectations.iter().filter(|it| it.verdict == Judgement::Broken);
+        broken.any(|it| Symptom::of(&it.expect) == Some(Symptom::Damage))
+    }
+
     /// Whether the database was back at the end of every run, and the user's application was not.
     fn only_lacks_application(&self) -> bool {
         let is_down = self.application.as_ref().and_then(|it| it.recovery).is_some_and(|it| it.censored);
@@ -50,6 +57,8 @@ impl ScenarioSummary {
             "no recovery of the application"
         } else if self.only_lacks_redundancy() {
             "not fully recovered"
+        } else if self.verdict == Verdict::Stuck && self.stuck == 0 && self.is_damaged() {
+            "damaged"
         } else {
             self.verdict.phrase()
         }

@@ -75,7 +75,9 @@ impl Verdict {
             )];
         }
         let of_symptom = |symptom: &Symptom| sentence(*symptom, measured);
-        let stated = Vec::from_iter(self.symptoms.iter().filter_map(of_symptom).take(STATED));
+        let mut stated = Vec::from_iter(self.symptoms.iter().filter_map(of_symptom));
+        stated.dedup();
+        stated.truncate(STATED);
         if !stated.is_empty() {
             return stated;
         }
@@ -126,7 +128,7 @@ fn symptoms(measured: &Measurement, broken: &[String]) -> Vec<Symptom> {
         Symptom::Property => 0,
         Symptom::Inconsistency if has_anomaly && !measured.rpo.lost_any() => 1,
         Symptom::Application => 2,
-        Symptom::SideService => 3,
+        Symptom::SideService | Symptom::Damage => 3,
         Symptom::Loss => 4,
         Symptom::Inconsistency => 6,
         _ => 5,
@@ -151,7 +153,10 @@ fn cause(run: &StoredRun, symptoms: &[Symptom], known: Option<&Cause>) -> Cause 
 
 /// The clue of a changed side service says only what it does, and its connections may show why.
 fn old_primaries(run: &StoredRun, cause: &Cause) -> impl Iterator<Item = String> {
-    let changed = cause.clues.iter().filter(|clue| clue.clue_kind() == ClueKind::ChangedContainer);
+    let changed = cause
+        .clues
+        .iter()
+        .filter(|clue| matches!(clue.clue_kind(), ClueKind::ChangedContainer | ClueKind::StoppedWork));
     changed.filter_map(|clue| {
         let since = side_services::changes(run, &clue.member).first()?.since;
         Some(side_services::old_primary(run, &clue.member, since)?.sentence)
@@ -193,6 +198,12 @@ fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
                 format!("The side {noun} {} did not return to normal after the fault.", listed(&names))
             })
         }
+        Symptom::Damage => match measured.account.damage.first()? {
+            firedrill_checkers::account::Damage::StoppedWork { .. } => {
+                sentence(Symptom::SideService, measured)
+            }
+            _ => Some("Something is worse after the recovery than before the fault.".to_owned()),
+        },
         Symptom::Property => {
             let (property, failure) = measured.properties()?.first_failure()?;
             let noun = if property.kind == PropertyKind::Exit { "test command" } else { "assertion" };

@@ -4,9 +4,10 @@
 //! state at the end, `logs` reads the lines of real programs, and `application` and `restore` the results of those drills.
 //! `setup` adds the settings that belong to a clue, and `healthy` keeps ordinary log lines out of the quotes.
 //! `dependency` names a killed container that is no part of the database. `kubernetes` reads the facts about pods and lookups, and `pods` says
-//! where a member ran.
+//! where a member ran. `damage` states the account's damage, and a problem from before the first fault.
 
 mod application;
+mod damage;
 mod data_size;
 mod dependency;
 mod healthy;
@@ -91,8 +92,13 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
         kubernetes::lookups::add_failures(&scene, outage, &mut all);
     }
     dependency::name_killed_containers(&scene, outage.map(|it| it.from), &mut all);
-    // The name of a cause lists all changed containers, so none of them may be cut off.
-    [keep_first_clues(&scene, all.into_iter()), changed].concat()
+    let damage = damage::clues(&scene);
+    if damage.iter().any(|clue| clue.clue_kind() == ClueKind::LivenessKills) {
+        all.iter_mut().for_each(|clue| clue.is_trouble &= clue.clue_kind() != ClueKind::FailedProbe);
+    }
+    // Each damage is a cause, and the name of a cause lists all changed containers, so none of them may be cut off.
+    let start = Vec::from_iter(damage::unhealthy_start(&scene));
+    [start, keep_first_clues(&scene, all.into_iter()), damage, changed].concat()
 }
 
 /// Returns the clue for lost writes, and the longest outage unless that loss explains most of the scenario's recovery time.

@@ -23,6 +23,20 @@ pub struct Question {
     /// With this, the question only counts the entries of a list, and no answer to it is a problem.
     #[doc(hidden)]
     pub list: Option<List>,
+    /// With this, the question only reads the settings of a primary, which are compared with those before the first fault.
+    pub guarantees: Option<ReadGuarantees>,
+}
+
+/// Finds the guarantees in a reply.
+pub type ReadGuarantees = Rc<dyn Fn(&str) -> Vec<Guarantee>>;
+
+/// The value of a setting that protects writes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Guarantee {
+    pub setting: String,
+    pub value: String,
+    /// A higher one protects more.
+    pub strength: usize,
 }
 
 /// A list that each member keeps, and that should not grow from one recovery to the next.
@@ -34,6 +48,8 @@ pub struct List {
     pub entries: String,
     /// The consequence of its growth, as a sentence without its full stop.
     pub means: String,
+    /// Whether further entries cost the deployment nothing that a failover needs.
+    pub is_harmless: bool,
 }
 
 /// The released name of [`QuestionRoute`].
@@ -109,6 +125,7 @@ impl Question {
             needs_answer: false,
             shares_connection: false,
             list: None,
+            guarantees: None,
             read: Rc::new(read),
         }
     }

@@ -22,8 +22,9 @@ const TABLES_AT_ONCE: usize = 100;
 const OF_POSTGRESQL: &str = "\
     with own as (select oid, current_database() || '.' || nspname || '.' as place from pg_namespace \
       where nspname !~ '^pg_' and nspname <> 'information_schema') \
-    select case relkind when 'i' then 'the index ' when 'S' then 'the sequence ' when 'v' then 'the view ' else 'the table ' end \
-      || place || relname, case when relkind = 'r' and relpersistence = 'p' and has_schema_privilege(own.oid, 'usage') \
+    select case relkind when 'i' then 'the index ' when 'S' then 'the sequence ' when 'v' then 'the view ' \
+      else case relpersistence when 'u' then 'the unlogged table ' else 'the table ' end end || place || relname, \
+      case when relkind = 'r' and (relpersistence = 'p' or not pg_is_in_recovery()) and has_schema_privilege(own.oid, 'usage') \
       and has_table_privilege(c.oid, 'select') then format(case when relname ~* 'migration|schema_history|changelog' \
       or exists (select from pg_depend where classid = c.tableoid and objid = c.oid and deptype = 'e') \
       then '(select from only %s) counted' else 'only %s counted' end, c.oid::regclass) end \

@@ -1,7 +1,7 @@
 //! Turns the field `whole` of the servers' folders into the questions of a recovery check.
 
 use crate::redis_text::{exchange, quoted};
-use firedrill_binary::roll_call::{Answer, Console, List, Question, QuestionRoute};
+use firedrill_binary::roll_call::{Answer, Console, Guarantee, List, Question, QuestionRoute};
 use firedrill_binary::{Command, Deployment, Program, Query, Start};
 use firedrill_clients::http::wire::{self, HTTP_1_0};
 use firedrill_clients::{Address, Login, Request, Settings};
@@ -11,10 +11,11 @@ use firedrill_simulator::world::Data;
 use regex_lite::Regex;
 use serde::Deserialize;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 const ONE_WAY: &str = "each question needs exactly one of `redis`, `http`, `send`, `command` and `statement`";
 const ONE_PATTERN: &str = "each question needs either `lacks`, or `counts` and perhaps `at_least`, with a `flaw`; \
-    or `lists` with `entries`, and perhaps `usually` and `means`";
+    or `lists` with `entries`, and perhaps `usually`, `means` and `harmless`; or a `statement` with only `guarantees`";
 
 /// One entry of `whole`. The manual's page `folders` explains the fields.
 #[derive(Deserialize)]
@@ -34,6 +35,8 @@ struct Entry {
     entries: Option<String>,
     usually: Option<Number>,
     means: Option<String>,
+    harmless: Option<bool>,
+    guarantees: Option<BTreeMap<String, Vec<String>>>,
 }
 
 #[derive(Clone, Copy, Deserialize)]
@@ -95,7 +98,10 @@ impl Entry {
 
     /// Returns the regular expression, and the list that its matches are the entries of, if the question has one.
     fn pattern(&self) -> Result<(Regex, Option<List>), String> {
-        let has_words_of_list = self.entries.is_some() || self.usually.is_some() || self.means.is_some();
+        let has_words_of_list = self.entries.is_some()
+            || self.usually.is_some()
+            || self.means.is_some()
+            || self.harmless.is_some();
         let is_about_problem = self.flaw.is_some() && !has_words_of_list;
         let is_about_list = self.entries.is_some() && self.flaw.is_none();
         let pattern = match (&self.lacks, &self.counts, &self.lists, self.at_least) {
@@ -109,12 +115,45 @@ impl Entry {
             let mut list = List::default();
             list.entries = entries;
             list.means = self.means.clone().unwrap_or_default();
+            list.is_harmless = self.harmless == Some(true);
             list
         });
         Ok((regex, list))
     }
 
+    /// Returns the question that reads these settings, each with the patterns of its values from the weakest to the strongest.
+    fn question_about_guarantees(
+        &self,
+        settings: &BTreeMap<String, Vec<String>>,
+        member: &Member,
+    ) -> Result<Option<Question>, String> {
+        let others = [&self.lacks, &self.counts, &self.lists, &self.flaw, &self.entries, &self.means];
+        if self.statement.is_none() || others.iter().any(|field| field.is_some()) {
+            return Err(ONE_PATTERN.to_owned());
+        }
+        let whole_value = |pattern: &String| {
+            Regex::new(&format!("(?i)^(?:{pattern})$"))
+                .map_err(|why| format!("`{pattern}` is not a regular expression: {why}"))
+        };
+        let mut scales = BTreeMap::<String, Vec<Regex>>::new();
+        for (setting, patterns) in settings {
+            scales.insert(setting.clone(), patterns.iter().map(whole_value).collect::<Result<_, _>>()?);
+        }
+        let of_row = move |row: &str| {
+            let (setting, value) = row.split_once(' ').unwrap_or((row, ""));
+            let strength = scales.get(setting)?.iter().position(|pattern| pattern.is_match(value))?;
+            Some(Guarantee { setting: setting.to_owned(), value: value.to_owned(), strength })
+        };
+        let Some(route) = self.route(member)? else { return Ok(None) };
+        let mut question = Question::new(member.node, route, "", |_| Answer::Counted(0));
+        question.guarantees = Some(Rc::new(move |reply| reply.lines().filter_map(&of_row).collect()));
+        Ok(Some(question))
+    }
+
     fn question(self, member: &Member) -> Result<Option<Question>, String> {
+        if let Some(settings) = &self.guarantees {
+            return self.question_about_guarantees(settings, member);
+        }
         let (regex, list) = self.pattern()?;
         let Some(route) = self.route(member)? else { return Ok(None) };
         let is_counted = self.lacks.is_none();
@@ -362,6 +401,19 @@ mod tests {
         assert!(!is_valid(serde_json::json!({"lists": "a", "flaw": "is alone"})));
         assert!(!is_valid(serde_json::json!({"counts": "a", "flaw": "is alone", "usually": "others"})));
         assert!(!is_valid(serde_json::json!({"counts": "a"})));
+    }
+
+    #[test]
+    fn a_guarantee_is_as_strong_as_the_first_pattern_that_matches_its_whole_value() {
+        let client = (Settings::new(firedrill_clients::Protocol::Redis), "db:1".parse().unwrap());
+        let member = Member { client: Some(client), ..Member::default() };
+        let entry =
+            serde_json::json!({"statement": "a", "guarantees": {"copies": ["", "1", "\\d+"], "log": ["no"]}});
+        let question = Entry::deserialize(entry).unwrap().question(&member).unwrap().unwrap();
+        let strengths =
+            |reply| Vec::from_iter(question.guarantees.as_ref().unwrap()(reply).iter().map(|it| it.strength));
+        assert_eq!(strengths("copies \ncopies\ncopies 1\ncopies 12\nlog NO"), [0, 0, 1, 2, 0]);
+        assert!(strengths("log none\nport 1").is_empty());
     }
 
     #[test]

@@ -164,6 +164,10 @@ fn evidence(s: &ScenarioSummary, cause: &str) -> Vec<String> {
     if s.cause.is_some() && !is_explained && s.application.is_none() {
         all.extend([not_promoted(s), reported(s), given_up(s)].into_iter().flatten());
     }
+    // A problem from before the first fault has its own finding.
+    for problem in s.unhealthy_start().iter().flat_map(|clue| &clue.subjects) {
+        all.retain(|note| !note.contains(problem));
+    }
     let mut said = cause.to_lowercase();
     let mut notes = Vec::new();
     for note in all.iter().filter(|note| !(is_explained && note.starts_with(LOG_LINE))) {

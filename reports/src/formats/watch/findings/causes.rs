@@ -24,7 +24,7 @@ pub(super) fn of(run: &StoredRun, verdict: &Verdict, names: &mut Names) -> Vec<F
     all.extend(changed_services(run, names));
     // The findings above say more than the clues of these kinds.
     let is_new = |it: &&Clue| match it.clue_kind() {
-        ClueKind::ChangedContainer => false,
+        ClueKind::ChangedContainer | ClueKind::StoppedWork => false,
         ClueKind::NotLinearizable => !has_proof,
         kind => !kind.is_anomaly(),
     };
@@ -146,7 +146,10 @@ fn changed_services(run: &StoredRun, names: &mut Names) -> Vec<Finding> {
             text: old_primary
                 .map_or("These activities differ from those before the fault.".to_owned(), |it| it.sentence),
             blocks: changes.iter().map(block).collect(),
-            explains: vec![Symptom::SideService],
+            explains: [Symptom::SideService]
+                .into_iter()
+                .chain(container.has_stopped_work().then_some(Symptom::Damage))
+                .collect(),
             is_cause: true,
             ..Finding::default()
         });

@@ -145,6 +145,7 @@ impl BinaryWorld {
         let mut seen = Witnessed::default();
         seen.sees_inside = self.shared.real_time.is_none();
         seen.grown = self.recovery.grown();
+        seen.state = self.recovery.state();
         seen.cluster = self.shared.recorded_cluster();
         seen.lack_of_inventory = self.lack_of_inventory();
         for (key, is_certain) in

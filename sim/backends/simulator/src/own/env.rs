@@ -208,3 +208,11 @@ impl Env {
         board.happenings.push(happening);
     }
 }
+
+/// Records the error with which a server's main future has returned, so that the run fails and its timeline quotes the error.
+pub fn ended(result: std::io::Result<()>, env: &Env) {
+    if let Err(error) = result {
+        env.announce(Observation::Gauge { name: firedrill_checkers::record::RETURNED_ERROR, value: 1 });
+        env.announce(Observation::Note(error.to_string()));
+    }
+}

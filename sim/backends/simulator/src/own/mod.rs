@@ -24,7 +24,8 @@ pub use env::{Env, Files};
 #[doc(hidden)]
 pub use {
     client::{Begin, operations},
-    world::{Make, OwnWorld, ended},
+    env::ended,
+    world::{Make, OwnWorld},
 };
 
 use firedrill_contract::System;

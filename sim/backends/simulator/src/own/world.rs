@@ -567,10 +567,3 @@ impl World for OwnWorld {
         Some(self.board.borrow().tracer.hash())
     }
 }
-
-/// A process that ends by itself with an error says so where a test's output is read.
-pub fn ended(result: std::io::Result<()>, env: &Env) {
-    if let Err(error) = result {
-        eprintln!("{} exited at its start {}: {error}", env.name(), env.incarnation());
-    }
-}

@@ -289,7 +289,7 @@ pub fn examine(
     (outcome, report.examined)
 }
 
-/// Makes one run. If a watched container seems to have changed, it adds the behaviour of the same seed without the faults.
+/// Makes one run. If a watched container or the user's own data seems to have changed, it adds what the same seed shows without the faults.
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, options: RunOptions) -> FinishedRun {
     let from_beginning = options.from_beginning || tracing::enabled!(tracing::Level::TRACE);
     let mut finished = run_once(scenario, seed, detail, options);
@@ -304,8 +304,12 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, options: RunOptions
     finished.cost.programs_cpu += twin.cost.programs_cpu;
     finished.cost.supervisor_cpu += twin.cost.supervisor_cpu;
     let usual = twin.outcome.records.programs.filter(|programs| programs.problems.is_empty());
-    if let Some(behaviour) = records.programs.as_mut().and_then(|programs| programs.behaviour.as_mut()) {
-        behaviour.without_faults = usual.and_then(|programs| programs.behaviour).map(|it| it.series);
+    let Some((programs, usual)) = records.programs.as_mut().zip(usual) else { return finished };
+    if let Some(behaviour) = &mut programs.behaviour {
+        behaviour.without_faults = usual.behaviour.map(|it| it.series);
+    }
+    if let Some(witnessed) = &mut programs.witnessed {
+        witnessed.state.data_without_faults = usual.witnessed.map(|it| it.state.data);
     }
     finished
 }
@@ -584,7 +588,8 @@ fn drive_to_end(
     records.truth = None;
     let mut programs = programs_in(&report);
     let witnessed = &report.witnessed;
-    if !scenario.probe.evidence.is_empty() || !witnessed.grown.is_empty() || witnessed.cluster.is_some() {
+    let has_state = !witnessed.grown.is_empty() || witnessed.state != Default::default();
+    if !scenario.probe.evidence.is_empty() || has_state || witnessed.cluster.is_some() {
         programs.witnessed = Some(witnessed.clone());
     }
     records.programs = Some(programs);

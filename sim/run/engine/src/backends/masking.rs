@@ -68,14 +68,17 @@ fn texts_of(
         texts.extend(programs.problems.iter_mut().chain(&mut programs.hanging_clients));
         if let Some(witnessed) = &mut programs.witnessed {
             texts.extend(&mut witnessed.lack_of_inventory);
+            texts.extend(witnessed.state.liveness_kills.iter_mut().map(|kill| &mut kill.result));
             if let Some(cluster) = &mut witnessed.cluster {
                 let containers = cluster.pods.iter_mut().flat_map(|pod| &mut pod.containers);
                 texts.extend(containers.filter_map(|container| container.readiness_probe.as_mut()));
             }
         }
         texts.extend(programs.setup.iter_mut().flat_map(|it| &mut it.settings).map(|it| &mut it.value));
-        let series = programs.behaviour.iter_mut().flat_map(|it| &mut it.series);
-        texts.extend(series.map(|series| &mut series.pattern.example));
+        if let Some(behaviour) = &mut programs.behaviour {
+            texts.extend(behaviour.series.iter_mut().map(|series| &mut series.pattern.example));
+            texts.extend(behaviour.abandoned.iter_mut().map(|abandoned| &mut abandoned.request));
+        }
         texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));
         let attempts =
             programs.application.iter_mut().flat_map(|it| &mut it.checks).flat_map(|it| &mut it.attempts);

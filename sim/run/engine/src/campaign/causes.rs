@@ -44,7 +44,8 @@ pub fn cause_of(
 /// Keeps the clues of the worst run for each expectation, and of the first run that did not recover.
 #[derive(Default)]
 pub(super) struct Causes {
-    worst: BTreeMap<usize, Run>,
+    /// The keys are the texts of the expectations.
+    worst: BTreeMap<String, Run>,
     stuck: Option<Run>,
 }
 
@@ -69,27 +70,26 @@ impl Causes {
         }
     }
 
-    pub fn add_worst(&mut self, expectation: usize, line: &RunLine) {
-        self.worst.insert(expectation, Run::of(line));
+    pub fn add_worst(&mut self, expectation: &str, line: &RunLine) {
+        self.worst.insert(expectation.to_owned(), Run::of(line));
     }
 
     /// Explains the first broken expectation by its worst run, and adds what the other broken ones show. Without a
     /// broken expectation, it explains the first run that did not recover. Returns `None` if no run failed, or if the
     /// first broken expectation asks for damage that did not show.
     pub fn of(self, summary: &ScenarioSummary) -> Option<Cause> {
-        let mut broken =
-            summary.expectations.iter().enumerate().filter(|(_, result)| result.verdict == Judgement::Broken);
-        let Some((first_index, first)) = broken.next() else { return self.of_missing_recovery(summary) };
+        let mut broken = summary.expectations.iter().filter(|result| result.verdict == Judgement::Broken);
+        let Some(first) = broken.next() else { return self.of_missing_recovery(summary) };
         if expects_damage(first) {
             return None;
         }
-        let run = self.worst.get(&first_index)?;
+        let run = self.worst.get(&first.expect)?;
         let symptoms = [Symptom::of(&first.expect).as_slice(), &run.symptoms].concat();
         let mut cause = Cause::of(run.seed, &run.clues, &symptoms);
-        for (index, other) in broken {
+        for other in broken {
             if !expects_damage(other)
                 && let Some(symptom) = Symptom::of(&other.expect)
-                && let Some(run) = self.worst.get(&index)
+                && let Some(run) = self.worst.get(&other.expect)
             {
                 cause.add(symptom, run.seed, &run.clues);
             }

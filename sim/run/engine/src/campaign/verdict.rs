@@ -8,7 +8,7 @@ use crate::run::implied_expectations;
 use crate::scenario::Scenario;
 use crate::systems::SystemConfig;
 use firedrill_checkers::expect::registry::{
-    BROKEN_PROMISES, FAILED_PROPERTIES, UNREACHED_PROPERTIES, UNWRITTEN,
+    BROKEN_PROMISES, DAMAGE, FAILED_PROPERTIES, UNREACHED_PROPERTIES, UNWRITTEN,
 };
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
 use firedrill_checkers::measure::Measurement;
@@ -25,7 +25,7 @@ use xxhash_rust::xxh3::Xxh3;
 /// The number of failing seeds that a summary lists. The rest are only counted.
 const FAILURES_LISTED: usize = 50;
 
-/// Returns what a scenario expects. It need not state that a server makes up no values or messages, and keeps its promises.
+/// Returns what a scenario expects. That includes the expectations which it need not state.
 pub(super) fn expectations_of(scenario: &Scenario) -> Vec<Expectation> {
     let mut all = parsed(&scenario.expect);
     all.extend(implied_expectations(scenario));
@@ -106,11 +106,11 @@ impl<'a> Tally<'a> {
         self.causes.add(line);
         self.named_causes.add(line, self.expectations.iter().map(|tally| tally.expectation));
         self.figures.add(line);
-        for (index, tally) in self.expectations.iter_mut().enumerate() {
+        for tally in &mut self.expectations {
             let together = of_all_runs_so_far(tally.expectation, &self.figures);
             let is_worst_so_far = tally.judging.add(together.as_ref().unwrap_or(&line.measurement));
             if is_worst_so_far {
-                self.causes.add_worst(index, line);
+                self.causes.add_worst(&tally.expectation.text, line);
                 tally.worst_run = Some(failure_line(self.job, line));
             }
         }
@@ -166,7 +166,7 @@ impl ExpectationTally<'_> {
         let expectation = self.expectation;
         let judged = self.judging.judged();
         // The user has not written the expectations that every scenario has, so they are shown only if they are broken.
-        let is_implied = [UNWRITTEN, BROKEN_PROMISES, FAILED_PROPERTIES]
+        let is_implied = [UNWRITTEN, BROKEN_PROMISES, FAILED_PROPERTIES, DAMAGE]
             .contains(&expectation.subject.name())
             && job.loaded.scenario.expect.iter().all(|text| text.trim() != expectation.text);
         if is_implied && judged.verdict != Judgement::Broken {

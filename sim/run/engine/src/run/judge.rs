@@ -3,7 +3,7 @@
 use super::accounts;
 use super::time::moment;
 use crate::scenario::{Bursts, Evidence, Promise, Scenario, Workload};
-use firedrill_checkers::expect::registry::{BROKEN_PROMISES, FAILED_PROPERTIES, UNWRITTEN};
+use firedrill_checkers::expect::registry::{BROKEN_PROMISES, DAMAGE, FAILED_PROPERTIES, UNWRITTEN};
 use firedrill_checkers::expect::{self, Expectation};
 use firedrill_checkers::judge::{self, Terms};
 use firedrill_checkers::measure::{Linearizability, Measurement};
@@ -37,14 +37,17 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     measured
 }
 
-/// Returns what a scenario expects without stating it: a server makes up no values or messages, and keeps its promises.
+/// Returns what a scenario expects without stating it: a server makes up no values or messages, keeps its promises, and
+/// takes no damage.
 pub(crate) fn implied_expectations(scenario: &Scenario) -> Vec<Expectation> {
     let stated = Vec::from_iter(scenario.expect.iter().filter_map(|text| expect::parse(text).ok()));
     let made_up = if matches!(scenario.workload, Workload::Queue(_)) { "rpo.unexpected" } else { UNWRITTEN };
     let has_transactions = scenario.workload.load().bursts.as_ref().is_some_and(|it| it.transactions > 0);
     let mut implied = Vec::new();
-    for metric in [made_up, FAILED_PROPERTIES].into_iter().chain(has_transactions.then_some(BROKEN_PROMISES))
-    {
+    let is_meant_to_harm =
+        !scenario.caught_by.is_empty() || firedrill_reports::damage::required(&scenario.expect).is_some();
+    let conditional = [has_transactions.then_some(BROKEN_PROMISES), (!is_meant_to_harm).then_some(DAMAGE)];
+    for metric in [made_up, FAILED_PROPERTIES].into_iter().chain(conditional.into_iter().flatten()) {
         if stated.iter().all(|expectation| expectation.subject.name() != metric) {
             implied.extend(expect::parse(&format!("{metric} == 0")));
         }

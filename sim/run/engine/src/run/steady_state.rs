@@ -20,9 +20,10 @@ pub(super) fn watch_of(scenario: &Scenario, records: &Records) -> Option<Watch> 
     })
 }
 
-/// Returns the scenario without its faults and with the length of this run, if a container seems to have changed in it.
+/// Returns the scenario without its faults and with the length of this run, if a container seems to have changed in it,
+/// or the user's own data seems to be lost.
 pub(crate) fn confirmation_of(scenario: &Scenario, records: &Records) -> Option<Scenario> {
-    let load_end = needs_run_without_faults(records, &watch_of(scenario, records)?)?;
+    let load_end = needs_run_without_faults(records, watch_of(scenario, records).as_ref())?;
     let duration = Span(load_end.time_since(START));
     Some(Scenario { faults: Vec::new(), duration, heal_at: Some(duration), ..scenario.clone() })
 }

@@ -2,14 +2,18 @@
 //! programs. Our own clients and questions are left out. Recording does not change the run.
 
 mod patterns;
+mod refusals;
 
 use super::{BinaryWorld, Purpose};
 use crate::linux::Deed;
-use firedrill_checkers::record::behaviour::{Behaviour, Pattern, Peer, Series, Signal, Tick};
+use firedrill_checkers::record::behaviour::{
+    AbandonedRequest, Behaviour, Pattern, Peer, Series, Signal, Tick,
+};
 use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_contract::Role;
 use firedrill_simulator::shared::net::Tapped;
 use patterns::Patterns;
+use refusals::Refusals;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -28,6 +32,7 @@ pub(super) struct Recorder {
     under_load: BTreeSet<usize>,
     patterns: Patterns,
     series: BTreeMap<(usize, Signal), TicksByPattern>,
+    refusals: Refusals,
 }
 
 impl BinaryWorld {
@@ -42,6 +47,7 @@ impl BinaryWorld {
             tick: tick.as_micros() as u64,
             containers: containers.iter().map(|node| usize::from(node.0)).collect(),
             patterns: Patterns::new(members.map(|it| it.name.as_str())),
+            refusals: std::mem::take(&mut self.behaviour.refusals),
             ..Recorder::default()
         };
         let nodes = (0..self.shared.members.len()).filter(|node| self.watched_container(*node).is_some());
@@ -65,7 +71,7 @@ impl BinaryWorld {
     /// Records the segments, exits and files since the last call.
     pub(super) fn record_behaviour(&mut self) {
         if self.behaviour.containers.is_empty() {
-            return;
+            return self.follow_refusals_of_start();
         }
         for segment in self.shared.linux.net.take_tapped() {
             self.record_segment(&segment);
@@ -79,6 +85,27 @@ impl BinaryWorld {
                     self.record_event(node, Signal::File, Patterns::of_file(&path), bytes);
                 }
                 _ => {}
+            }
+        }
+    }
+
+    /// The start is shared by all drills and by the discovery, so it knows neither the watched containers nor the data nodes.
+    fn follow_refusals_of_start(&mut self) {
+        let is_starting = !self.has_begun;
+        if std::mem::replace(&mut self.behaviour.refusals.is_tapping, is_starting) != is_starting {
+            let members = (0..).zip(&self.shared.members);
+            let servers = members.filter(|(_, member)| is_starting && !member.class.is_client());
+            self.shared.linux.net.tap(servers.map(|(node, _)| node).collect());
+        }
+        for segment in self.shared.linux.net.take_tapped() {
+            let node = |owner| Self::node_of(owner).map(|it| self.member_of(usize::from(it.0)));
+            let (Some(from), Some(to)) = (node(segment.from), node(segment.to)) else { continue };
+            // A request of Redis is an array or a line of words.
+            if matches!(segment.head.first(), Some(b'*' | b'A'..=b'Z' | b'a'..=b'z')) {
+                let request = self.behaviour.patterns.of_message(&segment.head);
+                self.behaviour.refusals.see_request(from, &segment, request);
+            } else {
+                self.behaviour.refusals.see_reply(to, &segment);
             }
         }
     }
@@ -106,6 +133,8 @@ impl BinaryWorld {
         }
         let pattern = self.behaviour.patterns.of_message(&segment.head);
         let bytes = segment.length as u64;
+        let sender = self.member_of(from);
+        self.behaviour.refusals.see_repetition(sender, &pattern);
         self.record_event(from, Signal::Sent(self.as_peer(to)), pattern.clone(), bytes);
         self.record_event(to, Signal::Received(self.as_peer(from)), pattern, bytes);
     }
@@ -136,7 +165,7 @@ impl BinaryWorld {
     }
 
     pub(super) fn recorded_behaviour(&self) -> Option<Behaviour> {
-        let Recorder { containers, under_load, series, .. } = &self.behaviour;
+        let Recorder { containers, under_load, series, refusals, .. } = &self.behaviour;
         if containers.is_empty() {
             return None;
         }
@@ -144,6 +173,12 @@ impl BinaryWorld {
         let mut behaviour = Behaviour::default();
         behaviour.containers = containers.iter().map(name).collect();
         behaviour.under_load = under_load.iter().map(name).collect();
+        for ((member, _), (request, error)) in &refusals.not_repeated {
+            if containers.contains(member) && !under_load.contains(member) {
+                let (request, error) = (request.clone(), (*error).to_owned());
+                behaviour.abandoned.push(AbandonedRequest { container: name(member), request, error });
+            }
+        }
         for ((member, signal), known) in series {
             for (pattern, ticks) in known.values().cloned() {
                 behaviour.series.push(Series {

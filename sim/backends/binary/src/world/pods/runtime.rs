@@ -71,6 +71,7 @@ impl Runtime for BinaryWorld {
             firedrill_secrets::run::mask(&text)
         );
         self.recovery.see_note_of_kubelet(node, &text);
+        self.record_liveness_kill(node, &text);
         self.announce(node, Shard(0), Observation::Note(text));
     }
 

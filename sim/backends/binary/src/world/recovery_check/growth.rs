@@ -70,6 +70,7 @@ impl Lists {
             growth.member.clone_from(member);
             growth.at_start = *first;
             growth.at_end = *count;
+            growth.is_harmless = list.is_harmless;
             all.push(growth);
         }
         all

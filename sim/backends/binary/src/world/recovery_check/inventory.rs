@@ -1,23 +1,23 @@
-//! Compares the user's own data in each data node with its state before the first fault. The workload checks only its own keys, so it
-//! would pass a backup of the wrong database.
+//! Lets the recovery checks of a restore or an upgrade wait until each data node has the user's own data of before the first fault. The
+//! workload checks only its own keys, so it would pass a backup of the wrong database.
 
 use crate::roll_call::{Answer, Question, QuestionRoute};
 use crate::world::BinaryWorld;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
+use firedrill_checkers::record::state::Counts;
 use firedrill_clients::{Address, Request};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A problem names this many parts.
 const NAMED: usize = 3;
 
-type Counts = BTreeMap<String, u64>;
 type Checksums = BTreeMap<String, String>;
 
 #[derive(Clone, Default)]
 pub(super) struct Inventories {
-    /// The questions that the recovery checks ask only if the scenario demands that.
-    pub(super) questions: Vec<Question>,
+    /// Whether the scenario makes the inventories a part of each recovery check. Otherwise they belong to the `state`.
+    pub(super) are_checked: bool,
     /// The first and the latest answer to each question.
     answers: BTreeMap<usize, [Counts; 2]>,
     /// The parts that have shrunk before any fault, as a queue does. They cannot show a loss.
@@ -96,10 +96,11 @@ impl Inventories {
 
 impl BinaryWorld {
     pub(in crate::world) fn add_inventories_to_recovery_checks(&mut self) {
-        let mut questions = std::mem::take(&mut self.recovery.inventories.questions);
+        self.recovery.inventories.are_checked = true;
+        let mut questions = Vec::new();
         // Outside containers, only the clients have a login.
         if let Some(client) = self.programs.values().find_map(|it| it.built_in.as_ref())
-            && questions.is_empty()
+            && !self.recovery.questions.iter().any(is_inventory)
         {
             let data = self
                 .shared
@@ -119,9 +120,16 @@ impl BinaryWorld {
     }
 
     pub(in crate::world) fn see_inventory(&mut self, ticket: u64, counts: &Counts, checksums: &Checksums) {
-        if let Some(at) = self.recovery.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
-            self.recovery.inventories.add(at as usize, counts, !self.has_had_fault);
-            self.recovery.inventories.add_checksums(at as usize, checksums);
+        let Some(at) = self.recovery.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket))
+        else {
+            return;
+        };
+        let at = at as usize;
+        if self.recovery.inventories.are_checked {
+            self.recovery.inventories.add(at, counts, !self.has_had_fault);
+            self.recovery.inventories.add_checksums(at, checksums);
+        } else {
+            self.add_inventory_to_state(at, counts);
         }
     }
 

@@ -1,11 +1,13 @@
 //! Carries out the world's part of a recovery check. `members` checks that all members run and are healthy. If they do, the servers get the
-//! deployment's questions. The state before the first fault is the measure for both.
+//! deployment's questions. The state before the first fault is the measure for both. If those find no problem either, a second round of questions
+//! may read the `state` from which the judges derive damage.
 
 mod exchanges;
 mod growth;
 mod inventory;
 mod members;
 mod repetition;
+mod state;
 
 use super::built_in::User;
 use super::{BinaryWorld, Task};
@@ -13,6 +15,7 @@ use crate::roll_call::{Answer, Question, QuestionRoute};
 use exchanges::{share_connection, share_reply};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_checkers::record::roll_calls::Growth;
+use firedrill_checkers::record::state::State;
 use firedrill_simulator::world::{Data, Happening};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -22,6 +25,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// A sentence without its full stop, and the node that it names.
 type Problem = (Option<usize>, String);
+/// The text of a reply or the reason for its failure, once it has come.
+type Reply = Option<Result<String, String>>;
 
 #[derive(Clone)]
 pub(super) struct RecoveryCheck {
@@ -31,6 +36,7 @@ pub(super) struct RecoveryCheck {
     members: members::Members,
     inventories: inventory::Inventories,
     lists: growth::Lists,
+    state: state::Reader,
     open: Option<Open>,
     /// The number of questions so far. Each has its own ticket, so that a late answer is not taken for that of a later recovery check.
     tickets: u64,
@@ -41,18 +47,26 @@ pub(super) struct RecoveryCheck {
 #[derive(Clone)]
 struct Open {
     number: u64,
+    /// The node from whose machine new clients connect.
+    client: usize,
     first_ticket: u64,
+    round: Round,
     problems: Vec<Problem>,
     /// One entry for each question, or none if the members have problems already.
-    replies: Vec<Option<Result<String, String>>>,
+    replies: Vec<Reply>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    Health,
+    State,
 }
 
 impl RecoveryCheck {
-    pub(super) fn new(mut questions: Vec<Question>) -> RecoveryCheck {
-        let mut inventories = inventory::Inventories::default();
-        inventories.questions.extend(questions.extract_if(.., |it| inventory::is_inventory(it)));
+    pub(super) fn new(questions: Vec<Question>) -> RecoveryCheck {
         RecoveryCheck {
-            inventories,
+            inventories: inventory::Inventories::default(),
+            state: state::Reader::default(),
             questions: questions.into(),
             first_counts: BTreeMap::new(),
             members: members::Members::default(),
@@ -68,6 +82,17 @@ impl RecoveryCheck {
         self.has_old_client = true;
         self.members.forget_restarts(now);
         self.lists.await_recovery();
+        self.state.see_fault();
+    }
+
+    fn round_of(&self, question: &Question) -> Round {
+        let is_of_state = question.guarantees.is_some()
+            || inventory::is_inventory(question) && !self.inventories.are_checked;
+        if is_of_state { Round::State } else { Round::Health }
+    }
+
+    pub(super) fn state(&self) -> State {
+        self.state.record.clone()
     }
 
     pub(super) fn grown(&self) -> Vec<Growth> {
@@ -124,19 +149,32 @@ impl BinaryWorld {
         self.close_recovery_check();
         self.witness_servers();
         let problems = self.problems_of_members();
+        self.ask_questions(number, client, Round::Health, problems);
+    }
+
+    fn ask_questions(&mut self, number: u64, client: usize, round: Round, problems: Vec<Problem>) {
         let questions = if problems.is_empty() { self.recovery.questions.clone() } else { Rc::from([]) };
         let first_ticket = self.recovery.tickets;
         self.recovery.tickets += questions.len() as u64;
-        self.recovery.open =
-            Some(Open { number, first_ticket, problems, replies: vec![None; questions.len()] });
+        self.recovery.open = Some(Open {
+            number,
+            client,
+            first_ticket,
+            round,
+            problems,
+            replies: vec![None; questions.len()],
+        });
         self.plan_after(
             if questions.is_empty() { Duration::ZERO } else { ANSWER_WITHIN },
             Task::EndRecoveryCheck(number),
         );
         let reads_all_lists = !questions.is_empty()
+            && round == Round::Health
             && self.recovery.lists.take_turn(self.shared.linux.now(), !self.has_had_fault);
         for (at, question) in questions.iter().enumerate() {
-            let is_skipped = !reads_all_lists && is_costly_list(question, &questions);
+            let is_skipped = self.recovery.round_of(question) != round
+                || round == Round::State && !self.has_state_for(question)
+                || !reads_all_lists && is_costly_list(question, &questions);
             let ticket = first_ticket + at as u64;
             let is_covered = |earlier| share_reply(earlier, question) || share_connection(earlier, question);
             let node = self.shared.counterpart(question.node);
@@ -183,12 +221,29 @@ impl BinaryWorld {
 
     pub(super) fn end_recovery_check(&mut self, number: u64) {
         let is_open = self.recovery.open.as_ref().is_some_and(|open| open.number == number);
-        let Some(Open { mut problems, replies, .. }) = is_open.then(|| self.close_recovery_check()).flatten()
-        else {
-            return;
+        let Some(open) = is_open.then(|| self.close_recovery_check()).flatten() else { return };
+        let problems = match open.round {
+            Round::Health => self.problems_in_replies(open.problems, open.replies),
+            Round::State => self.compare_guarantees(&open.replies),
         };
+        if open.round == Round::Health && problems.is_empty() && self.begin_reading_state() {
+            return self.ask_questions(number, open.client, Round::State, problems);
+        }
+        let known = |node: &usize| self.shared.is_in_layout(*node);
+        let for_harness =
+            |(node, what): Problem| (node.filter(known).map(|node| NodeIndex(node as u16)), what);
+        let problems = problems.into_iter().map(for_harness).collect();
+        let reads_copies = self.built_in.reads_copies;
+        self.shared.happenings.push(Happening::RollCalled { number, flaws: problems, reads_copies });
+    }
+
+    /// Adds the problems that the replies about the members' health show.
+    fn problems_in_replies(&mut self, mut problems: Vec<Problem>, replies: Vec<Reply>) -> Vec<Problem> {
         let mut lengths = Vec::new();
         for (at, reply) in replies.into_iter().enumerate() {
+            if self.recovery.round_of(&self.recovery.questions[at]) != Round::Health {
+                continue;
+            }
             let Question { node, read, list, .. } = self.recovery.questions[at].clone();
             let node = self.shared.counterpart(node);
             if self.may_change_slots(node) && !self.shared.members[node].is_up {
@@ -209,12 +264,7 @@ impl BinaryWorld {
             problems.extend(problem.filter(|problem| !problems.contains(problem)));
         }
         self.recovery.lists.add(lengths, problems.is_empty(), !self.has_had_fault);
-        let known = |node: &usize| self.shared.is_in_layout(*node);
-        let for_harness =
-            |(node, what): Problem| (node.filter(known).map(|node| NodeIndex(node as u16)), what);
-        let problems = problems.into_iter().map(for_harness).collect();
-        let reads_copies = self.built_in.reads_copies;
-        self.shared.happenings.push(Happening::RollCalled { number, flaws: problems, reads_copies });
+        problems
     }
 
     /// The start of a client program costs much CPU time, so it is repeated only once after each fault.

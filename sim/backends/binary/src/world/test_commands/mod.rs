@@ -145,8 +145,12 @@ impl BinaryWorld {
         if !self.run_for(EXIT_WITHIN, have_exited) {
             for (job, running) in std::mem::take(&mut self.test_commands.running) {
                 self.kill_test_command(job, &running);
+                if are_faults_over {
+                    self.shared.linux.sdk.properties.command(&running.command.name).hung += 1;
+                    continue;
+                }
                 let warning = format!(
-                    "{} was killed, because it still ran {} s after the run",
+                    "{} was killed, because it still ran {} s after the run, under a fault that had not ended",
                     running.command.name,
                     EXIT_WITHIN / SECOND
                 );

@@ -232,7 +232,7 @@ impl Net {
             return;
         }
         *self.carried.entry((from, *to)).or_default() += new.len() as u64;
-        self.tap.see(from, *to, new);
+        self.tap.see((from, stream.peer), (*to, id), new);
         if (self.is_marked)(new) {
             *self.marked.entry((from, *to)).or_default() += 1;
         }

@@ -1,6 +1,6 @@
 //! Copies the beginning of each segment that some owners of sockets send or receive.
 
-use super::Net;
+use super::{Net, SocketId};
 use std::collections::BTreeSet;
 
 const HEAD_MAX: usize = 192;
@@ -12,6 +12,9 @@ const HEAD_MAX: usize = 192;
 pub struct Tapped {
     pub from: u16,
     pub to: u16,
+    /// The socket that has sent it, if that still exists.
+    pub sender: Option<SocketId>,
+    pub receiver: SocketId,
     pub length: usize,
     pub head: Vec<u8>,
 }
@@ -23,10 +26,15 @@ pub(super) struct Tap {
 }
 
 impl Tap {
-    pub(super) fn see(&mut self, from: u16, to: u16, bytes: &[u8]) {
+    pub(super) fn see(
+        &mut self,
+        (from, sender): (u16, Option<SocketId>),
+        (to, receiver): (u16, SocketId),
+        bytes: &[u8],
+    ) {
         if !bytes.is_empty() && (self.owners.contains(&from) || self.owners.contains(&to)) {
             let head = bytes[..bytes.len().min(HEAD_MAX)].to_vec();
-            self.segments.push(Tapped { from, to, length: bytes.len(), head });
+            self.segments.push(Tapped { from, to, sender, receiver, length: bytes.len(), head });
         }
     }
 }

@@ -1,0 +1,74 @@
+//! Tells the end of a container's work from a harmless difference.
+//!
+//! Work has ended if a request, a reply, a file or a log line no longer recurs, whatever else goes on. So a heartbeat cannot hide a
+//! dead worker, and neither can a poll that gets only empty replies. A new event or another rate alone is harmless.
+
+use super::flows::{Scope, Shift};
+use super::trend::Trend;
+use crate::record::behaviour::{Peer, Signal};
+
+/// A reply or a log line with one of these words reports the topology, which a failover is meant to change.
+const ROLES: [&str; 7] = ["master", "slave", "primary", "replica", "standby", "leader", "follower"];
+/// A word that ends with one of these reports trouble, as `ConnectionError` does.
+const TROUBLE: [&str; 19] = [
+    "err",
+    "error",
+    "exception",
+    "fatal",
+    "warn",
+    "warning",
+    "failed",
+    "fails",
+    "failure",
+    "refused",
+    "denied",
+    "timeout",
+    "timed",
+    "not",
+    "unable",
+    "readonly",
+    "dropped",
+    "skipped",
+    "skipping",
+];
+
+/// Whether a shift is the end of some work. `all` has the other shifts of its container.
+pub(super) fn ends_work(shift: &Shift, all: &[Shift]) -> bool {
+    if shift.trend != Trend::Stopped {
+        return false;
+    }
+    let mut successors = all.iter().filter(|other| other.signal == shift.signal && other.trend == Trend::New);
+    let is_result = !names_role(&shift.example) && !reports_trouble(&shift.example);
+    match &shift.signal {
+        // Such a request only finds the primary, or has moved to a node with another role.
+        Signal::Sent(Peer::Arbiter | Peer::Primary | Peer::Replica) | Signal::Received(Peer::Arbiter) => {
+            false
+        }
+        Signal::Sent(_) => true,
+        Signal::Received(_) => is_result,
+        // The container may only have reworded its line, or renamed its file.
+        Signal::Log => is_result && successors.all(|new| reports_trouble(&new.example)),
+        Signal::File => !successors.any(|new| folder(new).is_some() && folder(new) == folder(shift)),
+        // A program that exits with another code may have done the same work.
+        Signal::Exit => !matches!(shift.scope, Scope::Pattern { .. }),
+    }
+}
+
+fn words(text: &str) -> impl Iterator<Item = String> {
+    text.split(|letter: char| !letter.is_alphabetic()).map(str::to_lowercase)
+}
+
+fn names_role(text: &str) -> bool {
+    words(text).any(|word| ROLES.contains(&word.as_str()))
+}
+
+fn reports_trouble(text: &str) -> bool {
+    words(text).any(|word| TROUBLE.iter().any(|ending| word.ends_with(ending)))
+}
+
+fn folder(shift: &Shift) -> Option<&str> {
+    match &shift.scope {
+        Scope::Pattern { family, .. } => Some(family),
+        Scope::Family(_) | Scope::All => None,
+    }
+}
