@@ -2,7 +2,7 @@
 
 use crate::result::{RpoSummary, RtoSummary};
 use firedrill_checkers::expect::registry::{Unit, find};
-use firedrill_checkers::expect::{Subject, parse};
+use firedrill_checkers::expect::{Expectation, Subject};
 use firedrill_checkers::page::{self, COMMAND_MARKS};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::stats::samples_needed;
@@ -317,17 +317,16 @@ pub fn anchor(index: usize, name: &str) -> String {
     format!("s{index}-{slug}")
 }
 
-/// A value of an expectation's metric in its unit. What is no expectation of this program is shown as a number.
-pub fn measured(expect: &str, value: Option<f64>) -> String {
-    let parsed = parse(expect).ok();
-    if parsed.as_ref().is_some_and(|e| e.share().is_some()) {
+/// A value of an expectation's metric in its unit.
+pub fn measured(expect: &Expectation, value: Option<f64>) -> String {
+    if expect.share().is_some() {
         return value
             .map_or_else(|| NOT_MEASURED.to_owned(), |share| format!("{} % of runs", number(share * 100.0)));
     }
-    let unit = parsed.and_then(|e| match e.subject {
+    let unit = match expect.subject {
         Subject::Known(metric) => Some(metric.0.unit),
         Subject::Extra(_) => None,
-    });
+    };
     in_unit(unit.unwrap_or(Unit::Count), value)
 }
 
@@ -422,10 +421,10 @@ mod tests {
 
     #[test]
     fn values_are_shown_in_the_unit_of_their_metric() {
-        assert_eq!(measured("rto.p99 <= 12s", Some(7_412.0)), "7.41 s");
-        assert_eq!(measured("split_brain.grade <= 1", Some(3.0)), "3");
-        assert_eq!(measured("linearizable", Some(0.0)), "no");
-        assert_eq!(measured("rto.p99 <= 12s", None), NOT_MEASURED);
+        assert_eq!(measured(&"rto.p99 <= 12s".parse().unwrap(), Some(7_412.0)), "7.41 s");
+        assert_eq!(measured(&"split_brain.grade <= 1".parse().unwrap(), Some(3.0)), "3");
+        assert_eq!(measured(&"linearizable".parse().unwrap(), Some(0.0)), "no");
+        assert_eq!(measured(&"rto.p99 <= 12s".parse().unwrap(), None), NOT_MEASURED);
         assert_eq!(of_metric("rpo.bytes", 64.0), "64 B");
     }
 

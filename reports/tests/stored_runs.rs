@@ -50,7 +50,8 @@ impl StoredRun {
             regular_interval: self.resolution.and(Some(self.interval)),
             ..MeterOptions::default()
         };
-        let expectations = self.expectations.keys().cloned().collect();
+        let expectations =
+            self.expectations.keys().map(|text| text.parse().expect("a valid expectation")).collect();
         Terms { meter, expectations, evidence: self.evidence.clone(), appends: true, ..Terms::default() }
     }
 
@@ -281,7 +282,7 @@ fn a_figure_is_met_only_with_evidence_and_an_objective_of_the_users() {
     let mut by_default = sound.clone();
     for ScenarioResult { summary, .. } in &sound.scenarios {
         let limits =
-            summary.expectations.iter().map(|it| it.expect.clone()).filter(|it| it.starts_with("rto"));
+            summary.expectations.iter().map(|it| it.expect.text.clone()).filter(|it| it.starts_with("rto"));
         by_default.cover.proposed.insert(summary.name.clone(), limits.collect());
     }
     assert!(recovery(&by_default).starts_with("not judged no RTO "), "{}", recovery(&by_default));

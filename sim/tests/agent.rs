@@ -151,8 +151,8 @@ fn every_cell_of_the_table_of_layers_is_a_scenario_that_expects_what_the_cell_sa
     for row in rows.iter().filter(|row| row.len() == 8 && row[0].contains('-') && !row[0].starts_with('-')) {
         for (layer, cell) in ["h", "l", "a", "w", "s", "f", "q"].iter().zip(&row[1..]) {
             let scenario = scenario(&format!("agent/layers/{}-{layer}", row[0]));
-            let overlap = scenario.expect.iter().any(|expect| expect == "split_brain.runs >= 1");
-            let outage = scenario.expect.iter().any(|expect| expect == "rto.max >= 40s");
+            let overlap = scenario.expect.iter().any(|expect| expect.text == "split_brain.runs >= 1");
+            let outage = scenario.expect.iter().any(|expect| expect.text == "rto.max >= 40s");
             assert_eq!((overlap, outage), (cell == "SB", cell == "U"), "{}", scenario.name);
             cells += 1;
         }

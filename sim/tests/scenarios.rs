@@ -490,11 +490,11 @@ fn a_client_with_a_backoff_waits_longer_after_each_failure_until_it_succeeds() {
 fn a_watched_run_ends_where_linearizability_is_certainly_broken() {
     let path = root().join("sentinel/primary-cut-off-with-a-client.json");
     let mut loaded = load(&path).expect("it is valid");
-    loaded.scenario.expect = vec!["linearizable".into()];
+    loaded.scenario.expect = vec!["linearizable".parse().unwrap()];
     let job = Job { loaded, seeds: vec![1], own_seeds: false, backend: Backend::Kernel };
     let whole = line_of(&job, 1);
     let ended = line_until_broken(&job, 1);
-    assert_eq!((&whole.failures, &ended.failures), (&job.loaded.scenario.expect, &whole.failures));
+    assert_eq!((&whole.failures, &ended.failures), (&vec!["linearizable".to_owned()], &whole.failures));
     assert!(ended.sim_seconds < whole.sim_seconds && !ended.inert);
     let Linearizability::Violated { why, .. } = &ended.measurement.linearizable else { panic!("violated") };
     assert!(why.contains("the run was ended there"), "{why}");

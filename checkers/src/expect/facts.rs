@@ -1,10 +1,10 @@
 //! Defines what other code needs to know about a metric, so that none has to recognise it by its name. The registry states these
 //! facts with each metric.
 
-use super::Subject;
 use super::parse::leading_metric;
 use super::probes::ProbeCount;
 use super::registry::{self, Metric};
+use super::{Expectation, Subject};
 use crate::measure::Measurement;
 use crate::symptoms::{MetricFamily, Symptom};
 
@@ -117,6 +117,18 @@ impl Subject {
             Subject::Known(metric) => registry::facts(metric.0.name).unwrap_or(Facts::NONE),
             Subject::Extra(_) => Facts::NONE,
         }
+    }
+}
+
+impl Expectation {
+    /// Returns the figure to which its metric belongs.
+    pub fn family(&self) -> MetricFamily {
+        MetricFamily::of(&self.text)
+    }
+
+    /// Returns the symptom of a run that breaks it.
+    pub fn symptom(&self) -> Option<Symptom> {
+        Symptom::of(&self.text)
     }
 }
 

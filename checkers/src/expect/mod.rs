@@ -170,6 +170,11 @@ impl ExitClass {
 }
 
 impl Expectation {
+    /// Returns the name of its metric in the registry, whichever alias the text uses.
+    pub fn metric(&self) -> &str {
+        self.subject.name()
+    }
+
     /// Returns the exit class that applies if the expectation is broken.
     pub fn class(&self) -> ExitClass {
         use registry::Severity;

@@ -16,7 +16,7 @@ pub use linearizability::{columns_of_run, linearizability};
 pub use steady_state::{Watch, service_of};
 pub use transactions::{ConditionalPromise, Promises};
 
-use crate::expect::parse;
+use crate::expect::Expectation;
 use crate::measure::steady_state::{NotCompared, SteadyState};
 use crate::measure::{Linearizability, Measurement};
 use crate::meter::{self, MeterOptions};
@@ -30,7 +30,7 @@ pub struct Terms {
     /// The settings of the meter.
     pub meter: MeterOptions,
     /// The expectations. Some figures are measured only if one of them names the figure.
-    pub expectations: Vec<String>,
+    pub expectations: Vec<Expectation>,
     /// The facts that the run must show.
     pub evidence: Vec<Evidence>,
     /// When the load ends, unless it ends as soon as the deployment has recovered.
@@ -44,14 +44,14 @@ pub struct Terms {
 }
 
 impl Terms {
-    fn mentions(&self, text: &str) -> bool {
-        self.expectations.iter().any(|expectation| expectation.contains(text))
+    /// Whether the name of an expectation's metric has this part.
+    fn mentions(&self, part: &str) -> bool {
+        self.expectations.iter().any(|expectation| expectation.metric().contains(part))
     }
 
     /// The limit on the longest outage decides which faults are long.
     fn meter_with_objective(&self) -> MeterOptions {
-        let expectations = self.expectations.iter().filter_map(|text| parse(text).ok());
-        let limits = expectations.filter(|expectation| {
+        let limits = self.expectations.iter().filter(|expectation| {
             expectation.is_limit()
                 && ["rto.longest", "application.outage"].contains(&expectation.subject.name())
         });
@@ -144,8 +144,9 @@ fn choose_shown_figures(terms: &Terms, measured: &mut Measurement) {
     if !terms.uses_verdict_rule() {
         return;
     }
-    let expectations = Vec::from_iter(terms.expectations.iter().filter_map(|text| parse(text).ok()));
-    let names = |metrics: &[&str]| expectations.iter().any(|it| metrics.contains(&it.subject.name()));
+    let names = |metrics: &[&str]| {
+        terms.expectations.iter().any(|expectation| metrics.contains(&expectation.metric()))
+    };
     measured.rto.judges_longest = names(&["rto.longest"]) || !names(&["rto", "rto.write_gap"]);
     measured.rpo.judges_longest = names(&["rpo.longest"]) || !names(&["rpo.span", "clients.lost_later"]);
 }

@@ -105,7 +105,10 @@ fn a_lost_commit_fails_a_run_that_forbids_any_loss_once() {
     let mut records = planted("1 a+1 | ! | 9f a=");
     let judge = |records: &Records, expectation: &str| {
         let promises = promising(Level::StrictSerializable);
-        measure(records, &Terms { expectations: vec![expectation.to_owned()], promises, ..Terms::default() })
+        measure(
+            records,
+            &Terms { expectations: vec![expectation.parse().unwrap()], promises, ..Terms::default() },
+        )
     };
     assert_eq!(metric(&judge(&records, "rpo.writes_max <= 0"), "transactions.broken"), Some(1.0));
     assert_eq!(metric(&judge(&records, "rpo.writes_max <= 5"), "transactions.broken"), Some(0.0));

@@ -51,7 +51,8 @@ impl StoredRun {
             regular_interval: self.resolution.and(Some(self.interval)),
             ..MeterOptions::default()
         };
-        let expectations = self.expectations.keys().cloned().collect();
+        let expectations =
+            self.expectations.keys().map(|text| text.parse().expect("a valid expectation")).collect();
         Terms { meter, expectations, evidence: self.evidence.clone(), appends: true, ..Terms::default() }
     }
 }

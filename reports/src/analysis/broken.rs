@@ -2,7 +2,7 @@
 
 use crate::result::{ExpectationResult, Judgement};
 use crate::text::{measured, of_metric};
-use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Subject, parse};
+use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Subject};
 
 /// The sentence for each metric that the standard drills judge, with `{}` in the place of its value.
 const SENTENCES: [(&str, &str); 37] = [
@@ -62,7 +62,7 @@ impl ExpectationResult {
         if self.verdict != Judgement::Broken {
             return None;
         }
-        let limit = parse(&self.expect).ok()?;
+        let limit = &self.expect;
         let Subject::Known(metric) = &limit.subject else { return None };
         let name = metric.0.name;
         let meaning = metric.0.meaning;
@@ -108,6 +108,7 @@ impl ExpectationResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use firedrill_checkers::expect::parse;
     use firedrill_checkers::measure::{Measurement, Span};
 
     #[test]

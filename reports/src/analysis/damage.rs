@@ -5,7 +5,7 @@
 
 use crate::result::{RpoSummary, ScenarioSummary, SplitBrainSummary, Verdict};
 use crate::text::{NOT_MEASURED, count, ms, plural};
-use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Expectation, Operator, parse};
+use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Expectation, Operator};
 use firedrill_checkers::measure::{Rpo, SharedAddress};
 
 /// The kinds of damage, the gravest first, with the beginnings of the names of their metrics.
@@ -61,8 +61,8 @@ const KINDS: [(&str, &[&str]); 4] = [
 ];
 
 /// The gravest damage that these expectations require, such as `a loss` for `rpo.writes_min >= 400`.
-pub fn required<'a>(expectations: impl IntoIterator<Item = &'a String>) -> Option<&'static str> {
-    let kinds = expectations.into_iter().filter_map(|text| kind(&parse(text).ok()?));
+pub fn required<'a>(expectations: impl IntoIterator<Item = &'a Expectation>) -> Option<&'static str> {
+    let kinds = expectations.into_iter().filter_map(kind);
     kinds.min().map(|kind| KINDS[kind].0)
 }
 
@@ -215,6 +215,7 @@ mod tests {
     use crate::formats::screen::Screen;
     use crate::result::{Campaign, RunLine, ScenarioResult};
     use crate::text::Style;
+    use firedrill_checkers::expect::parse;
 
     /// Returns copies of a drill whose one run has this grade of split-brain, and has lost 7 writes to two primaries.
     fn lost_to_two_primaries(grade: u8, expect: &str, copies: usize) -> Campaign {
@@ -277,7 +278,7 @@ mod tests {
     #[test]
     fn only_a_lower_bound_on_damage_makes_a_scenario_a_demonstration() {
         let shows =
-            |texts: &[&str]| required(&texts.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>());
+            |texts: &[&str]| required(&texts.iter().map(|text| parse(text).unwrap()).collect::<Vec<_>>());
         assert_eq!(shows(&["not linearizable", "rpo.writes_min >= 400"]), Some("a loss"));
         assert_eq!(shows(&["split_brain.grade == 4"]), Some("a loss"));
         assert_eq!(shows(&["split_brain.grade >= 2"]), Some("two primaries"));

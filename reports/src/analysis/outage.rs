@@ -31,9 +31,7 @@ impl ScenarioSummary {
 
     /// Whether an expectation names this metric.
     pub(crate) fn limits(&self, metric: &str) -> bool {
-        let mut parsed =
-            self.expectations.iter().flat_map(|it| firedrill_checkers::expect::parse(&it.expect));
-        parsed.any(|expectation| expectation.subject.name() == metric)
+        self.expectations.iter().any(|result| result.expect.metric() == metric)
     }
 
     /// Returns the longest outage of a single client, if that was clearly longer than the outage of the deployment.

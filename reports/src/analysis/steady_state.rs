@@ -144,7 +144,7 @@ impl<'a> Comparisons<'a> {
     pub fn warnings(&self) -> Vec<String> {
         let is_cause = |summary: &ScenarioSummary, own: &ComparedContainer| {
             own.has_stopped_work() && summary.is_damaged()
-                || summary.expectations.iter().any(|it| it.expect.starts_with("steady_state."))
+                || summary.expectations.iter().any(|it| it.expect.metric().starts_with("steady_state."))
         };
         let of_container = |results: &Results<'_>| {
             let changed = results

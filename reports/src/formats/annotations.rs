@@ -51,7 +51,7 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
         let unmet = scenario.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
         found.extend(unmet.map(|e| Finding {
             scenario,
-            name: &e.expect,
+            name: &e.expect.text,
             file,
             line: if source.is_none() { e.line.unwrap_or(1) } else { 1 },
             is_certain,

@@ -77,7 +77,7 @@ mod tests {
         passed.rto_ms.samples = 300;
         passed.rto_ms.p99 = Some(7_250.0);
         passed.application.get_or_insert_default().is_managed = true;
-        passed.expectations.retain(|it| it.expect.starts_with("rto"));
+        passed.expectations.retain(|it| it.expect.metric().starts_with("rto"));
         campaign.scenarios.truncate(1);
         let words = Vec::from_iter(table(&campaign, Style::Plain).split_whitespace()).join(" ");
         for figure in ["recovery p99 7.25 s", "failed runs 2", "lost writes none"] {

@@ -65,7 +65,7 @@ fn suite(result: &ScenarioResult) -> TestSuite {
         let mut skipped = TestCaseStatus::skipped();
         skipped.set_message(clean(&risk));
         for met in s.expectations.iter().filter(|it| it.verdict == Judgement::Ok) {
-            add_case(&mut suite, &met.expect, TestCaseStatus::success());
+            add_case(&mut suite, &met.expect.text, TestCaseStatus::success());
         }
         for unmet in s.unmet() {
             add_case(&mut suite, unmet, skipped.clone());
@@ -79,7 +79,7 @@ fn suite(result: &ScenarioResult) -> TestSuite {
         if own.is_empty() {
             own.extend(failures.first());
         }
-        add_case(&mut suite, &expectation.expect, status(expectation, &own));
+        add_case(&mut suite, &expectation.expect.text, status(expectation, &own));
     }
     let is_other = |failure: &&FailureLine| !unmet().any(|expectation| is_broken_in(expectation, failure));
     let others: Vec<&FailureLine> = failures.iter().filter(is_other).collect();
@@ -115,7 +115,7 @@ fn properties(s: &ScenarioSummary, suite: &mut TestSuite) {
 /// Whether this is one of the expectations that the run broke, which its line names by their texts or metrics.
 fn is_broken_in(expectation: &ExpectationResult, failure: &FailureLine) -> bool {
     let mut broken = failure.what.split("; ").filter(|what| !what.is_empty());
-    broken.any(|what| expectation.expect.starts_with(what))
+    broken.any(|what| expectation.expect.text.starts_with(what))
 }
 
 fn status(e: &ExpectationResult, broken_in: &[&FailureLine]) -> TestCaseStatus {

@@ -463,8 +463,8 @@ impl UnfinishedWork {
 /// One expectation over all runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExpectationResult {
-    /// The expectation as the scenario wrote it.
-    pub expect: String,
+    /// The expectation, which is stored as the scenario wrote it.
+    pub expect: Expectation,
     /// Its verdict: `ok`, `broken` or `inconclusive`.
     pub verdict: Judgement,
     /// The measured value in the metric's unit (times in ms); `null` if it was not measured.
@@ -493,30 +493,12 @@ pub struct ExpectationResult {
     pub line: Option<u64>,
 }
 
-impl Default for ExpectationResult {
-    /// Returns an inconclusive result, because nothing was measured.
-    fn default() -> Self {
-        ExpectationResult {
-            expect: String::new(),
-            verdict: Judgement::Inconclusive,
-            measured: None,
-            censored: false,
-            lasts_with_fault: false,
-            bound: None,
-            runs_needed: None,
-            class: None,
-            text: String::new(),
-            line: None,
-        }
-    }
-}
-
 impl ExpectationResult {
     /// Builds the result from an expectation and its evaluation.
     pub fn of(expectation: &Expectation, judged: &Judged) -> ExpectationResult {
         let flag = matches!(&expectation.subject, Subject::Known(metric) if metric.0.unit == Unit::Flag);
         ExpectationResult {
-            expect: expectation.text.clone(),
+            expect: expectation.clone(),
             verdict: judged.verdict,
             measured: judged.measured,
             censored: judged.censored,

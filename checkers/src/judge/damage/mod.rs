@@ -11,7 +11,6 @@ mod tests;
 
 use super::Terms;
 use crate::account::Damage;
-use crate::expect::parse;
 use crate::measure::Measurement;
 use crate::record::behaviour::AbandonedRequest;
 use crate::record::{Fact, NodeClass, NodeIndex, Records, Role, Shard, SimTime};
@@ -58,7 +57,7 @@ fn of_database(records: &Records, terms: &Terms, measured: &Measurement) -> Vec<
 }
 
 fn stopped_work(records: &Records, terms: &Terms, measured: &Measurement) -> Vec<Damage> {
-    let mut expectations = terms.expectations.iter().filter_map(|text| parse(text).ok());
+    let mut expectations = terms.expectations.iter();
     if expectations.any(|it| it.subject.name() == "steady_state.changed" && !it.forbids_any()) {
         return Vec::new();
     }

@@ -51,7 +51,7 @@ impl StaleReads {
 pub(super) fn add_figures(
     records: &Records,
     promises: &Promises,
-    expectations: &[String],
+    expectations: &[crate::expect::Expectation],
     measured: &mut Measurement,
 ) -> StaleReads {
     let Some(record) = &records.transactions else { return StaleReads::default() };

@@ -1,6 +1,6 @@
 //! Decides which anomalies the promise of a server or the demands of its user forbid.
 
-use crate::expect::{Aggregation, parse};
+use crate::expect::{Aggregation, Expectation};
 use crate::measure::transactions::{Kind, Promise};
 use crate::transactions::Level;
 use std::collections::BTreeMap;
@@ -52,8 +52,8 @@ impl Promises {
 }
 
 /// Returns whether one of the expectations forbids every lost write.
-pub(super) fn forbids_loss(expectations: &[String]) -> bool {
-    expectations.iter().filter_map(|text| parse(text).ok()).any(|it| {
+pub(super) fn forbids_loss(expectations: &[Expectation]) -> bool {
+    expectations.iter().any(|it| {
         let limits_each_run =
             matches!(it.aggregation, Aggregation::EachRun | Aggregation::Max | Aggregation::Sum);
         it.subject.name() == "rpo.writes" && it.forbids_any() && limits_each_run

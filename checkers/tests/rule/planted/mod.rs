@@ -128,7 +128,7 @@ fn lost_arbiters_do_not_excuse_the_outage_of_an_untouched_primary() {
 
 #[test]
 fn a_stale_read_of_a_register_leaves_the_rpo_unproven() {
-    let terms = Terms { expectations: vec!["rpo.longest <= 1s".to_owned()], ..Terms::default() };
+    let terms = Terms { expectations: vec!["rpo.longest <= 1s".parse().unwrap()], ..Terms::default() };
     let lacks_evidence = |reads_old_value: bool| {
         let mut records = Plan { shards: 1, ..Plan::default() }.records();
         let key = KeyIndex(2);

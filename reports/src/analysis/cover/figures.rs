@@ -12,7 +12,7 @@ use crate::result::cover::Cover;
 use crate::result::transactions::TransactionSummary;
 use crate::result::{Campaign, ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, plural};
-use firedrill_checkers::expect::{Expectation, parse};
+
 use firedrill_checkers::symptoms::MetricFamily;
 use firedrill_checkers::transactions::Level;
 
@@ -76,15 +76,14 @@ pub(crate) enum State {
 
 impl Figure {
     fn of(expectation: &ExpectationResult) -> Option<Figure> {
-        let parsed = parse(&expectation.expect).ok()?;
-        Some(match parsed.subject.name() {
+        Some(match expectation.expect.metric() {
             name if ScenarioResult::is_recovery_metric(name) => Figure::Recovery,
             "application.recovers" => Figure::Recovery,
             "restore.loss" | "clients.lost_later" => Figure::Loss,
             "linearizable" | "application.violations" => Figure::Consistency,
             name if name.starts_with("reads.") => Figure::Consistency,
             name if name.starts_with("split_brain.") => Figure::SplitBrain,
-            _ if MetricFamily::of(&expectation.expect) == MetricFamily::Rpo => Figure::Loss,
+            _ if expectation.expect.family() == MetricFamily::Rpo => Figure::Loss,
             _ => return None,
         })
     }
@@ -114,8 +113,8 @@ impl Figure {
         let timed = self.timed(row).filter(|it| !cover.are_drills && it.has_objective());
         let is_measured = timed.is_none_or(|it| it.value != NOT_MEASURED);
         let is_given = |it: &&ExpectationResult| {
-            cover.proposed.get(&s.name).is_none_or(|proposed| !proposed.contains(&it.expect))
-                && !parse(&it.expect).is_ok_and(|parsed| parsed.is_lower_bound())
+            cover.proposed.get(&s.name).is_none_or(|proposed| !proposed.contains(&it.expect.text))
+                && !it.expect.is_lower_bound()
         };
         let is_stuck = self == Figure::Recovery && s.stuck > 0;
         let lacks_evidence = s.verdict == Verdict::Inconclusive || !s.unproven.is_empty();
@@ -403,10 +402,10 @@ impl<'a> Drills<'a> {
             let is_judged = self.summaries().any(|s| figure.expectations(s).next().is_some());
             return if is_judged { words } else { otherwise }.to_owned();
         }
-        let is_limit = |it: &&ExpectationResult| parse(&it.expect).as_ref().is_ok_and(Expectation::is_limit);
+        let is_limit = |it: &&ExpectationResult| it.expect.is_limit();
         let own =
             figure.expectations(worst).filter(is_limit).min_by_key(|it| it.verdict != Judgement::Broken);
-        own.map_or(otherwise, |it| &it.expect).to_owned()
+        own.map_or(otherwise, |it| &it.expect.text).to_owned()
     }
 }
 

@@ -11,7 +11,7 @@ use crate::result::cover::Topic;
 use crate::result::{ExpectationResult, Figure, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Expectation, parse};
+use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Expectation};
 use firedrill_checkers::measure::Span;
 
 /// Stands in the place of an objective that the user has not given.
@@ -139,7 +139,7 @@ impl Measured {
 
     /// Firedrill's own limit is no objective, so the figure neither meets it nor misses it.
     fn unless_proposed(self, judged: Option<&ExpectationResult>, proposed: &[String]) -> Measured {
-        if !judged.is_some_and(|it| proposed.contains(&it.expect)) {
+        if !judged.is_some_and(|it| proposed.contains(&it.expect.text)) {
             return self;
         }
         let broken_default = self.is_missed.then_some(self.objective);
@@ -264,8 +264,8 @@ const LOSS_METRICS: [&str; 7] = [
 ];
 
 /// The upper limit on one of these metrics. Of several, a broken one comes first, and then one on the worst run.
-fn limit<'a>(s: &'a ScenarioSummary, metrics: &[&str]) -> Option<(Expectation, &'a ExpectationResult)> {
-    let all = s.expectations.iter().filter_map(|result| Some((parse(&result.expect).ok()?, result)));
+fn limit<'a>(s: &'a ScenarioSummary, metrics: &[&str]) -> Option<(&'a Expectation, &'a ExpectationResult)> {
+    let all = s.expectations.iter().map(|result| (&result.expect, result));
     all.filter(|(limit, _)| limit.is_limit() && metrics.contains(&limit.subject.name()))
         .min_by_key(|(limit, result)| (result.verdict != Judgement::Broken, !scope(limit).is_empty()))
 }
@@ -386,7 +386,7 @@ fn recovery(result: &ScenarioResult) -> Measured {
     }
     let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.recovery().target) {
         (_, Some(target)) if over_target(s.recovery()) => (Some(target), String::new(), true),
-        (Some((limit, judged)), _) => (Some(limit.bound), scope(&limit), judged.verdict == Judgement::Broken),
+        (Some((limit, judged)), _) => (Some(limit.bound), scope(limit), judged.verdict == Judgement::Broken),
         (None, target) => (target, String::new(), false),
     };
     Measured {
@@ -451,7 +451,7 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
     Some(Measured {
         value: value + &beside,
         lasts_with_fault,
-        objective: exact_seconds(limit.bound) + &scope(&limit),
+        objective: exact_seconds(limit.bound) + &scope(limit),
         is_missed: judged.verdict == Judgement::Broken,
         ms: Some(span.ms),
         bound_ms: Some(limit.bound),
@@ -513,7 +513,7 @@ fn loss(s: &ScenarioSummary) -> Measured {
                 "rpo.bytes" => in_bytes(limit.bound as u64),
                 _ => exact_seconds(limit.bound),
             };
-            (bound + &scope(&limit), judged.verdict == Judgement::Broken)
+            (bound + &scope(limit), judged.verdict == Judgement::Broken)
         }
         (None, target) => (target.map_or(NO_LIMIT.to_owned(), in_bytes), false),
     };
@@ -532,7 +532,7 @@ fn loss(s: &ScenarioSummary) -> Measured {
             .or(s.rpo.writes_max.map(|_| s.rpo.judged_ms_max().unwrap_or(0.0))),
         bound_ms: limit(s, &LOSS_METRICS)
             .map(|(limit, _)| limit)
-            .filter(is_time)
+            .filter(|limit| is_time(limit))
             .map(|limit| if limit.forbids_any() { 0.0 } else { limit.bound }),
         has_harm: s.rpo.runs_with_loss > 0,
         is_open: s.rpo.runs_with_nothing_left > 0,
@@ -545,8 +545,7 @@ fn loss(s: &ScenarioSummary) -> Measured {
 pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
     let broken = s.expectations.iter().filter(|result| result.verdict == Judgement::Broken);
     let words = |result: &ExpectationResult| {
-        let limit = parse(&result.expect).ok().filter(Expectation::is_limit);
-        let words = match limit.as_ref().map(|limit| limit.subject.name()) {
+        let words = match result.expect.is_limit().then(|| result.expect.metric()) {
             Some(name) if RECOVERY_METRICS.contains(&name) || LOSS_METRICS.contains(&name) => return None,
             Some(name)
                 if name.starts_with("application.")
@@ -584,6 +583,7 @@ mod tests {
     use super::*;
     use crate::analysis::summarise::summarise;
     use crate::result::{Campaign, RunLine};
+    use firedrill_checkers::expect::parse;
 
     /// A scenario with one run that recovered after 12 s and lost 30 writes of 2.5 s.
     fn judged(expect: &[&str]) -> ScenarioResult {

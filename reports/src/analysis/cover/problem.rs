@@ -6,7 +6,6 @@ use crate::analysis::damage;
 use crate::analysis::transactions::example;
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::result::{Campaign, Judgement, Verdict};
-use firedrill_checkers::expect::parse;
 
 pub(super) fn title(campaign: &Campaign, finding: &Explanation<'_>) -> String {
     if let Some((found, _)) = finding.example(campaign) {
@@ -16,8 +15,8 @@ pub(super) fn title(campaign: &Campaign, finding: &Explanation<'_>) -> String {
         );
     }
     let broken = finding.summary.expectations.iter().filter(|it| it.verdict == Judgement::Broken);
-    let broken = Vec::from_iter(broken.filter_map(|it| parse(&it.expect).ok()));
-    if !broken.is_empty() && broken.iter().all(damage::only_improvement_breaks) {
+    let broken = Vec::from_iter(broken.map(|result| &result.expect));
+    if !broken.is_empty() && broken.into_iter().all(damage::only_improvement_breaks) {
         return "The expected damage does not show".to_owned();
     }
     let (clue, symptom) = evidence(finding);

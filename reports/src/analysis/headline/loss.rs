@@ -90,7 +90,7 @@ fn mood_of_measured_loss(scenarios: &[&ScenarioSummary]) -> Mood {
 
 /// Returns whether the scenario has an expectation on an `rpo` metric with this verdict.
 fn has_rpo_expectation(s: &ScenarioSummary, verdict: Judgement) -> bool {
-    s.expectations.iter().any(|e| e.verdict == verdict && MetricFamily::of(&e.expect) == MetricFamily::Rpo)
+    s.expectations.iter().any(|e| e.verdict == verdict && e.expect.family() == MetricFamily::Rpo)
 }
 
 /// The account names only the worst split-brain. These sentences count all runs, and name the machines that shared an address.

@@ -11,6 +11,7 @@ use crate::analysis::scenario::goals::over_target;
 use crate::analysis::{damage, restore};
 use crate::result::{Figure, Judgement, ScenarioSummary};
 use crate::text::{Mood, NOT_MEASURED, capitalised, count, percent, percentile, percentile_label, plural};
+use firedrill_checkers::expect::Expectation;
 
 /// The answer names this many missed expectations.
 const OUTAGES_NAMED_MAX: usize = 3;
@@ -136,13 +137,12 @@ fn against_targets(targets: u64, over: u64) -> String {
 
 /// Expectations of outages other than the recovery target, such as `write_gap.max <= 5s`, that are broken, and in which scenario.
 fn missed_outages<'a>(scenarios: &[&'a ScenarioSummary]) -> Vec<(&'a str, &'a str)> {
-    let is_outage = |expect: &str| {
-        ["rto", "write_gap", "unavail", "clients.no_answer"].iter().any(|name| expect.starts_with(name))
-    };
+    let is_outage =
+        |expect: &Expectation| expect.metric().starts_with("rto") || expect.metric() == "clients.no_answer";
     let of = |s: &&'a ScenarioSummary| {
         let broken = s.expectations.iter().filter(|e| e.verdict == Judgement::Broken);
         let name = s.name.as_str();
-        broken.map(|e| e.expect.trim()).filter(|e| is_outage(e)).map(|e| (e, name)).collect::<Vec<_>>()
+        broken.filter(|e| is_outage(&e.expect)).map(|e| (e.expect.text.as_str(), name)).collect::<Vec<_>>()
     };
     scenarios.iter().filter(|s| !over_target(s.recovery())).flat_map(of).take(OUTAGES_NAMED_MAX).collect()
 }

@@ -96,7 +96,7 @@ fn an_outage_that_an_expectation_forbids_is_red_whatever_the_recovery_target() {
     let broken = ExpectationResult {
         lasts_with_fault: false,
         line: None,
-        expect: "write_gap.max <= 5s".to_owned(),
+        expect: "write_gap.max <= 5s".parse().unwrap(),
         verdict: Judgement::Broken,
         measured: Some(11_200.0),
         censored: false,
@@ -151,7 +151,7 @@ fn a_loss_within_what_a_scenario_allows_is_plain_and_one_beyond_it_is_red() {
         let expectation = ExpectationResult {
             lasts_with_fault: false,
             line: None,
-            expect: "rpo.writes_max <= 2".to_owned(),
+            expect: "rpo.writes_max <= 2".parse().unwrap(),
             verdict,
             measured: Some(2.0),
             censored: false,
@@ -177,9 +177,8 @@ fn an_inconclusive_expectation_without_a_lost_write_is_unsure_and_not_red() {
         runs: 2,
         rpo: RpoSummary { writes_max: Some(0), ..RpoSummary::default() },
         expectations: vec![ExpectationResult {
-            expect: "rpo.writes_max == 0".to_owned(),
             verdict,
-            ..ExpectationResult::default()
+            ..ExpectationResult::of(&"rpo.writes_max == 0".parse().unwrap(), &Default::default())
         }],
         ..ScenarioSummary::default()
     };

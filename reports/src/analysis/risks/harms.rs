@@ -45,16 +45,16 @@ impl CauseTally {
         for cause in &mut self.causes {
             cause
                 .harms
-                .retain(|harm| harm.expect == STUCK || broken.iter().any(|it| it.expect == harm.expect));
+                .retain(|harm| harm.expect == STUCK || broken.iter().any(|it| it.expect.text == harm.expect));
         }
         self.causes.retain(|cause| !cause.harms.is_empty());
         for result in broken {
-            if self.causes.iter().flat_map(|cause| &cause.harms).any(|harm| harm.expect == result.expect) {
+            if self.causes.iter().flat_map(|cause| &cause.harms).any(|harm| harm.expect == result.expect.text)
+            {
                 continue;
             }
-            let parsed = firedrill_checkers::expect::parse(&result.expect).ok();
-            let metric = parsed.as_ref().map_or(result.expect.as_str(), |it| it.subject.name());
-            let mut harm = Harm::without_length(&result.expect, metric);
+            let metric = result.expect.metric();
+            let mut harm = Harm::without_length(&result.expect.text, metric);
             if let (Some(Figure::Loss), Some(worst)) = (harm.figure, &self.worst_loss) {
                 harm.ms = worst.ms;
                 harm.lasts_with_fault = worst.lasts_with_fault;

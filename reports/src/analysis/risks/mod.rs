@@ -9,8 +9,11 @@ impl ScenarioSummary {
     /// Returns each expectation that is not known to hold. A run that does not recover fails without one.
     #[doc(hidden)]
     pub fn unmet(&self) -> impl Iterator<Item = &str> {
-        let unmet =
-            self.expectations.iter().filter(|it| it.verdict != Judgement::Ok).map(|it| it.expect.as_str());
+        let unmet = self
+            .expectations
+            .iter()
+            .filter(|it| it.verdict != Judgement::Ok)
+            .map(|it| it.expect.text.as_str());
         unmet.chain((self.stuck > 0).then_some(harms::STUCK))
     }
 

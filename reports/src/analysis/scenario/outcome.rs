@@ -41,7 +41,7 @@ impl ScenarioSummary {
     /// Whether it fails for something that is worse after the recovery than before the fault.
     pub(crate) fn is_damaged(&self) -> bool {
         let mut broken = self.expectations.iter().filter(|it| it.verdict == Judgement::Broken);
-        broken.any(|it| Symptom::of(&it.expect) == Some(Symptom::Damage))
+        broken.any(|it| it.expect.symptom() == Some(Symptom::Damage))
     }
 
     /// Whether the database was back at the end of every run, and the user's application was not.
@@ -113,7 +113,7 @@ pub(crate) fn notes(s: &ScenarioSummary) -> Vec<String> {
 
 pub(crate) fn looks_at_losses(s: &ScenarioSummary) -> bool {
     let about = ["rpo", "restore.loss", "lineariz", "divergent"];
-    s.expectations.iter().any(|e| about.iter().any(|word| e.expect.contains(word)))
+    s.expectations.iter().any(|e| about.iter().any(|word| e.expect.metric().contains(word)))
 }
 
 /// Says of a scenario that did not pass which expectations it broke, in which seeds, and which evidence it lacks.
@@ -123,16 +123,16 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
     }
     let mut out = Vec::from_iter(s.acceptance_in_words());
     for e in s.expectations.iter().filter(|e| e.verdict != Judgement::Ok) {
-        let words = if e.text.is_empty() { &e.expect } else { &e.text };
+        let words = if e.text.is_empty() { &e.expect.text } else { &e.text };
         // Users' tests match the line with the formula, so the sentence has a line of its own.
         out.extend(e.in_words());
         out.push(format!("{}: {words}", judgement_word(e.verdict)));
         if let Some((seed, what)) = s.clients.first_disagreement.as_ref()
-            && e.expect.trim() == "converged"
+            && e.expect.text == "converged"
         {
             out.push(format!("at the end of seed {seed}, {what}"));
         }
-        if e.verdict == Judgement::Broken && e.expect.trim() == "whole" {
+        if e.verdict == Judgement::Broken && e.expect.text == "whole" {
             out.extend(full_recovery::problems(s));
         }
     }

@@ -353,7 +353,7 @@ impl Sweep {
     fn target_of(&self, standings: &[TargetStatus], stated: bool) -> Option<Target> {
         let mut expect: Vec<String> = Vec::new();
         for scenario in self.points.iter().flat_map(|point| &point.scenarios) {
-            let texts = target::counted(scenario, stated).map(|(result, _)| result.expect.clone());
+            let texts = target::counted(scenario, stated).map(|(result, _)| result.expect.text.clone());
             for text in texts {
                 if !expect.contains(&text) {
                     expect.push(text);

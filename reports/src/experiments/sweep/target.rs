@@ -4,7 +4,7 @@
 use crate::result::{ExpectationResult, ScenarioSummary};
 use crate::text::{measured, plural};
 use firedrill_checkers::expect::registry::SHORTENED;
-use firedrill_checkers::expect::{Expectation, Operator, Verdict, parse};
+use firedrill_checkers::expect::{Expectation, Operator, Verdict};
 use serde::Serialize;
 
 /// What was asked of all combinations, and whether one meets it.
@@ -107,9 +107,8 @@ fn value(result: &ExpectationResult) -> String {
 pub(super) fn counted<'a>(
     scenario: &'a ScenarioSummary,
     stated: bool,
-) -> impl Iterator<Item = (&'a ExpectationResult, Expectation)> {
-    let read = |result: &'a ExpectationResult| Some((result, parse(&result.expect).ok()?));
-    scenario.expectations.iter().filter_map(read).filter(move |(_, expectation)| {
+) -> impl Iterator<Item = (&'a ExpectationResult, &'a Expectation)> {
+    scenario.expectations.iter().map(|result| (result, &result.expect)).filter(move |(_, expectation)| {
         expectation.subject.name() != SHORTENED && (stated || expectation.is_limit())
     })
 }
@@ -152,6 +151,7 @@ impl Target {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use firedrill_checkers::expect::parse;
 
     fn standing(results: &[(&str, Verdict, f64)], stated: bool) -> TargetStatus {
         let mut scenario = ScenarioSummary { name: "a/b".into(), ..ScenarioSummary::default() };

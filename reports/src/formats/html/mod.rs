@@ -392,7 +392,7 @@ mod tests {
         result.summary.story = evil.into();
         result.summary.unproven = vec![evil.into()];
         result.summary.notes = vec![evil.into()];
-        result.summary.expectations[0].expect = evil.into();
+        result.summary.expectations[0].expect.text = evil.into();
         result.summary.failures[0].replay = evil.into();
         result.summary.failures[0].what = evil.into();
         result.stored[0].why = evil.into();

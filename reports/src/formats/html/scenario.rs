@@ -17,7 +17,7 @@ use crate::text::{
     anchor, bytes, count, count_or, measured, ms, ms_or, number, percent, percentile, percentile_label,
     plural,
 };
-use firedrill_checkers::expect::{Operator, Verdict as Judgement, parse};
+use firedrill_checkers::expect::{Operator, Verdict as Judgement};
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::stats::Rate;
 use maud::{Markup, html};
@@ -122,7 +122,7 @@ fn expectations(s: &ScenarioSummary) -> Markup {
         };
         let above = if e.censored { "> " } else { "" };
         [
-            code_cell(&e.expect),
+            code_cell(&e.expect.text),
             styled_cell(class(mood), format!("{} {}", sign(mood), judgement_word(e.verdict))),
             number_cell(format!("{above}{}", measured(&e.expect, e.measured))),
             number_cell(margin(e)),
@@ -136,10 +136,10 @@ fn expectations(s: &ScenarioSummary) -> Markup {
 
 /// How far the measured value is from its bound, on the good side or the bad one.
 fn margin(e: &ExpectationResult) -> String {
-    let (Ok(parsed), Some(bound), Some(value)) = (parse(&e.expect), e.bound, e.measured) else {
+    let (Some(bound), Some(value)) = (e.bound, e.measured) else {
         return "–".to_owned();
     };
-    let (operator, _) = parsed.overall();
+    let (operator, _) = e.expect.overall();
     let room = match operator {
         Operator::AtMost | Operator::Below => bound - value,
         Operator::AtLeast | Operator::Above => value - bound,
@@ -367,7 +367,7 @@ fn consistency(result: &ScenarioResult) -> Markup {
         .summary
         .expectations
         .iter()
-        .any(|e| e.expect == "not linearizable" && e.verdict == Judgement::Ok);
+        .any(|e| e.expect.text == "not linearizable" && e.verdict == Judgement::Ok);
     let mood = match (l.violated, l.unknown) {
         _ if expected => Mood::Plain,
         (0, 0) if !result.summary.lacks_concurrency() => Mood::Good,

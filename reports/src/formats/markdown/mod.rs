@@ -150,7 +150,7 @@ fn card(s: &ScenarioSummary) -> String {
         let word = judgement_word(e.verdict);
         let above = if e.censored { "> " } else { "" };
         let value = measured(&e.expect, e.measured);
-        let _ = writeln!(out, "- {word} {}: measured {above}{value}", code(&e.expect));
+        let _ = writeln!(out, "- {word} {}: measured {above}{value}", code(&e.expect.text));
     }
     let _ = writeln!(
         out,

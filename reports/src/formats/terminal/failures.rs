@@ -93,7 +93,7 @@ fn reasons(s: &ScenarioSummary) -> Table {
     }
     // If only data were lost, the reason is not a missing promotion.
     let broken = s.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
-    let are_losses: Vec<bool> = broken.map(|e| MetricFamily::of(&e.expect) == MetricFamily::Rpo).collect();
+    let are_losses: Vec<bool> = broken.map(|e| e.expect.family() == MetricFamily::Rpo).collect();
     let only_lost = are_losses.contains(&true) && !are_losses.contains(&false);
     let lost_everything = nothing_left(s);
     let not_promoted = if only_lost && lost_everything.is_some() { None } else { not_promoted(s) };

@@ -20,7 +20,7 @@ mod verdict;
 
 use crate::result::cause::Cause;
 use crate::result::{Judgement, ScenarioSummary, StoredRun};
-use firedrill_checkers::expect::parse;
+use firedrill_checkers::expect::Expectation;
 use verdict::{INCONCLUSIVE, NOT_MET, Verdict};
 
 /// The page of a run. `about` is the scenario's text, `broken` the expectations that this run did not meet. If the records
@@ -35,16 +35,16 @@ pub fn page_expecting(
     about: &str,
     run: &StoredRun,
     broken: &[String],
-    expect: &[String],
+    expect: &[Expectation],
 ) -> String {
     page_explained(title, about, run, (broken, expect), None)
 }
 
 /// The page of a scenario's run, for the folder of a report.
 pub(crate) fn page_in_report(s: &ScenarioSummary, run: &StoredRun) -> String {
-    let expect: Vec<String> = s.expectations.iter().map(|it| it.expect.clone()).collect();
+    let expect: Vec<Expectation> = s.expectations.iter().map(|it| it.expect.clone()).collect();
     let cause = s.cause.as_ref().filter(|cause| cause.seed == run.seed);
-    let is_broken = |text: &&String| parse(text).is_ok_and(|it| it.broken_by(&run.measurement).is_some());
+    let is_broken = |expectation: &&Expectation| expectation.broken_by(&run.measurement).is_some();
     let mut broken = Vec::from_iter(expect.iter().filter(is_broken).map(|text| format!("{NOT_MET}{text}")));
     if broken.is_empty() && cause.is_some() {
         // No single run breaks a limit on a percentile, but this run is the worst one.
@@ -75,7 +75,7 @@ pub fn page_with_cause(
     title: &str,
     about: &str,
     run: &StoredRun,
-    (broken, expect): (&[String], &[String]),
+    (broken, expect): (&[String], &[Expectation]),
     cause: &[String],
 ) -> String {
     let mut verdict = Verdict::of(run, broken, expect, None);
@@ -91,7 +91,7 @@ pub fn page_explained(
     title: &str,
     about: &str,
     run: &StoredRun,
-    (broken, expect): (&[String], &[String]),
+    (broken, expect): (&[String], &[Expectation]),
     cause: Option<&Cause>,
 ) -> String {
     markup::page(title, about, run, &Verdict::of(run, broken, expect, cause))

@@ -10,6 +10,7 @@ use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms, plural};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::account::{AnomalyKind, Ending};
+use firedrill_checkers::expect::{Expectation, parse};
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::properties::PropertyKind;
 use firedrill_checkers::text::listed;
@@ -42,7 +43,7 @@ pub(super) struct Verdict {
 }
 
 impl Verdict {
-    pub fn of(run: &StoredRun, broken: &[String], expect: &[String], known: Option<&Cause>) -> Verdict {
+    pub fn of(run: &StoredRun, broken: &[String], expect: &[Expectation], known: Option<&Cause>) -> Verdict {
         let measured = &run.measurement;
         let has_failed = known.is_some() || broken.iter().any(|line| !line.starts_with(INCONCLUSIVE));
         let (standing, remarks) = match (has_failed, broken) {
@@ -94,7 +95,7 @@ impl Verdict {
 }
 
 /// Only a run that proves something and lost nothing has simply passed.
-fn unbroken(run: &Measurement, expect: &[String]) -> (Standing, Vec<String>) {
+fn unbroken(run: &Measurement, expect: &[Expectation]) -> (Standing, Vec<String>) {
     let has_changed = run.steady_state.as_ref().and_then(|it| it.changed()) > Some(0);
     let (standing, words) = match damage::required(expect) {
         _ if !run.problems().is_empty() => (Standing::Inconclusive, "Nothing was measured.".to_owned()),
@@ -114,7 +115,7 @@ fn symptoms(measured: &Measurement, broken: &[String]) -> Vec<Symptom> {
     let expectations = broken.iter().map(|line| line.trim_start_matches(NOT_MET));
     let expectations = expectations.filter_map(|line| line.split("; ").next());
     // An expectation that requires damage is broken by the lack of a symptom.
-    let limits = expectations.filter(|text| damage::required([&(*text).to_owned()]).is_none());
+    let limits = expectations.filter(|text| damage::required(&parse(text)).is_none());
     let mut all = Vec::new();
     for symptom in limits.filter_map(Symptom::of).chain(measured.stuck.then_some(Symptom::Outage)) {
         if !all.contains(&symptom) {

@@ -43,6 +43,7 @@ pub use places::{layout_of, placed, view_of};
 pub use seeds::{Seeds, SeedsError};
 
 use crate::faults::Fault;
+use firedrill_checkers::expect::Expectation;
 use firedrill_simulator::shared::net::MTU_MIN;
 use firedrill_simulator::shared::settings::{
     USUAL_LATENCY, USUAL_LOOPBACK, USUAL_SYN_LINEAR_TIMEOUTS, USUAL_SYNC,
@@ -129,7 +130,8 @@ pub struct Scenario {
     pub faults: Vec<Fault>,
     /// The expectations that the runs must meet.
     #[serde(default)]
-    pub expect: Vec<String>,
+    #[schemars(with = "Vec<String>")]
+    pub expect: Vec<Expectation>,
     /// The recovery objectives, which the report draws beside the measured values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub targets: Option<Targets>,
@@ -148,7 +150,8 @@ pub struct Scenario {
     pub linearizability_budget: u64,
     /// For a known bug, the expectations that must be met while the bug is present.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub caught_by: Vec<String>,
+    #[schemars(with = "Vec<String>")]
+    pub caught_by: Vec<Expectation>,
     /// For a known bug, the change that fixes it, as a JSON merge patch (RFC 7396) for the scenario. With the patch
     /// applied, `expect` must be met and `caught_by` must not.
     #[serde(default, skip_serializing_if = "Option::is_none")]

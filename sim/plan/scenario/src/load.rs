@@ -208,7 +208,10 @@ fn deserialize<T: DeserializeOwned>(text: &str, path: &str) -> Result<T, LoadErr
         let found = locate::place(text, &place);
         let at = found.map(|place| if what.starts_with("unknown field") { place.key } else { place.value });
         let (line, column) = at.map_or(noticed, |at| line_and_column(text, at));
-        bad(path, text, line, column, place, help_for(&what), what)
+        let is_expectation = place.starts_with("expect[") || place.starts_with("caught_by[");
+        let help =
+            is_expectation.then(|| "`firedrill list --metrics` explains what can be expected".to_owned());
+        bad(path, text, line, column, place, help.or_else(|| help_for(&what)), what)
     })?;
     deserializer.end().map_err(|error| {
         let what = "there is text after the end of the scenario".to_owned();

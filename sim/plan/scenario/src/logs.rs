@@ -1,7 +1,7 @@
 //! Finds the faults and expectations of a scenario that depend on log lines or system calls.
 
 use super::Scenario;
-use firedrill_checkers::expect;
+use firedrill_checkers::expect::Expectation;
 use firedrill_simulator::world::Point;
 
 /// Splits the name of such a metric into `log` or `log.repeats`, and the regular expression.
@@ -12,8 +12,8 @@ pub fn kind_and_pattern(metric: &str) -> Option<(&str, &str)> {
 
 #[doc(hidden)]
 pub fn metrics(scenario: &Scenario) -> impl Iterator<Item = String> {
-    let texts = scenario.expect.iter().chain(&scenario.caught_by).filter(|text| text.contains('/'));
-    texts.filter_map(|text| Some(expect::parse(text).ok()?.subject.name().to_owned()))
+    let all = scenario.expect.iter().chain(&scenario.caught_by).map(Expectation::metric);
+    all.filter(|metric| metric.contains('/')).map(str::to_owned)
 }
 
 #[doc(hidden)]

@@ -6,15 +6,15 @@
 
 use super::{At, Scenario, Span};
 use crate::faults::Fault;
-use firedrill_checkers::expect::{self, registry::SHORTENED};
+use firedrill_checkers::expect::{Expectation, registry::SHORTENED};
 use firedrill_checkers::text::ms;
 use std::time::Duration;
 
 impl Scenario {
     /// The expectations about `faults.shortened`, such as `faults.shortened <= 1`. Any of them allows faults to be cut short, as
     /// far as it is met.
-    pub fn about_shortened_faults(&self) -> impl Iterator<Item = &String> {
-        self.expect.iter().filter(|text| expect::parse(text).is_ok_and(|e| e.subject.name() == SHORTENED))
+    pub fn about_shortened_faults(&self) -> impl Iterator<Item = &Expectation> {
+        self.expect.iter().filter(|expectation| expectation.metric() == SHORTENED)
     }
 
     /// Whether it can pass with a fault that is cut short.

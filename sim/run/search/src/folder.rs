@@ -124,7 +124,7 @@ impl Folder {
             name: format!("{}/{}-{id:06x}", search.name, rule.name),
             story: format!("A search has found that {}.", printable(&rule.symptom)),
             tags: vec![TAG.to_owned()],
-            expect: vec![rule.expect.clone()],
+            expect: rule.expect.parse().into_iter().collect(),
             ..ran.scenario.clone()
         };
         let backend = if ran.measurement.programs.is_some() { Backend::Binary } else { Backend::Kernel };

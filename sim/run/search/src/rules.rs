@@ -390,9 +390,9 @@ impl Rule {
             _ => None,
         };
         special.unwrap_or_else(|| {
-            let value =
-                expect::parse(&self.expect).ok().and_then(|it| it.subject.read(run)).map(|it| it.value);
-            format!("expected `{}`, measured {}", self.expect, measured(&self.expect, value))
+            let figure = expect::parse(&self.expect)
+                .map(|rule| measured(&rule, rule.subject.read(run).map(|sample| sample.value)));
+            format!("expected `{}`, measured {}", self.expect, figure.unwrap_or_default())
         })
     }
 }

@@ -76,9 +76,9 @@ impl Subject {
         let scenario = &loaded.scenario;
         let mut left_out = Vec::new();
         if scenario.faults.is_empty() {
-            let rule = |text: &String| OwnRule {
-                symptom: format!("`{text}` is broken"),
-                expect: text.clone(),
+            let rule = |expectation: &expect::Expectation| OwnRule {
+                symptom: format!("`{expectation}` is broken"),
+                expect: expectation.text.clone(),
                 when: None,
                 after: None,
                 several_seeds: false,

@@ -3,7 +3,7 @@
 use crate::backends::Backend;
 use crate::campaign::Job;
 use crate::scenario::{Loaded, Seeds};
-use firedrill_checkers::expect::parse;
+
 use firedrill_import::model_on_programs;
 use firedrill_reports::summarise::recovery_target;
 
@@ -22,9 +22,8 @@ pub(crate) fn seeds(job: &Job) -> Seeds {
 
 /// Shortens the longest absence of a machine, in a drill of a model that has a recovery target.
 pub(crate) fn shorten(loaded: &mut Loaded) {
-    let expected = Vec::from_iter(loaded.scenario.expect.iter().filter_map(|text| parse(text).ok()));
     if is_for_model(loaded)
-        && let Some(target_ms) = recovery_target(expected.iter())
+        && let Some(target_ms) = recovery_target(loaded.scenario.expect.iter())
         && let Some(shorter) = model_on_programs::with_shorter_absence(&loaded.scenario, target_ms)
     {
         loaded.scenario = shorter;

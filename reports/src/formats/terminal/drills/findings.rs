@@ -140,7 +140,7 @@ fn harm(expectation: &ExpectationResult, s: &ScenarioSummary, layout: Layout) ->
     // A figure that stayed open is worth naming only if nothing else explains the verdict.
     let is_only_reason = s.verdict == Verdict::Inconclusive && s.unproven.is_empty();
     let is_shown = *verdict == Judgement::Broken || *verdict != Judgement::Ok && is_only_reason;
-    is_shown.then(|| format!("{}: {}", judgement_word(*verdict), if text.is_empty() { expect } else { text }))
+    is_shown.then(|| format!("{}: {}", judgement_word(*verdict), if text.is_empty() { &expect.text } else { text }))
 }
 
 /// Returns the sentences about a drill's failure that its cause does not have. A known cause quotes the line of the
@@ -148,7 +148,7 @@ fn harm(expectation: &ExpectationResult, s: &ScenarioSummary, layout: Layout) ->
 fn evidence(s: &ScenarioSummary, cause: &str) -> Vec<String> {
     let is_explained = s.cause.as_ref().is_some_and(|it| !it.clues.is_empty());
     let is_broken =
-        |metric| s.expectations.iter().any(|it| it.verdict == Judgement::Broken && it.expect == metric);
+        |metric| s.expectations.iter().any(|it| it.verdict == Judgement::Broken && it.expect.text == metric);
     let mut all = s.unproven.clone();
     if is_broken("whole") && is_explained {
         all.extend(full_recovery::problems_without_log(s));

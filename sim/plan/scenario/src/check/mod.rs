@@ -242,12 +242,9 @@ fn check_expectations(scenario: &Scenario) -> Checked {
             .help("leave them out, or describe the server in the system `programs`")
     })?;
     for (list, name) in [(&scenario.expect, "expect"), (&scenario.caught_by, "caught_by")] {
-        for (at, text) in list.iter().enumerate() {
+        for (at, expectation) in list.iter().enumerate() {
             let place = format!("{name}[{at}]");
-            let expectation = firedrill_checkers::expect::parse(text).map_err(|error| {
-                Invalid::new(&place, error.to_string())
-                    .help("`firedrill list --metrics` explains what can be expected")
-            })?;
+
             if let Some((_, pattern)) = crate::logs::kind_and_pattern(expectation.subject.name()) {
                 check_pattern(&place, pattern)?;
             }

@@ -83,13 +83,13 @@ impl Causes {
         if expects_damage(first) {
             return None;
         }
-        let run = self.worst.get(&first.expect)?;
-        let symptoms = [Symptom::of(&first.expect).as_slice(), &run.symptoms].concat();
+        let run = self.worst.get(&first.expect.text)?;
+        let symptoms = [first.expect.symptom().as_slice(), &run.symptoms].concat();
         let mut cause = Cause::of(run.seed, &run.clues, &symptoms);
         for other in broken {
             if !expects_damage(other)
-                && let Some(symptom) = Symptom::of(&other.expect)
-                && let Some(run) = self.worst.get(&other.expect)
+                && let Some(symptom) = other.expect.symptom()
+                && let Some(run) = self.worst.get(&other.expect.text)
             {
                 cause.add(symptom, run.seed, &run.clues);
             }
@@ -98,7 +98,7 @@ impl Causes {
     }
 
     fn of_missing_recovery(self, summary: &ScenarioSummary) -> Option<Cause> {
-        let is_allowed = summary.expectations.iter().any(|result| result.expect.starts_with("stuck"));
+        let is_allowed = summary.expectations.iter().any(|result| result.expect.metric() == "stuck");
         if is_allowed {
             return None;
         }

@@ -292,7 +292,7 @@ impl Evidence {
         }
 
         let lacks_recovery_time = |result: &ExpectationResult| {
-            result.measured.is_none() && MetricFamily::of(&result.expect) == MetricFamily::Rto
+            result.measured.is_none() && result.expect.family() == MetricFamily::Rto
         };
         if runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(lacks_recovery_time) {
             let note = "the scenario has no fault, so there is no recovery to measure";
@@ -345,7 +345,7 @@ impl Evidence {
             found.push(Weakness::inconclusive(note));
         }
         // An expectation about `stuck` judges these runs itself.
-        if self.stuck > 0 && !scenario.expect.iter().any(|text| text.starts_with("stuck")) {
+        if self.stuck > 0 && !scenario.expect.iter().any(|expectation| expectation.metric() == "stuck") {
             let note =
                 format!("{} writes were still not served when the run ended", in_some_runs(self.stuck, runs));
             found.push(Weakness { verdict: Verdict::Stuck, note });
@@ -379,7 +379,7 @@ fn unprovoked_crash<'a>(scenario: &Scenario, measurement: &'a Measurement) -> Op
 
 /// Whether an expectation decides how many crashes are acceptable.
 fn counts_crashes(scenario: &Scenario) -> bool {
-    super::verdict::parsed(&scenario.expect).iter().any(|expectation| expectation.subject.name() == "crashes")
+    scenario.expect.iter().any(|expectation| expectation.subject.name() == "crashes")
 }
 
 /// Returns whether a run is inconclusive because of a crash that neither a fault nor an expectation accounts for.

@@ -98,7 +98,7 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
 #[doc(hidden)]
 pub fn can_end_at_violation(scenario: &Scenario) -> bool {
     let checks_linearizability = scenario.linearizability_budget > 0
-        && scenario.expect.iter().any(|text| text.trim() == "linearizable");
+        && scenario.expect.iter().any(|expectation| expectation.text == "linearizable");
     // An early end is taken for a violation, but the load of such a scenario ends early without one too.
     let may_end_early = scenario.workload.load().until_whole.is_some();
     checks_linearizability && !may_end_early

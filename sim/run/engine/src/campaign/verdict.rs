@@ -10,7 +10,7 @@ use crate::systems::SystemConfig;
 use firedrill_checkers::expect::registry::{
     BROKEN_PROMISES, DAMAGE, FAILED_PROPERTIES, UNREACHED_PROPERTIES, UNWRITTEN,
 };
-use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
+use firedrill_checkers::expect::{Aggregation, Expectation, Judging};
 use firedrill_checkers::measure::Measurement;
 use firedrill_reports::result::cause::CauseTally;
 use firedrill_reports::result::{
@@ -27,13 +27,9 @@ const FAILURES_LISTED: usize = 50;
 
 /// Returns what a scenario expects. That includes the expectations which it need not state.
 pub(super) fn expectations_of(scenario: &Scenario) -> Vec<Expectation> {
-    let mut all = parsed(&scenario.expect);
+    let mut all = scenario.expect.clone();
     all.extend(implied_expectations(scenario));
     all
-}
-
-pub(super) fn parsed(texts: &[String]) -> Vec<Expectation> {
-    texts.iter().filter_map(|text| expect::parse(text).ok()).collect()
 }
 
 /// Evaluates all runs of a scenario and returns the result with its verdict.
@@ -168,7 +164,7 @@ impl ExpectationTally<'_> {
         // The user has not written the expectations that every scenario has, so they are shown only if they are broken.
         let is_implied = [UNWRITTEN, BROKEN_PROMISES, FAILED_PROPERTIES, DAMAGE]
             .contains(&expectation.subject.name())
-            && job.loaded.scenario.expect.iter().all(|text| text.trim() != expectation.text);
+            && !job.loaded.scenario.expect.contains(expectation);
         if is_implied && judged.verdict != Judgement::Broken {
             return None;
         }
@@ -242,7 +238,7 @@ fn with_description(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
         ..figures
     };
     let target = scenario.targets.and_then(|targets| targets.rto).map(|rto| rto.0.as_secs_f64() * 1e3);
-    summary.set_recovery_target(target.or_else(|| recovery_target(parsed(&scenario.expect).iter())));
+    summary.set_recovery_target(target.or_else(|| recovery_target(scenario.expect.iter())));
     summary
 }
 

@@ -3,7 +3,7 @@
 use crate::run::meter_options;
 use crate::scenario::Scenario;
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::expect::{self, Expectation, Operator};
+use firedrill_checkers::expect::{Expectation, Operator};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::meter::lost_writes;
 use firedrill_checkers::record::{Purpose, Records, SimTime};
@@ -14,7 +14,7 @@ use firedrill_reports::result::ViolationAt;
 /// acknowledgements of the first and the last are marked. Two writable primaries need no mark, because every drawing
 /// shows them.
 pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurement) -> Vec<ViolationAt> {
-    let expectations = scenario.expect.iter().filter_map(|text| expect::parse(text).ok());
+    let expectations = scenario.expect.iter().cloned();
     let broken: Vec<Expectation> =
         expectations.filter(|expectation| expectation.broken_by(measurement).is_some()).collect();
     let mut found: Vec<ViolationAt> =

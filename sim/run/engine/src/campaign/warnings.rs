@@ -1,6 +1,5 @@
 //! Produces warnings about parts of a scenario that are suspicious but may be intended.
 
-use super::verdict::parsed;
 use crate::faults::{DiskHarm, Fault};
 use crate::nearest::nearest;
 use crate::scenario::{Scenario, clients_of, shortened};
@@ -52,7 +51,7 @@ pub(super) fn of_settings(scenario: &Scenario) -> Vec<String> {
 /// a recovery target gets no warning, and a `probe.resolution` of [`FINEST_NEEDED_MS`] is always fine enough.
 fn coarse_probe(scenario: &Scenario) -> Option<String> {
     let target = scenario.targets.and_then(|targets| targets.rto).map(|rto| rto.0.as_secs_f64() * 1e3);
-    let target = target.or_else(|| recovery_target(parsed(&scenario.expect).iter()))?;
+    let target = target.or_else(|| recovery_target(scenario.expect.iter()))?;
     if let Some(resolution) = scenario.probe.resolution.map(|span| span.micros() as f64 / 1e3) {
         let coarse = format!(
             "`probe.resolution` is {resolution} ms, more than a hundredth of the target of {target} ms."

@@ -11,7 +11,7 @@ use crate::backends::activity;
 use crate::run::{Continuation, Detail, beginning};
 use crate::scenario::{Scenario, Span};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::expect::{self, ExitClass, Subject};
+use firedrill_checkers::expect::{ExitClass, Expectation};
 use firedrill_checkers::measure::Measurement;
 use firedrill_protocols::contract::{Random, stream};
 pub use firedrill_reports::compare::NEVER_MS;
@@ -449,24 +449,21 @@ pub fn kept(found: &Found, original: &Scenario, run: &Measurement, worst: Worst)
         ..found.scenario.clone()
     };
     let Some(seen) = worst.seen(run).filter(|seen| *seen > 0.0) else { return scenario };
-    let is_hunted = |text: &str| {
-        expect::parse(text).is_ok_and(
-            |expected| matches!(expected.subject, Subject::Known(metric) if metric.0.name == worst.metric()),
-        )
-    };
-    let is_target =
-        |text: &str| expect::parse(text).is_ok_and(|expected| expected.class() == ExitClass::Target);
-    let allows = |text: &String| original.about_shortened_faults().any(|about| about == text);
-    scenario.expect.retain(|text| is_hunted(text) || !is_target(text) || allows(text));
-    if !Promise::broken(&scenario, run).iter().any(|promise| is_hunted(promise.text())) {
-        let metric = worst.metric();
+    let metric = worst.metric();
+    let allows =
+        |expectation: &Expectation| original.about_shortened_faults().any(|about| about == expectation);
+    scenario.expect.retain(|expectation| {
+        expectation.metric() == metric || expectation.class() != ExitClass::Target || allows(expectation)
+    });
+    if !Promise::broken(&scenario, run).iter().any(|promise| promise.metric() == metric) {
         let bound = (seen * 0.75) as u64;
-        scenario.expect.push(match worst {
+        let text = match worst {
             Worst::Rpo => format!("{metric} <= {bound}"),
             Worst::Rto | Worst::SplitBrain => format!("{metric} <= {bound}ms"),
             Worst::Crashes => format!("{metric} == 0"),
             Worst::Divergence => metric.to_owned(),
-        });
+        };
+        scenario.expect.push(text.parse().expect("each hunted metric takes such a bound"));
     }
     scenario
 }
@@ -491,14 +488,20 @@ mod tests {
         let scenario = Scenario { expect: Vec::new(), ..scenario };
         let found = Found { from: 0, scenario: scenario.clone(), seed: 1, value: NEVER_MS };
         let kept = kept(&found, &scenario, &never, Worst::Rto);
-        assert_eq!(kept.expect, ["rto <= 15000ms"], "the bound comes from the time that was measured");
+        assert_eq!(
+            serde_json::json!(kept.expect).as_array().unwrap()[..],
+            ["rto <= 15000ms"],
+            "the bound comes from the time that was measured"
+        );
         let mut lost = ends;
         lost.rpo.writes = Some(400);
-        let scenario =
-            Scenario { expect: vec!["rto.max <= 1s".to_owned(), "linearizable".to_owned()], ..scenario };
+        let scenario = Scenario {
+            expect: vec!["rto.max <= 1s".parse().unwrap(), "linearizable".parse().unwrap()],
+            ..scenario
+        };
         let found = Found { scenario: scenario.clone(), ..found };
         assert_eq!(
-            super::kept(&found, &scenario, &lost, Worst::Rpo).expect,
+            serde_json::json!(super::kept(&found, &scenario, &lost, Worst::Rpo).expect).as_array().unwrap()[..],
             ["linearizable", "rpo.writes <= 300"]
         );
     }

@@ -16,15 +16,19 @@ impl Promise {
         &self.0.text
     }
 
+    pub fn metric(&self) -> &str {
+        self.0.metric()
+    }
+
     pub fn class(&self) -> ExitClass {
         self.0.class()
     }
 
     /// The scenario with this promise alone: nothing else is measured that takes time.
     pub fn alone(&self, scenario: &Scenario) -> Scenario {
-        let searches = self.text().contains("linearizable");
+        let searches = self.metric() == "linearizable";
         Scenario {
-            expect: vec![self.text().to_owned()],
+            expect: vec![self.0.clone()],
             caught_by: Vec::new(),
             linearizability_budget: if searches { scenario.linearizability_budget } else { 0 },
             ..scenario.clone()
@@ -37,13 +41,13 @@ impl Promise {
 
     /// The opposite of what shows a known bug: runs with the bug break it.
     pub fn against_bug(scenario: &Scenario) -> Vec<Promise> {
-        scenario.caught_by.iter().filter_map(|text| of_a_run(text, true)).map(Promise).collect()
+        scenario.caught_by.iter().filter_map(|expectation| of_a_run(expectation, true)).map(Promise).collect()
     }
 
     /// The promises that a run breaks, the gravest first: expectations of the scenario, the opposite of what shows a known
     /// bug, that service comes back, and the expectations that every scenario implies.
     pub fn broken(scenario: &Scenario, run: &Measurement) -> Vec<Promise> {
-        let expected = scenario.expect.iter().filter_map(|text| of_a_run(text, false));
+        let expected = scenario.expect.iter().filter_map(|expectation| of_a_run(expectation, false));
         let served = expect::parse("stuck == 0").ok();
         let implied = implied_expectations(scenario).into_iter().map(Promise);
         let mut broken: Vec<Promise> = Vec::new();
@@ -64,19 +68,18 @@ impl Promise {
 }
 
 /// An expectation, or its opposite, without its aggregation over runs.
-fn of_a_run(text: &str, opposite: bool) -> Option<Expectation> {
-    let expectation = expect::parse(text).ok()?;
+fn of_a_run(expectation: &Expectation, opposite: bool) -> Option<Expectation> {
     if let Some(share) = expectation.share() {
         // What is to be true in most runs is a promise for each. What is to show in a few is none, unless it shows a known bug.
         let at_least = share.operator() == Operator::AtLeast;
-        let condition = text.rsplit_once(" in ")?.0;
+        let condition = expectation.text.rsplit_once(" in ")?.0;
         let is_usual = at_least == (share.ratio() >= 0.5);
         if !is_usual && !opposite {
             return None;
         }
-        return of_a_run(condition, opposite == at_least);
+        return of_a_run(&expect::parse(condition).ok()?, opposite == at_least);
     }
-    let Expectation { subject, operator, bound, .. } = expectation;
+    let Expectation { subject, operator, bound, text, .. } = expectation.clone();
     let name = match &subject {
         Subject::Known(metric) => metric.0.name.to_owned(),
         Subject::Extra(name) if crate::scenario::logs::kind_and_pattern(name).is_some() => name.clone(),

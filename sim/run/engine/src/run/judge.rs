@@ -40,7 +40,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
 /// Returns what a scenario expects without stating it: a server makes up no values or messages, keeps its promises, and
 /// takes no damage.
 pub(crate) fn implied_expectations(scenario: &Scenario) -> Vec<Expectation> {
-    let stated = Vec::from_iter(scenario.expect.iter().filter_map(|text| expect::parse(text).ok()));
+    let stated = &scenario.expect;
     let made_up = if matches!(scenario.workload, Workload::Queue(_)) { "rpo.unexpected" } else { UNWRITTEN };
     let has_transactions = scenario.workload.load().bursts.as_ref().is_some_and(|it| it.transactions > 0);
     let mut implied = Vec::new();

@@ -72,9 +72,10 @@ impl Proof {
         let a = judge(job, a.to_vec()).summary.expectations;
         let b = judge(job, b.to_vec()).summary.expectations;
         for (of_a, of_b) in a.iter().zip(&b).filter(|(_, of_b)| of_b.verdict == Judgement::Broken) {
-            let Some(limit) = expect::parse(&of_b.expect).ok().filter(|limit| limit.is_limit()) else {
+            let limit = &of_b.expect;
+            if !limit.is_limit() {
                 continue;
-            };
+            }
             let name = &job.loaded.scenario.name;
             if of_a.verdict == Judgement::Broken {
                 self.of_both = self.of_both.worst(of_b.asks_for());

@@ -334,9 +334,8 @@ fn canary(cli: &Cli) -> Result<Exit, Failure> {
         let seeds = loaded.scenario.seeds.list(0)?;
         let job = Job { loaded, seeds, own_seeds: true, backend: Backend::Kernel };
         let runs: Vec<_> = job.seeds.iter().map(|seed| line_of(&job, *seed).measurement).collect();
-        for text in &job.loaded.scenario.caught_by {
-            let judged =
-                expect::parse(text).map_err(|error| Failure::BadInput(error.to_string()))?.judge(&runs);
+        for expectation in &job.loaded.scenario.caught_by {
+            let judged = expectation.judge(&runs);
             let seen = judged.verdict == expect::Verdict::Ok;
             println!(
                 "the planted bug of {:<39} {}",

@@ -10,7 +10,7 @@ use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Loaded, Scenario, Seeds, load_text};
-use firedrill_checkers::expect::{self, Verdict};
+use firedrill_checkers::expect::{Expectation, Verdict};
 use firedrill_checkers::measure::Measurement;
 use firedrill_reports::text::{plural, printable};
 use std::collections::BTreeMap;
@@ -237,9 +237,9 @@ fn clean(entry: &Loaded, buggy: &[Measurement]) -> Result<Option<bool>, String> 
 }
 
 /// Whether all these expectations hold; else what was measured for the first that does not.
-fn all_hold(texts: &[String], runs: &[Measurement]) -> Result<(), String> {
-    for text in texts {
-        let judged = expect::parse(text).map_err(|error| error.to_string())?.judge(runs);
+fn all_hold(expectations: &[Expectation], runs: &[Measurement]) -> Result<(), String> {
+    for expectation in expectations {
+        let judged = expectation.judge(runs);
         if judged.verdict != Verdict::Ok {
             return Err(judged.text);
         }

@@ -245,7 +245,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     print!("{}", story.to_text());
     for expectation in &line.expectations {
         let word = if expectation.verdict == Judgement::Broken { "BROKEN" } else { "INCONCLUSIVE" };
-        let about = match expectation.expect.trim() {
+        let about = match expectation.expect.text.trim() {
             "converged" => measurement.disagreement.clone(),
             "whole" => measurement.whole.as_ref().map(|whole| roll_calls::describe(&whole.flaws)),
             _ => None,
@@ -316,7 +316,7 @@ fn not_linearizable(
 ) -> Result<(), Failure> {
     let columns = firedrill_checkers::judge::columns_of_run(records);
     let report = linear::check_columns(&columns, records, &linear::Options::default());
-    if !scenario.expect.iter().any(|text| text.contains("linearizable")) {
+    if !scenario.expect.iter().any(|expectation| expectation.metric() == "linearizable") {
         println!(
             "\nThe scenario expects nothing about linearizability, so the following does not change its result."
         );
@@ -424,11 +424,12 @@ fn unmet(expect: &str, measurement: &Measurement) -> String {
         let ExpectationResult { bound, measured, censored, .. } =
             ExpectationResult::of(&expectation, &judged);
         // Of a yes or no the expectation says it all.
-        bound.and(measured).map(|value| (if censored { "more than " } else { "" }, value))
+        let value = bound.and(measured)?;
+        Some((if censored { "more than " } else { "" }, text::measured(&expectation, Some(value))))
     });
     match figure {
         Some((above, value)) => {
-            format!("not met: {expect}; here it is {above}{}", text::measured(expect, Some(value)))
+            format!("not met: {expect}; here it is {above}{value}")
         }
         None => format!("not met: {expect}"),
     }

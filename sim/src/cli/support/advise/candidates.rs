@@ -4,7 +4,7 @@ use super::changes;
 use super::files::Files;
 use crate::campaign::Job;
 use crate::systems::servers::{self, Advisor};
-use firedrill_checkers::{CompactSort, expect};
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::cause::{Cause, Clue, Symptom};
 use firedrill_reports::result::cover::{AdvisedChange, Figures};
 use firedrill_reports::result::{Campaign, ScenarioSummary};
@@ -170,7 +170,7 @@ impl<'a> Evidence<'a> {
 
 /// Returns the smallest limit, in seconds, that a scenario sets on the metrics with this prefix.
 fn objective(job: &Job, prefix: &str) -> f64 {
-    let all = job.loaded.scenario.expect.iter().filter_map(|text| expect::parse(text).ok());
+    let all = job.loaded.scenario.expect.iter();
     // A limit of 0 means the same in every unit.
     let limits =
         all.filter(|it| it.subject.name().starts_with(prefix) && (it.bound == 0.0 || it.text.ends_with('s')));

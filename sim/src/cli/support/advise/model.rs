@@ -9,7 +9,7 @@ use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::ProgressBar;
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::expect::parse;
+
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::result::cover::{Advice, Figures};
 use firedrill_reports::text::printable;
@@ -94,10 +94,7 @@ fn on_the_model(job: &Job) -> Option<Job> {
     let more: Vec<u64> =
         (1..).filter(|seed| !job.seeds.contains(seed)).take(SEEDS_TO_MEASURE - job.seeds.len()).collect();
     job.seeds.extend(more);
-    job.loaded
-        .scenario
-        .expect
-        .retain(|text| parse(text).is_ok_and(|expectation| !expectation.is_lower_bound()));
+    job.loaded.scenario.expect.retain(|expectation| !expectation.is_lower_bound());
     Some(job)
 }
 

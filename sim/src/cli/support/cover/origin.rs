@@ -285,7 +285,11 @@ impl Import {
     fn given_rto_ms(&self, job: &Job) -> Option<(String, u64)> {
         let generated = self.generated_expectations(job)?;
         let scenario = &job.loaded.scenario;
-        let limit = scenario.expect.iter().find(|text| text.starts_with("write_gap.max"))?;
+        let limit = scenario
+            .expect
+            .iter()
+            .map(|expectation| &expectation.text)
+            .find(|text| text.starts_with("write_gap.max"))?;
         generated.iter().any(|it| it == limit).then_some((scenario.name.clone(), self.rto_ms?))
     }
 
@@ -299,7 +303,13 @@ impl Import {
             is_open && generated.iter().any(|it| it == *text)
         };
         let scenario = &job.loaded.scenario;
-        let proposed: Vec<String> = scenario.expect.iter().filter(is_proposed).cloned().collect();
+        let proposed: Vec<String> = scenario
+            .expect
+            .iter()
+            .map(|expectation| &expectation.text)
+            .filter(is_proposed)
+            .cloned()
+            .collect();
         (!proposed.is_empty()).then(|| (scenario.name.clone(), proposed))
     }
 }

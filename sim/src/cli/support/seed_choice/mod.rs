@@ -15,7 +15,7 @@ use crate::campaign::{Job, Plan, Runs, SEED_CHOICE, Store, StoreError};
 use crate::cli::Failure;
 use crate::files::Content;
 use crate::scenario::{Scenario, load_recorded};
-use firedrill_checkers::expect::{Aggregation, parse};
+use firedrill_checkers::expect::{Aggregation, Expectation};
 use firedrill_reports::result::Seed;
 use firedrill_reports::result::seed_choice::{FurtherSeeds, SeedChoice, SeedReason};
 use rule::Need;
@@ -32,10 +32,8 @@ const LATER_SEEDS: [u64; 2] = [2, 3];
 /// a number of runs, or has an expectation that no single run can decide.
 pub(crate) fn can_begin_with_one_seed(job: &Job) -> bool {
     let scenario = &job.loaded.scenario;
-    let is_about_single_runs = |text: &String| {
-        parse(text).is_ok_and(|it| {
-            matches!(it.aggregation, Aggregation::EachRun | Aggregation::Max | Aggregation::Min)
-        })
+    let is_about_single_runs = |expectation: &Expectation| {
+        matches!(expectation.aggregation, Aggregation::EachRun | Aggregation::Max | Aggregation::Min)
     };
     job.own_seeds
         && job.backend == Backend::Binary

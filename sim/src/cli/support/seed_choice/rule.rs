@@ -103,7 +103,7 @@ fn widest_window_ms(scenario: &Scenario) -> f64 {
 }
 
 fn is_nearly_broken(result: &ExpectationResult, window_ms: f64) -> bool {
-    let Ok(expectation) = parse(&result.expect) else { return false };
+    let expectation = &result.expect;
     if !expectation.is_limit() || result.verdict != Judgement::Ok {
         return false;
     }
@@ -112,7 +112,7 @@ fn is_nearly_broken(result: &ExpectationResult, window_ms: f64) -> bool {
         return is_near(result.measured, result.bound, if is_recovery { window_ms } else { 0.0 });
     }
     // A limit of 1 on the redundancy describes a state, such as one primary, which every healthy run reaches.
-    let is_state = expectation.bound == 1.0 && Symptom::of(&result.expect) == Some(Symptom::Redundancy);
+    let is_state = expectation.bound == 1.0 && expectation.symptom() == Some(Symptom::Redundancy);
     // Counts, such as lost writes, can double from one seed to the next.
     !is_state && result.measured.is_some_and(|count| count > 0.0)
 }

@@ -62,8 +62,7 @@ fn weight(ms: f64) -> f64 {
 }
 
 fn is_time(result: &ExpectationResult) -> bool {
-    parse(&result.expect)
-        .is_ok_and(|it| matches!(&it.subject, Subject::Known(metric) if metric.0.unit == Unit::Time))
+    matches!(&result.expect.subject, Subject::Known(metric) if metric.0.unit == Unit::Time)
 }
 
 /// Returns how far a broken expectation is from its limit.
@@ -87,16 +86,11 @@ pub(super) fn nearness(result: &ScenarioResult) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use firedrill_checkers::expect::Judged;
 
     fn loss(ms: f64, censored: bool) -> f64 {
-        let expect = "rpo.longest.max <= 1s".to_owned();
-        excess(&ExpectationResult {
-            expect,
-            measured: Some(ms),
-            bound: Some(1e3),
-            censored,
-            ..Default::default()
-        })
+        let judged = Judged { measured: Some(ms), censored, ..Judged::default() };
+        excess(&ExpectationResult::of(&"rpo.longest.max <= 1s".parse().unwrap(), &judged))
     }
 
     #[test]

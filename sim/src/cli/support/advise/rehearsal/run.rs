@@ -96,7 +96,7 @@ fn scenario(deployment: &Deployment, operator: Operator) -> Scenario {
     runbook.at = At::Time(FILLED_AFTER);
     runbook.operator = Some(operator);
     scenario.faults = vec![Fault::Runbook(runbook)];
-    scenario.expect = vec![WHOLE.to_owned()];
+    scenario.expect = vec![WHOLE.parse().expect("it is a metric")];
     scenario.linearizability_budget = 0;
     scenario.probe.evidence = vec![Evidence::Inventory];
     // The drills of an application write only once a second.

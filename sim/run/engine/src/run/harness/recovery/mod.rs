@@ -21,7 +21,7 @@ use crate::run::time::{Moment, START};
 use crate::scenario::{At, Evidence, Scenario, UntilWhole};
 use crate::units::WHOLE;
 use crate::world::World;
-use firedrill_checkers::expect::{self, Need};
+use firedrill_checkers::expect::{Expectation, Need};
 use firedrill_checkers::record::roll_calls::{Flaw as Problem, RollCalls};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, Operation, Shard, SimTime};
 use std::time::Duration;
@@ -60,7 +60,7 @@ pub(super) fn has_recovery_checks(scenario: &Scenario) -> bool {
 /// Whether an expectation names a metric that only recovery checks measure.
 fn has_expectation_of_health(scenario: &Scenario) -> bool {
     let is_about_health =
-        |text: &String| expect::parse(text).is_ok_and(|it| it.subject.need() == Some(Need::RecoveryChecks));
+        |expectation: &Expectation| expectation.subject.need() == Some(Need::RecoveryChecks);
     scenario.expect.iter().chain(&scenario.caught_by).any(is_about_health)
 }
 
