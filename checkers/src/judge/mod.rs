@@ -49,13 +49,13 @@ impl Terms {
         self.expectations.iter().any(|expectation| expectation.metric().contains(part))
     }
 
-    /// The limit on the longest outage decides which faults are long.
+    /// The strictest limit on the longest outage decides which faults are long.
     fn meter_with_objective(&self) -> MeterOptions {
         let limits = self.expectations.iter().filter(|expectation| {
             expectation.is_limit()
                 && ["rto.longest", "application.outage"].contains(&expectation.subject.name())
         });
-        let objective = limits.map(|limit| SimTime((limit.bound * 1_000.0) as u64)).max();
+        let objective = limits.map(|limit| SimTime((limit.bound * 1_000.0) as u64)).min();
         MeterOptions { objective: objective.unwrap_or(self.meter.objective), ..self.meter.clone() }
     }
 

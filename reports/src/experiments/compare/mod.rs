@@ -105,19 +105,27 @@ struct Metric {
 /// What a run without recovery counts as: longer than anything, and equal to itself.
 pub const NEVER_MS: f64 = 1e9;
 
+/// An outage without a bound is worse than any other, however short the drill's fault was.
+fn outage(longest: firedrill_checkers::measure::LongestOutage) -> Option<f64> {
+    if longest.lasts_with_fault { Some(NEVER_MS) } else { span(Some(longest.counted)) }
+}
+
 /// The compared metrics.
 const METRICS: [Metric; 21] = [
     Metric {
         name: "rto.longest",
         label: "longest outage",
         floor: NOISE_MS,
-        get: |m| if m.rto.judges_longest { span(m.rto.judged()) } else { None },
+        get: |m| if m.rto.judges_longest { outage(m.rto.longest?) } else { None },
     },
     Metric {
         name: "rpo.longest",
         label: "longest loss",
         floor: NOISE_MS,
-        get: |m| if m.rpo.judges_longest { Some(m.rpo.longest?.length.ms) } else { None },
+        get: |m| {
+            let longest = if m.rpo.judges_longest { m.rpo.longest? } else { return None };
+            Some(if longest.lasts_with_fault { NEVER_MS } else { longest.length.ms })
+        },
     },
     Metric {
         name: "split_brain.lost_writes",
@@ -129,7 +137,7 @@ const METRICS: [Metric; 21] = [
         name: "application.outage",
         label: "longest outage of the application",
         floor: COARSE_MS,
-        get: |m| span(Some(m.application.as_ref()?.outage?.counted)),
+        get: |m| outage(m.application.as_ref()?.outage?),
     },
     Metric { name: "rto", label: "recovery", floor: NOISE_MS, get: |m| span(m.rto.first) },
     Metric {

@@ -191,8 +191,7 @@ struct Figures {
     /// Median, smallest and largest recovery time; [`NEVER_MS`] if it never came.
     recovery: Option<(f64, f64, f64)>,
     lost_max: u64,
-    /// Some runs lost writes of the probes only.
-    probes_lost: bool,
+
     unwanted: f64,
     /// Runs that never recovered, and all.
     never: (u64, u64),
@@ -440,9 +439,6 @@ impl Sweep {
     fn most_lost(&self, at: usize) -> String {
         let all = self.cells[at].iter().map(|cell| cell.lost_max).zip(&self.points[at].scenarios);
         match all.reduce(|most, next| if next.0 > most.0 { next } else { most }) {
-            Some((0, _)) if self.cells[at].iter().any(|cell| cell.probes_lost) => {
-                "lost writes of the probes only".to_owned()
-            }
             None | Some((0, _)) => "no lost write".to_owned(),
             Some((lost, scenario)) => {
                 let which =
@@ -683,8 +679,7 @@ fn figures(summary: &ScenarioSummary, lines: &[RunLine], runs: &Runs) -> Figures
     let high = times().fold(0.0, f64::max);
     Figures {
         recovery: runs.recovery().map(|median| (median, low, high)),
-        probes_lost: summary.rpo.runs_with_probe_loss_only > 0,
-        lost_max: summary.rpo.writes_max.unwrap_or(0),
+        lost_max: summary.rpo.most_lost_writes().unwrap_or(0),
         unwanted: runs.unwanted_share(),
         never: (times().filter(|time| is_never(*time)).count() as u64, times().count() as u64),
         unserved: runs.unserved(),
@@ -719,7 +714,6 @@ impl Figures {
             None => recovery,
         };
         match self.lost_max {
-            0 if self.probes_lost => format!("{recovery}, probes lost"),
             0 => recovery,
             lost => format!("{recovery}, {} lost", count(lost)),
         }

@@ -35,7 +35,7 @@ pub(super) fn clue(scene: &Scene) -> Option<Clue> {
         }
     })?;
     if let losses @ 2.. = scene.measured.account.losses.len() {
-        clue.text += &format!(". This was the longest of {losses} losses");
+        clue.text += &format!(". This was the worst of {losses} losses");
     }
     Some(clue)
 }

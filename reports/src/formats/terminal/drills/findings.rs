@@ -140,7 +140,9 @@ fn harm(expectation: &ExpectationResult, s: &ScenarioSummary, layout: Layout) ->
     // A figure that stayed open is worth naming only if nothing else explains the verdict.
     let is_only_reason = s.verdict == Verdict::Inconclusive && s.unproven.is_empty();
     let is_shown = *verdict == Judgement::Broken || *verdict != Judgement::Ok && is_only_reason;
-    is_shown.then(|| format!("{}: {}", judgement_word(*verdict), if text.is_empty() { &expect.text } else { text }))
+    is_shown.then(|| {
+        format!("{}: {}", judgement_word(*verdict), if text.is_empty() { &expect.text } else { text })
+    })
 }
 
 /// Returns the sentences about a drill's failure that its cause does not have. A known cause quotes the line of the

@@ -286,10 +286,13 @@ impl BinaryWorld {
         if senders.next().is_some() {
             return None;
         }
-        let node = usize::from(sender);
+        self.address_of_answerer(usize::from(sender), op.is_write())
+    }
+
+    /// Returns the address of a data node that has sent an answer, if that answer is its own.
+    pub(super) fn address_of_answerer(&self, node: usize, is_write: bool) -> Option<SocketAddrV4> {
         // A follower of etcd or ZooKeeper passes a write on, so the acknowledgement is not its own.
-        let forwards =
-            op.is_write() && self.programs.get(&node)?.role.is_some_and(|role| role != Role::Primary);
+        let forwards = is_write && self.programs.get(&node)?.role.is_some_and(|role| role != Role::Primary);
         if forwards {
             return None;
         }
@@ -301,7 +304,13 @@ impl BinaryWorld {
         self.complete_by(node, request, outcome, None);
     }
 
-    fn complete_by(&mut self, node: usize, request: RequestId, outcome: Outcome, by: Option<SocketAddrV4>) {
+    pub(super) fn complete_by(
+        &mut self,
+        node: usize,
+        request: RequestId,
+        outcome: Outcome,
+        by: Option<SocketAddrV4>,
+    ) {
         self.shared.trace("completed", node, &(request, &outcome));
         let is_early = !self.has_had_fault;
         if let Some(client) = self.programs.get_mut(&node).and_then(|real| real.client.as_mut()) {

@@ -169,7 +169,7 @@ fn predictions(
             run.rto.judged().map(|first| if first.censored { f64::INFINITY } else { first.ms })
         }),
         (["predicted-lost-writes", "predicted-lost-writes-worst"], |run| {
-            run.rpo.writes.map(|writes| writes as f64)
+            run.rpo.lost_writes().map(|writes| writes as f64)
         }),
         (["predicted-loss-window-ms", "predicted-loss-window-ms-worst"], |run| {
             run.rpo.writes.map(|_| run.rpo.judged_ms().unwrap_or(0.0))

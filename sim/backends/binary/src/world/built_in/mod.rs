@@ -243,6 +243,9 @@ impl BinaryWorld {
             return self.plan(self.shared.linux.now() + PAUSE_STEP, Task::Drive(user));
         }
         let progress = driver.advance(&mut self.shared);
+        if progress.has_sent && matches!(user, User::NewConnection(..)) {
+            driver.note_peer(&self.shared);
+        }
         self.built_in.leaving.append(&mut driver.leaving);
         if let Some(at) = progress.wake_at {
             self.plan(at, Task::Drive(user));

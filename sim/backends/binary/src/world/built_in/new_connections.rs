@@ -3,7 +3,8 @@
 use super::User;
 use crate::world::{BinaryWorld, owner};
 use firedrill_checkers::CompactSort;
-use firedrill_clients::{Failure, Protocol, Reply, Request, Settings};
+use firedrill_checkers::record::NodeClass;
+use firedrill_clients::{Address, Failure, Protocol, Reply, Request, Settings};
 use firedrill_contract::{self as contract, Op, Outcome, RequestId};
 use std::time::Duration;
 
@@ -29,9 +30,8 @@ impl BinaryWorld {
         let pending =
             self.built_in.drivers.range(User::NewConnection(node, 0)..=User::NewConnection(node, u64::MAX));
         let awaited = Vec::from_iter(pending.filter_map(|(_, driver)| driver.awaited().cloned()));
-        let slow_servers = &mut self.built_in.slow_servers;
-        slow_servers.retain(|server| !awaited.contains(server));
-        slow_servers.extend(awaited);
+        self.try_last(awaited);
+        let slow_servers = &self.built_in.slow_servers;
         settings.servers.compact_sort_by_key(|server| slow_servers.iter().position(|slow| slow == server));
         settings.keeps_sessions = false;
 
@@ -41,17 +41,37 @@ impl BinaryWorld {
         self.begin_request(user, request, now + patience.as_nanos() as u64);
     }
 
+    fn try_last(&mut self, servers: Vec<Address>) {
+        for server in servers {
+            self.built_in.slow_servers.retain(|slow| *slow != server);
+            self.built_in.slow_servers.push(server);
+        }
+    }
+
+    /// Returns the data node to which a client has last sent anything, if it was connected to that node directly.
+    fn last_server_of(&self, user: User) -> Option<usize> {
+        let peer = self.built_in.drivers.get(&user)?.last_peer?;
+        let host = self.shared.linux.net.host_at(peer.ip())?;
+        self.shared.members.iter().position(|member| {
+            member.class == NodeClass::Data && member.host == host && member.ports.contains(&peer.port())
+        })
+    }
+
     pub(super) fn finish_on_new_connection(&mut self, node: usize, id: u64, answer: Result<Reply, Failure>) {
         let user = User::NewConnection(node, id);
+        let server = if answer.is_ok() { self.last_server_of(user) } else { None };
         let outcome = match answer {
             Ok(_) => Outcome::Done,
             Err(failure) => {
+                let awaited = self.built_in.drivers.get(&user).and_then(|driver| driver.awaited().cloned());
+                self.try_last(Vec::from_iter(awaited));
                 self.note_reason(node, &failure.reason);
                 let outcome = if self.is_without_effect(user) { Outcome::Fail } else { Outcome::Unknown };
                 outcome(contract::Failure::Other)
             }
         };
         self.stop_built_in(user);
-        self.complete(node, RequestId(id), outcome);
+        let by = server.and_then(|server| self.address_of_answerer(server, true));
+        self.complete_by(node, RequestId(id), outcome, by);
     }
 }

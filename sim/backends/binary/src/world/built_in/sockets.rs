@@ -22,6 +22,8 @@ pub(super) struct Driver {
     links: BTreeMap<ConnectionId, Link>,
     pub(super) planned_wake: Option<u64>,
     last_used: Option<ConnectionId>,
+    /// The address to which it has last sent anything, if [`Driver::note_peer`] was called then.
+    pub(super) last_peer: Option<SocketAddr>,
     /// The sockets of closed connections that await the answer to their farewell.
     pub(super) leaving: Vec<SocketId>,
     /// All its connections go to this address, without a lookup.
@@ -93,6 +95,7 @@ impl Driver {
             links: BTreeMap::new(),
             planned_wake: None,
             last_used: None,
+            last_peer: None,
             leaving: Vec::new(),
             fixed_address: None,
             own_inquiry: None,
@@ -106,6 +109,15 @@ impl Driver {
     /// The server that a client with an open request waits for.
     pub(super) fn awaited(&self) -> Option<&Address> {
         Some(&self.links.get(&self.last_used?)?.server)
+    }
+
+    /// Keeps the address of the connection in use, which may be closed by the time of the answer.
+    pub(super) fn note_peer(&mut self, world: &Shared) {
+        if let Some(Socket::Simulated(socket)) =
+            self.last_used.and_then(|id| Some(self.links.get(&id)?.socket))
+        {
+            self.last_peer = world.linux.net.peer_address(socket).or(self.last_peer);
+        }
     }
 
     /// Gives a waiting client a scout's answer, or else lets it connect. Returns whether the client was waiting for this inquiry.

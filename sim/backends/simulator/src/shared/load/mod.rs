@@ -166,7 +166,8 @@ impl<'a> Clients<'a> {
             && let Some((first, resolution)) = self.probers.first().zip(self.probe.resolution)
             && world.can_connect_anew(first.node)
         {
-            let pace = NewConnections::new(resolution.micros());
+            // A login that hangs must be followed by another one well before its deadline.
+            let pace = NewConnections::new(resolution.micros().min(self.probe.deadline.micros() / 8));
             self.newcomer = Some(Box::new((Prober::new(first.node, &self.probe), pace)));
         }
     }

@@ -26,7 +26,7 @@ impl Harm {
     pub(super) fn of(measurement: &Measurement) -> Vec<Harm> {
         let Measurement { rpo, whole, application, stuck, .. } = measurement;
         let mut harms = Vec::new();
-        if let Some(writes) = rpo.writes.filter(|writes| *writes > 0) {
+        if let Some(writes) = rpo.lost_writes().filter(|writes| *writes > 0) {
             harms.push(Harm::Loss { writes, is_everything: rpo.everything });
         }
         let (of_data, of_members): (Vec<_>, Vec<_>) =

@@ -118,17 +118,21 @@ impl Harness<'_> {
         })
     }
 
-    /// Whether the last completed probe write of each shard was sent after `since`, and has succeeded.
+    /// Whether the last completed probe write of each shard was sent after `since`, and has succeeded. The last one on a new connection
+    /// must have succeeded too.
     fn have_last_probes_succeeded(&self, since: SimTime) -> bool {
         let history = self.clients.recorder.history();
         self.probed_shards().all(|shard| {
-            let last = history.operations.iter().rfind(|operation| {
-                operation.purpose == Purpose::Probe
-                    && operation.is_write()
-                    && operation.completed.is_some()
-                    && history.keys[operation.key.0 as usize].shard == shard
-            });
-            last.is_some_and(|probe| probe.outcome.is_ok() && probe.invoked.at > since)
+            let last = |purpose: Purpose| {
+                history.operations.iter().rfind(|operation| {
+                    operation.purpose == purpose
+                        && operation.is_write()
+                        && operation.completed.is_some()
+                        && history.keys[operation.key.0 as usize].shard == shard
+                })
+            };
+            last(Purpose::Probe).is_some_and(|probe| probe.outcome.is_ok() && probe.invoked.at > since)
+                && last(Purpose::NewConnection).is_none_or(|probe| probe.outcome.is_ok())
         })
     }
 
