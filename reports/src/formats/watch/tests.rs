@@ -10,6 +10,14 @@ use firedrill_checkers::record::{
 };
 use serde_json::Value;
 
+fn unmet(expectation: &str) -> Objection {
+    Objection::Unmet(expectation.parse().unwrap(), None)
+}
+
+fn objecting(objections: &[Objection]) -> Judged<'_> {
+    Judged { objections, ..Judged::default() }
+}
+
 fn run() -> StoredRun {
     sample::campaign(sample::Size::Small).scenarios.remove(0).stored.remove(0)
 }
@@ -39,7 +47,8 @@ fn names_and_texts_cannot_end_the_script_or_add_markup() {
     run.records.topology.nodes[0].name = "</script><img src=x>".to_owned();
     run.records.history.keys[0].name = "<!--<script>".to_owned();
     note(&mut run, 30_000_000, "</SCRIPT>\u{1b}[2J\n##[error]".to_owned());
-    let page = page("<b>title", "a < b", &run, &["x < \"y\" <img>".to_owned()]);
+    let page =
+        page("<b>title", "a < b", &run, objecting(&[Objection::Inconclusive("x < \"y\" <img>".to_owned())]));
     for part in ["<img", "<b>title", "<!--", "</SCRIPT", "\u{1b}", "##["] {
         assert!(!page.contains(part), "{part:?} is in the page");
     }
@@ -49,7 +58,7 @@ fn names_and_texts_cannot_end_the_script_or_add_markup() {
 
 #[test]
 fn the_page_loads_nothing_and_parses_no_markup() {
-    let page = page("title", "about", &run(), &[]).to_lowercase();
+    let page = page("title", "about", &run(), Judged::default()).to_lowercase();
     for part in ["http://", "https://", " src=", "@import", "<link", "fetch(", "innerhtml"] {
         assert!(!page.contains(part), "{part} is in the page");
     }
@@ -62,8 +71,8 @@ fn the_headline_leads_with_an_application_that_did_not_recover() {
     application.service = "web".to_owned();
     application.recovery = Some(Span { ms: 200_000.0, censored: true });
     run.measurement.application = Some(application);
-    let broken = ["not met: rto.max < 1s".to_owned(), "not met: application.recovers".to_owned()];
-    let page = page("title", "about", &run, &broken);
+    let broken = ["rto.max < 1s", "application.recovers"].map(unmet);
+    let page = page("title", "about", &run, objecting(&broken));
     let headline = between(&page, "class=\"verdict bad\">", "</p>");
     assert!(headline.starts_with("The application web did not recover"), "{headline}");
 }
@@ -95,7 +104,7 @@ fn a_run_that_never_recovers_has_failed_without_an_expectation() {
 #[test]
 fn the_page_opens_at_the_first_lost_write_or_else_at_the_fault() {
     let mut run = run();
-    assert_eq!(decisive(&data_of(&page("title", "about", &run, &[])))["look"], "fault");
+    assert_eq!(decisive(&data_of(&page("title", "about", &run, Judged::default())))["look"], "fault");
     let nothing_left = Operation {
         purpose: Purpose::FinalRead { node: NodeIndex(1) },
         action: Action::Read,
@@ -104,7 +113,7 @@ fn the_page_opens_at_the_first_lost_write_or_else_at_the_fault() {
         ..run.records.history.operations.last().expect("clients were at work").clone()
     };
     run.records.history.operations.push(nothing_left);
-    let data = data_of(&page("title", "about", &run, &["not met: rpo.writes.max == 0".to_owned()]));
+    let data = data_of(&page("title", "about", &run, objecting(&[unmet("rpo.writes_max == 0")])));
     assert_eq!(decisive(&data)["title"], "First lost write");
     assert!(data["operations"]["result"]["templates"].to_string().contains("lost later"));
 }
@@ -114,7 +123,7 @@ fn the_lane_of_the_recovery_check_shows_a_problem_that_only_the_end_reveals() {
     let mut run = run();
     run.records.roll_calls = Some(Default::default());
     let last_look = |run: &StoredRun| {
-        let data = data_of(&page("title", "about", run, &[]));
+        let data = data_of(&page("title", "about", run, Judged::default()));
         let lanes = data["lanes"].as_array().unwrap();
         let lane = lanes.iter().find(|it| it["label"] == "recovery check").unwrap();
         lane["bands"].as_array().unwrap().last().unwrap()[2].clone()
@@ -128,7 +137,7 @@ fn the_lane_of_the_recovery_check_shows_a_problem_that_only_the_end_reveals() {
 fn the_events_do_not_repeat_the_logs() {
     let mut run = run();
     note(&mut run, 30_000_000, "a line of the log".to_owned());
-    let data = data_of(&page("title", "about", &run, &[]));
+    let data = data_of(&page("title", "about", &run, Judged::default()));
     assert!(data["logs"].to_string().contains("a line of the log"));
     assert!(!data["events"].to_string().contains("a line of the log"));
 }
@@ -144,7 +153,7 @@ fn the_bytes_that_real_programs_send_are_not_shown() {
         to: NodeIndex(1),
         label: "29 bytes: Authorization: Basic YTpzZWNyZXQ=".to_owned(),
     }];
-    let data = data_of(&page("title", "about", &run, &[]));
+    let data = data_of(&page("title", "about", &run, Judged::default()));
     assert_eq!(data["messages"]["what"]["templates"], serde_json::json!(["0 bytes"]));
 }
 
@@ -159,7 +168,7 @@ fn a_hundred_thousand_operations_and_long_logs_fit_into_five_megabytes() {
         let word = String::from_iter(line.to_string().bytes().map(|digit| char::from(digit + 49)));
         note(&mut run, 30_000_000 + line, format!("<{word}> ").repeat(20));
     }
-    let page = page("title", "about", &run, &[]);
+    let page = page("title", "about", &run, Judged::default());
     let data = data_of(&page);
     assert!(page.len() < 5_000_000, "{}", page.len());
     assert_eq!(data["operations"]["count"], 100_000);

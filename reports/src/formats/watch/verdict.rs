@@ -1,6 +1,6 @@
 //! States the result of a run in a headline that begins with whatever decided it, and chooses the clues of its cause.
 
-use super::{cost, side_services};
+use super::{Judged, Objection, cost, side_services};
 use crate::analysis::application::returns;
 use crate::analysis::damage;
 use crate::result::StoredRun;
@@ -10,14 +10,10 @@ use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms, plural};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::account::{AnomalyKind, Ending};
-use firedrill_checkers::expect::{Expectation, parse};
+use firedrill_checkers::expect::Expectation;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::properties::PropertyKind;
 use firedrill_checkers::text::listed;
-
-/// The public functions take the broken expectations as lines with these beginnings.
-pub(super) const NOT_MET: &str = "not met: ";
-pub(super) const INCONCLUSIVE: &str = "inconclusive: ";
 
 /// A headline states at most this many symptoms.
 const STATED: usize = 2;
@@ -43,19 +39,22 @@ pub(super) struct Verdict {
 }
 
 impl Verdict {
-    pub fn of(run: &StoredRun, broken: &[String], expect: &[Expectation], known: Option<&Cause>) -> Verdict {
+    pub fn of(run: &StoredRun, judged: Judged) -> Verdict {
+        let Judged { expect, objections, cause: known, explanation } = judged;
         let measured = &run.measurement;
-        let has_failed = known.is_some() || broken.iter().any(|line| !line.starts_with(INCONCLUSIVE));
-        let (standing, remarks) = match (has_failed, broken) {
-            (true, _) => (Standing::Failed, broken.to_vec()),
+        let has_failed =
+            known.is_some() || objections.iter().any(|it| !matches!(it, Objection::Inconclusive(_)));
+        let stated = Vec::from_iter(objections.iter().map(Objection::to_string));
+        let (standing, remarks) = match (has_failed, objections) {
+            (true, _) => (Standing::Failed, stated),
             (false, []) => unbroken(measured, expect),
-            (false, _) => (Standing::Inconclusive, broken.to_vec()),
+            (false, _) => (Standing::Inconclusive, stated),
         };
         let mut verdict = Verdict {
             standing,
             headline: String::new(),
             remarks,
-            symptoms: if has_failed { symptoms(measured, broken) } else { Vec::new() },
+            symptoms: if has_failed { symptoms(measured, objections) } else { Vec::new() },
             clues: Vec::new(),
             cause_in_words: Vec::new(),
         };
@@ -64,11 +63,14 @@ impl Verdict {
             verdict.cause_in_words = old_primaries(run, &cause).chain(cause.sentences()).collect();
             verdict.clues = cause.clues.iter().filter(|clue| cause.states(clue)).cloned().collect();
         }
-        verdict.headline = verdict.sentences(measured).join(" ");
+        if !explanation.is_empty() {
+            verdict.cause_in_words = explanation.to_vec();
+        }
+        verdict.headline = verdict.sentences(measured, objections).join(" ");
         verdict
     }
 
-    fn sentences(&self, measured: &Measurement) -> Vec<String> {
+    fn sentences(&self, measured: &Measurement, objections: &[Objection]) -> Vec<String> {
         if let Some(problem) = measured.problems().first() {
             return vec![format!(
                 "The programs did not work: {}",
@@ -84,9 +86,9 @@ impl Verdict {
         }
         // The database's clients can be content while the application or a side service is not.
         let beside = [Symptom::Application, Symptom::SideService].iter().filter_map(of_symptom);
-        let unmet = self.remarks.first().filter(|line| line.starts_with(NOT_MET));
+        let unmet = objections.first().filter(|it| it.expectation().is_some());
         unmet
-            .map(|line| capitalised(line) + ".")
+            .map(|it| capitalised(&it.to_string()) + ".")
             .into_iter()
             .chain(beside)
             .chain(cost::sentences(measured))
@@ -111,13 +113,12 @@ fn unbroken(run: &Measurement, expect: &[Expectation]) -> (Standing, Vec<String>
     (standing, vec![words])
 }
 
-fn symptoms(measured: &Measurement, broken: &[String]) -> Vec<Symptom> {
-    let expectations = broken.iter().map(|line| line.trim_start_matches(NOT_MET));
-    let expectations = expectations.filter_map(|line| line.split("; ").next());
+fn symptoms(measured: &Measurement, objections: &[Objection]) -> Vec<Symptom> {
+    let broken = objections.iter().filter_map(Objection::expectation);
     // An expectation that requires damage is broken by the lack of a symptom.
-    let limits = expectations.filter(|text| damage::required(&parse(text)).is_none());
+    let limits = broken.filter(|it| damage::required([*it]).is_none());
     let mut all = Vec::new();
-    for symptom in limits.filter_map(Symptom::of).chain(measured.stuck.then_some(Symptom::Outage)) {
+    for symptom in limits.filter_map(Expectation::symptom).chain(measured.stuck.then_some(Symptom::Outage)) {
         if !all.contains(&symptom) {
             all.push(symptom);
         }

@@ -72,8 +72,10 @@ pub(crate) fn of(
         }
         (moments(log[log.len().saturating_sub(LOG_MAX)..].iter().cloned()))
     };
-    let broken = [format!("not met: {}", finding.rule.expect)];
-    let watched = watch::page_with_cause(&scenario.name, &scenario.story, &run, (&broken, &[]), &cause);
+    let broken =
+        Vec::from_iter(finding.rule.expect.parse().map(|it| watch::Objection::unmet(&it, measurement)));
+    let judged = watch::Judged { objections: &broken, explanation: &cause, ..Default::default() };
+    let watched = watch::page(&scenario.name, &scenario.story, &run, judged);
     [frame::page(&format!("Firedrill: {}", scenario.name), content), watched]
 }
 

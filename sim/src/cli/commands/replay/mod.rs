@@ -16,18 +16,18 @@ use crate::cli::{Cli, Exit, Failure, write};
 use crate::files::{Content, Kind};
 use crate::run::{Detail, measure};
 use crate::trace::TraceHash;
-use firedrill_checkers::expect;
 use firedrill_checkers::linear::{self, picture::Span};
-use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::programs::Fingerprints;
 use firedrill_checkers::record::roll_calls;
 use firedrill_checkers::record::{Fact, FaultRecord, NodeClass, Observation, Records, SimTime};
 use firedrill_reports::Report;
 use firedrill_reports::lanes::{Lane, lanes, role_word};
 use firedrill_reports::result::{
-    Campaign, ExpectationResult, Judgement, RunLine, ScenarioResult, ScenarioSummary, Seed, StoredRun,
+    Campaign, Judgement, RunLine, ScenarioResult, ScenarioSummary, Seed, StoredRun,
 };
-use firedrill_reports::text::{self, printable, shell_word};
+use firedrill_reports::text::{printable, shell_word};
+use firedrill_reports::watch::{self, Judged, Objection};
 use original::Original;
 use std::path::{Path, PathBuf};
 
@@ -380,18 +380,23 @@ fn spans(records: &Records) -> Vec<Span> {
 fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> Result<(), Failure> {
     if let Some(path) = &args.page {
         let broken = line.expectations.iter().filter(|one| one.verdict == Judgement::Broken);
-        let mut broken: Vec<String> = broken.map(|one| unmet(&one.expect, &stored.measurement)).collect();
+        let mut objections =
+            Vec::from_iter(broken.map(|one| Objection::unmet(&one.expect, &stored.measurement)));
         let summary = crate::campaign::judge(job, vec![line.clone()]).summary;
-        broken.extend(firedrill_reports::watch::objections(&summary, &stored));
+        objections.extend(Objection::others(&summary, &stored));
         let scenario = &job.loaded.scenario;
         let name = &scenario.name;
         let story = &scenario.story;
         let cause = line.failures.first().map(|first| {
             crate::campaign::cause_of(scenario, stored.seed.0, &stored.records, &stored.measurement, first)
         });
-        let expectations = (&broken[..], &scenario.expect[..]);
-        let page =
-            firedrill_reports::watch::page_explained(name, story, &stored, expectations, cause.as_ref());
+        let judged = Judged {
+            expect: &scenario.expect,
+            objections: &objections,
+            cause: cause.as_ref(),
+            explanation: &[],
+        };
+        let page = watch::page(name, story, &stored, judged);
         write(path, Content::Text(&page))?;
         println!("trace viewer: {}", path.display());
     }
@@ -415,24 +420,6 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         write(path, Content::Text(&String::from_utf8_lossy(&bytes)))?;
     }
     Ok(())
-}
-
-/// An expectation that a run broke, with the figure that it has in this run.
-fn unmet(expect: &str, measurement: &Measurement) -> String {
-    let figure = expect::parse(expect).ok().and_then(|expectation| {
-        let judged = expectation.judge(std::slice::from_ref(measurement));
-        let ExpectationResult { bound, measured, censored, .. } =
-            ExpectationResult::of(&expectation, &judged);
-        // Of a yes or no the expectation says it all.
-        let value = bound.and(measured)?;
-        Some((if censored { "more than " } else { "" }, text::measured(&expectation, Some(value))))
-    });
-    match figure {
-        Some((above, value)) => {
-            format!("not met: {expect}; here it is {above}{value}")
-        }
-        None => format!("not met: {expect}"),
-    }
 }
 
 /// The exit of a run by what it broke.
@@ -485,19 +472,4 @@ fn replay(cli: &Cli, args: &Args, job: &Job, original: Option<&Original<'_>>) ->
         );
     }
     Ok(original.and_then(|it| it.check(job, &replayed)).unwrap_or_else(|| verdict(job, &replayed.line)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::unmet;
-    use firedrill_checkers::measure::Measurement;
-
-    #[test]
-    fn a_broken_expectation_is_shown_with_its_figure() {
-        let mut measurement = Measurement::default();
-        measurement.rpo.writes = Some(1_957);
-        let shown = unmet("rpo.writes_max <= 200", &measurement);
-        assert_eq!(shown, "not met: rpo.writes_max <= 200; here it is 1957");
-        assert_eq!(unmet("linearizable", &measurement), "not met: linearizable");
-    }
 }
