@@ -144,7 +144,8 @@ impl Store {
     }
 
     /// Loads the image from the cache, or exports it from Docker or Podman. For a tag, an engine's different image
-    /// replaces the cached one. If that export fails, the result is `None` and `search` keeps the error.
+    /// replaces the cached one. If that export fails, the result is `None` and `search` keeps the error. It is also `None`
+    /// if downloads are allowed and the registry does not confirm the cached tag.
     fn load_from_cache_or_engine(
         &self,
         search: &mut Search,
@@ -158,14 +159,15 @@ impl Store {
         if cached.is_some() && !matches!(search.wanted.version, Version::Tag(_)) {
             return Ok(cached);
         }
-        for engine in self.tools(&ENGINES, search.cache) {
+        let engines = self.tools(&ENGINES, search.cache);
+        for engine in &engines {
             match engine.look_up(search.wanted, search.is_short) {
                 Ok(Stored { id, .. })
                     if cached.as_ref().is_some_and(|(_, known)| known.as_ref() == Some(&id)) =>
                 {
                     return Ok(cached);
                 }
-                Ok(stored) => match memory.export(search, &engine, &stored) {
+                Ok(stored) => match memory.export(search, engine, &stored) {
                     Ok(exported) => return Ok(Some((exported, Some(stored.id)))),
                     Err(error) => _ = search.unusable.get_or_insert((stored.id, error)),
                 },
@@ -175,6 +177,24 @@ impl Store {
         // An older image from the cache must not take the place of one that could not be exported.
         if search.unusable.is_some() {
             return Ok(None);
+        }
+        let Some((id, engine_id)) = &cached else { return Ok(None) };
+        if self.pulls {
+            let is_current =
+                |skopeo: &Tool| skopeo.id_in_registry(search.wanted).is_ok_and(|current| current == *id);
+            return Ok(self
+                .tools(&["skopeo"], search.cache)
+                .iter()
+                .any(is_current)
+                .then(|| (id.clone(), None)));
+        }
+        if engine_id.is_some() && !engines.is_empty() && !engines.iter().any(Tool::is_running) {
+            let (wanted, name) = (search.wanted, engines[0].name);
+            return Err(Error::new(format!(
+                "{name} does not answer, so the cached image {wanted} may be out of date"
+            ))
+            .notes(std::mem::take(&mut search.answers))
+            .help(format!("start {name}, or name an archive of the image with --images")));
         }
         Ok(cached)
     }

@@ -4,6 +4,7 @@ use crate::ARCHITECTURE;
 use crate::Progress;
 use crate::bundle::Bundle;
 use crate::cache::Cache;
+use crate::digest::Digest;
 use crate::reference::{Reference, Version};
 use std::ffi::OsStr;
 use std::fs::File;
@@ -180,6 +181,25 @@ impl<'a> Tool<'a> {
         } else {
             inspect(image.to_string())
         }
+    }
+
+    /// Whether the engine answers at all. If it does not, a failed look-up says nothing about the image.
+    pub(crate) fn is_running(&self) -> bool {
+        self.run(&["version"], "asking for a version", ANSWER_WITHIN).is_ok()
+    }
+
+    /// Has skopeo ask the registry for the id of the image that a tag means now. The id is the digest of the image's configuration.
+    pub(crate) fn id_in_registry(&self, image: &Reference) -> io::Result<Digest> {
+        let from = format!("docker://{}", image.full());
+        let mut arguments =
+            vec!["--override-os", "linux", "--override-arch", ARCHITECTURE, "inspect", "--config", "--raw"];
+        arguments.extend(image.is_on_loopback().then_some("--tls-verify=false"));
+        arguments.push(&from);
+        let mut answer = self.run(&arguments, &format!("looking for {image}"), ANSWER_WITHIN)?;
+        let mut config = Vec::new();
+        answer.rewind()?;
+        answer.read_to_end(&mut config)?;
+        Ok(Digest::of(&config))
     }
 
     pub(crate) fn save(&self, Stored { name, .. }: &Stored) -> io::Result<Bundle> {

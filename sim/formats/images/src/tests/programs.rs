@@ -52,6 +52,40 @@ fn an_image_is_exported_again_only_after_it_was_rebuilt() {
 }
 
 #[test]
+fn a_cached_tag_is_refused_while_its_engine_is_stopped() {
+    let machine = Machine::with_engine("docker");
+    machine.write("local.tar", saved("app", &[layer("a=1")]));
+    assert_eq!(files(&machine.store(&[]), "app"), "a=1");
+    machine.write("engine", "#!/bin/sh\necho Cannot connect to the Docker daemon >&2; exit 1");
+    machine.shell("install engine bin/docker");
+    refuses(&machine.store(&[]), "app", "may be out of date");
+    assert_eq!(files(&machine.store(&["local.tar"]), "app"), "a=1");
+}
+
+#[test]
+fn a_pull_follows_a_tag_that_has_moved_in_the_registry() {
+    const SKOPEO: &str = r#"#!/bin/sh
+cd "$(dirname "$0")/.." && echo "$*" >> calls && for last; do :; done
+case $5 in inspect) cat config ;; copy) cp copy/* "${last#dir:}" ;; esac"#;
+    let machine = Machine::new();
+    machine.write("engine", SKOPEO);
+    machine.shell("mkdir bin; install engine bin/skopeo");
+    machine.write("copy/version", "Directory Transport Version: 1.1");
+    for (content, downloads) in [("a=1", 1), ("a=1", 1), ("a=2", 2)] {
+        let parts = [config(ARCHITECTURE, &[layer(content)]), layer(content)];
+        let digests = parts.each_ref().map(|bytes| Digest::of(bytes));
+        for (digest, bytes) in digests.iter().zip(&parts) {
+            machine.write(&format!("copy/{}", digest.digits()), bytes);
+        }
+        machine.write("config", &parts[0]);
+        let manifest = json!({"config": {"digest": digests[0]}, "layers": [{"digest": digests[1]}]});
+        machine.write("copy/manifest.json", manifest.to_string());
+        assert_eq!(files(&machine.pulling(), "app"), content);
+        assert_eq!(machine.calls(" copy "), downloads);
+    }
+}
+
+#[test]
 fn podman_does_not_give_an_image_of_another_repository() {
     // Like Podman, this script takes any image whose name ends with the one that it is asked for.
     const PODMAN: &str = r#"#!/bin/sh
