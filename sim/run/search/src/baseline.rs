@@ -73,10 +73,11 @@ impl Subject {
         is_library.then(|| std::mem::replace(client, built_in))
     }
 
-    /// Returns the digests of the programs. The error says why a run without faults proves nothing.
+    /// Returns the digests of the programs and of their scripts. The error says why a run without faults proves nothing.
     fn run_without_faults(&self) -> Result<BTreeSet<String>, Inconclusive> {
         let digests = |ran: JudgedRun| {
-            ran.outcome.records.programs.unwrap_or_default().fingerprints.files.into_values().collect()
+            let prints = ran.outcome.records.programs.unwrap_or_default().fingerprints;
+            prints.files.into_values().chain(prints.read.into_values()).collect()
         };
         Lab::new(self, 1, &|_| false)
             .run(&Plan { seed: 1, ..Plan::default() })

@@ -17,7 +17,6 @@ use crate::verdict::is_early_crash;
 use firedrill_engine::backends::binary;
 use firedrill_engine::campaign::Part;
 use firedrill_engine::explore::runner::in_parallel;
-use firedrill_engine::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,15 +105,6 @@ impl Search {
     /// The number of faults that have had an effect, without the commands.
     pub fn effective_faults(&self) -> u64 {
         self.coverage.faults.values().sum()
-    }
-
-    /// Starts the real programs once and remembers their digests, so that other programs cannot continue this search.
-    /// [`Search::new`] already includes the programs of its subject, so only callers of earlier releases use this.
-    pub fn bind_to_programs(&mut self, scenario: &Scenario) {
-        let (started, _) = binary::branch_measured(scenario, 1, Some(Default::default()));
-        let prints = started.records.programs.unwrap_or_default().fingerprints;
-        let digests: String = BTreeSet::from_iter(prints.files.into_values()).into_iter().collect();
-        self.inputs += &format!("-{:016x}", xxhash_rust::xxh3::xxh3_64(digests.as_bytes()));
     }
 
     /// Searches until all parts together have made `runs`, or until the lab stops. It shrinks each finding when that is due, and all at its end.
