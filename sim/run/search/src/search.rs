@@ -14,7 +14,6 @@ use crate::shrink::{ShrinkProgress, shrink};
 use crate::subject::Subject;
 use crate::sweep::{Purpose, Sweep, is_suspect};
 use crate::verdict::is_early_crash;
-use firedrill_engine::backends::binary;
 use firedrill_engine::campaign::Part;
 use firedrill_engine::explore::runner::in_parallel;
 use serde::{Deserialize, Serialize};

@@ -111,8 +111,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     select::warn_if_incomplete(&loaded);
     if !args.target.is_empty() {
         for loaded in &mut loaded {
-            let expect =
-                args.target.iter().chain(loaded.scenario.about_shortened_faults()).cloned().collect();
+            let kept = loaded.scenario.about_shortened_faults().map(|it| it.text.clone());
+            let expect = args.target.iter().cloned().chain(kept).collect();
             loaded.scenario = set(&loaded.scenario, "expect", expect)?.scenario;
         }
     }

@@ -162,8 +162,7 @@ pub(crate) fn upgrade_stored(loaded: &mut Loaded) {
 
     let Some(mut stored) = loaded.reservations() else { return };
     let name = loaded.scenario.name.clone();
-    let forbids_two_primaries =
-        loaded.scenario.expect.iter().any(|text| Symptom::of(text) == Some(SplitBrain));
+    let forbids_two_primaries = loaded.scenario.expect.iter().any(|it| it.symptom() == Some(SplitBrain));
     for risk in stored.accepted.values_mut().chain(stored.accepted_causes.values_mut()) {
         let accepts_loss = risk.rpo.is_some() || risk.kinds.contains(&Kind(Some(Loss)));
         if !risk.has_terms() {

@@ -245,7 +245,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     print!("{}", story.to_text());
     for expectation in &line.expectations {
         let word = if expectation.verdict == Judgement::Broken { "BROKEN" } else { "INCONCLUSIVE" };
-        let about = match expectation.expect.text.trim() {
+        let about = match expectation.expect.trim() {
             "converged" => measurement.disagreement.clone(),
             "whole" => measurement.whole.as_ref().map(|whole| roll_calls::describe(&whole.flaws)),
             _ => None,
@@ -380,8 +380,8 @@ fn spans(records: &Records) -> Vec<Span> {
 fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> Result<(), Failure> {
     if let Some(path) = &args.page {
         let broken = line.expectations.iter().filter(|one| one.verdict == Judgement::Broken);
-        let mut objections =
-            Vec::from_iter(broken.map(|one| Objection::unmet(&one.expect, &stored.measurement)));
+        let broken = broken.filter_map(|one| one.expect.parse().ok());
+        let mut objections = Vec::from_iter(broken.map(|one| Objection::unmet(&one, &stored.measurement)));
         let summary = crate::campaign::judge(job, vec![line.clone()]).summary;
         objections.extend(Objection::others(&summary, &stored));
         let scenario = &job.loaded.scenario;

@@ -5,6 +5,7 @@ use crate::cli::support::accept::{self, Accepted, drill_name};
 use crate::cli::support::risk_terms::{Drill, Entry, bound_for, names_harm, terms};
 use crate::scenario::Span;
 use crate::scenario::risks::{Bound, Day, Kind, Risk, Risks};
+use firedrill_checkers::expect::Expectation;
 use firedrill_compose::settings::FILE_NAME;
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cause::{Figure, Harm, NamedCause, Symptom};
@@ -233,10 +234,8 @@ impl Case<'_> {
 }
 
 fn met_rpo(summary: &ScenarioSummary) -> Option<Span> {
-    let limits_length = |text: &str| {
-        let parsed = firedrill_checkers::expect::parse(text);
-        parsed.is_ok_and(|it| it.is_limit() && ["rpo.longest", "rpo.span"].contains(&it.subject.name()))
-    };
+    let limits_length =
+        |it: &Expectation| it.is_limit() && ["rpo.longest", "rpo.span"].contains(&it.metric());
     let met =
         summary.expectations.iter().filter(|it| it.verdict == Judgement::Ok && limits_length(&it.expect));
     met.filter_map(|it| Some(Span(Duration::from_micros((it.bound? * 1e3) as u64)))).min()

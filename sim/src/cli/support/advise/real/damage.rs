@@ -2,8 +2,8 @@
 
 use crate::campaign::Job;
 use crate::cli::support::accept::Accepted;
+use firedrill_checkers::expect::Subject;
 use firedrill_checkers::expect::registry::Unit;
-use firedrill_checkers::expect::{Subject, parse};
 use firedrill_reports::result::{ExpectationResult, Judgement, ScenarioResult, Verdict};
 
 /// A smaller difference may be noise. This one is a time that changes by two thirds, or half of a broken expectation.
