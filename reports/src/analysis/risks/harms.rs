@@ -102,7 +102,7 @@ fn causes_of(line: &RunLine, expect: &str, metric: &str) -> Vec<NamedCause> {
     if metric == registry::BROKEN_PROMISES && !anomalies.is_empty() {
         return anomalies.chunks(1).map(|clue| NamedCause::of(line.seed, clue, symptom)).collect();
     }
-    vec![NamedCause::of(line.seed, &others, symptom)]
+    NamedCause::all_of(line.seed, &others, symptom)
 }
 
 impl Harm {
