@@ -35,7 +35,6 @@ pub struct Page;
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
-pub mod account;
 pub mod backup;
 // Generated histories for tests and the benchmark; public because programs written for the first release may use them.
 #[doc(hidden)]

@@ -105,7 +105,7 @@ pub fn measure(
     }
     // The transactions append to lists, so their stale reads must not pass for the trace of an overwritten register.
     stale_reads.add_to(&mut measured);
-    measured.account.anomalies = crate::account::anomaly::of(&measured);
+    measured.account.anomalies = crate::measure::account::anomaly::of(&measured);
     measured
 }
 

@@ -4,6 +4,7 @@
 //! Times are milliseconds of true time. `None` means *not measured* or *does not exist*, and never stands
 //! for 0.
 
+pub mod account;
 mod rule;
 pub mod steady_state;
 #[doc(hidden)]
@@ -21,8 +22,8 @@ use serde::{Deserialize, Serialize};
 #[serde(remote = "Self")]
 pub struct Measurement {
     /// Everything that went wrong.
-    #[serde(default = "crate::account::Account::missing")]
-    pub account: crate::account::Account,
+    #[serde(default = "crate::measure::account::Account::missing")]
+    pub account: crate::measure::account::Account,
     /// Recovery as clients saw it.
     pub rto: Rto,
     /// The outages that clients noticed, whether or not their writes survived.

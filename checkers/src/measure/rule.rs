@@ -1,7 +1,7 @@
 //! Defines the figures of the verdict rule, by which every standard drill is judged. They sum up the account of a run.
 
 use super::{Phases, Rpo, Rto, Span};
-use crate::account::{Ending, Loss, Outage, Service};
+use crate::measure::account::{Ending, Loss, Outage, Service};
 use serde::{Deserialize, Serialize};
 
 /// The longest outage of a run.

@@ -4,7 +4,7 @@ use super::index::Run;
 use super::ms;
 use super::rule::left_out::{self, Period};
 use super::rule::outage::outage;
-use crate::account::{Outage, Service};
+use crate::measure::account::{Outage, Service};
 use crate::measure::{Application, LongestOutage, Span};
 use crate::record::application::{Application as Recorded, Attempt, Check, Finding};
 use crate::record::{ClueKind, FaultKind, NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};

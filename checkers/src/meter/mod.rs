@@ -50,7 +50,7 @@ pub(crate) mod unfinished;
 #[cfg(test)]
 mod tests;
 
-use crate::account::{Account, Outage};
+use crate::measure::account::{Account, Outage};
 use crate::measure::{Linearizability, Measurement, Rpo, Voters};
 use crate::record::{Fact, NodeIndex, Operation, Purpose, Records, SENT_AGAIN, SimTime};
 pub use availability::windows;

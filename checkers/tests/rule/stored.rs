@@ -2,9 +2,9 @@
 
 use super::harm::assert_no_improvement;
 use super::{figures, measure, naive};
-use firedrill_checkers::account::{Ending, ErasureKind};
 use firedrill_checkers::expect::{self, ExitClass, Verdict};
 use firedrill_checkers::judge::{Evidence, Terms};
+use firedrill_checkers::measure::account::{Ending, ErasureKind};
 use firedrill_checkers::measure::{LeftOut, Measurement};
 use firedrill_checkers::meter::MeterOptions;
 use firedrill_checkers::record::{Records, SimTime};

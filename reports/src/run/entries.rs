@@ -1,9 +1,9 @@
 //! Gives words to the entries of a run's account, for the timeline and the pictures.
 
 use crate::text::{ms, plural};
-use firedrill_checkers::account::{Ending, ErasureKind, Loss, Outage, Service};
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::measure::Phases;
+use firedrill_checkers::measure::account::{Ending, ErasureKind, Loss, Outage, Service};
 
 /// Returns the phases that took any time, in their order.
 pub(crate) fn named_phases(phases: Phases) -> Vec<(&'static str, f64)> {

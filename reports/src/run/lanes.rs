@@ -3,7 +3,7 @@
 //! these lanes, so they cannot disagree.
 
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::account::{Ending, Outage};
+use firedrill_checkers::measure::account::{Ending, Outage};
 use firedrill_checkers::measure::{Measurement, Span};
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,

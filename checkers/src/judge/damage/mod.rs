@@ -10,8 +10,8 @@ mod restarts;
 mod tests;
 
 use super::Terms;
-use crate::account::Damage;
 use crate::measure::Measurement;
+use crate::measure::account::Damage;
 use crate::record::behaviour::AbandonedRequest;
 use crate::record::{Fact, NodeClass, NodeIndex, Records, Role, Shard, SimTime};
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Compares the user's own data in each data node with that of the nodes which had its role before the fault.
 
 use super::{Place, name_of, places};
-use crate::account::Damage;
-use crate::account::damage::Shortfall;
+use crate::measure::account::Damage;
+use crate::measure::account::damage::Shortfall;
 use crate::record::state::{Counts, Extent, NodeData, State};
 use crate::record::{Records, Role};
 use std::collections::{BTreeMap, BTreeSet};

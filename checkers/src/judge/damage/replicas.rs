@@ -1,7 +1,7 @@
 //! Finds the shards whose replicas have moved to other shards.
 
 use super::{Place, places};
-use crate::account::Damage;
+use crate::measure::account::Damage;
 use crate::record::{NodeIndex, Records, Shard};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Finds the processes that were killed, or have given up, although no fault had touched them.
 
 use super::name_of;
-use crate::account::Damage;
+use crate::measure::account::Damage;
 use crate::record::state::LivenessKill;
 use crate::record::{Fact, FaultKind, FaultRecord, NodeClass, RETURNED_ERROR, Records};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,6 @@
 use super::*;
-use crate::account::damage::Shortfall;
 use crate::measure::Whole;
+use crate::measure::account::damage::Shortfall;
 use crate::record::programs::Programs;
 use crate::record::roll_calls::{Growth, RollCalls};
 use crate::record::state::{Counts, LivenessKill, NodeData};

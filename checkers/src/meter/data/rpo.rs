@@ -10,7 +10,7 @@
 //! visible part of its loss is counted.
 
 use super::final_state::{Survival, WriteRef};
-use crate::account::Loss;
+use crate::measure::account::Loss;
 use crate::measure::{LongestLoss, LossCauses, Rpo, RpoChoice};
 use crate::meter::availability::rto::ReferenceFault;
 use crate::meter::failover::timeline::{Promotion, ShardLine};

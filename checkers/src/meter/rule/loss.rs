@@ -7,7 +7,7 @@
 
 use super::terms::{APART_US, Terms};
 use super::{long_faults, survives};
-use crate::account::{Ending, Erasure, ErasureKind, Loss};
+use crate::measure::account::{Ending, Erasure, ErasureKind, Loss};
 use crate::meter::index::Run;
 use crate::record::{Life, NodeClass, NodeIndex, Operation, Records, SimTime};
 use firedrill_terms::CompactSort;

@@ -9,7 +9,7 @@
 use super::left_out::{self, Period};
 use super::workload::BadWrites;
 use super::{is_acknowledged, is_mismatch, long_faults, new_connections, survives};
-use crate::account::{Ending, Outage, Service};
+use crate::measure::account::{Ending, Outage, Service};
 use crate::measure::{LongestOutage, Phases};
 use crate::meter::availability::phases;
 use crate::meter::index::{Run, acknowledged_write, is_probe};

@@ -1,6 +1,6 @@
 //! Lists the split-brains: two nodes were the primary of one shard at once, and both acknowledged writes.
 
-use crate::account::SplitBrain;
+use crate::measure::account::SplitBrain;
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write};
 use crate::record::{NodeIndex, SimTime};

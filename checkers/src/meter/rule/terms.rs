@@ -1,6 +1,6 @@
 //! Finds the term of a primary to which a lost write belongs, and the event after that term.
 
-use crate::account::{Erasure, ErasureKind};
+use crate::measure::account::{Erasure, ErasureKind};
 use crate::meter::failover::timeline::PrimaryTerm;
 use crate::meter::index::Run;
 use crate::record::{Fact, NodeIndex, Role, SimTime};

@@ -2,9 +2,9 @@
 
 use crate::result::cause::{CauseTally, Clue, Figure, Harm, NamedCause, Symptom};
 use crate::result::{Judgement, RunLine, ScenarioResult, ScenarioSummary, Seed};
-use firedrill_checkers::account::{Ending, Service};
 use firedrill_checkers::expect::{Expectation, registry};
 use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::measure::account::{Ending, Service};
 
 /// A run that does not recover breaks this, also if its scenario has no such expectation.
 pub(super) const STUCK: &str = "stuck";

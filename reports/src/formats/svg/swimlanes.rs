@@ -12,9 +12,9 @@ use crate::run::lanes::{
 };
 use crate::text::{capitalised, clock, count, ms};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::account::{Ending, Outage};
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::measure::Phases;
+use firedrill_checkers::measure::account::{Ending, Outage};
 use firedrill_checkers::record::{Mark, NodeClass, Records, Shard, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 

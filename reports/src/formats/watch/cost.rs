@@ -4,9 +4,9 @@ use crate::analysis::clients::WORTH_SAYING_MS;
 use crate::analysis::damage;
 use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms};
-use firedrill_checkers::account::Ending;
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::measure::account::Ending;
 
 /// The outage, the lost writes and the time with two primaries.
 pub(super) fn sentences(m: &Measurement) -> Vec<String> {

@@ -9,8 +9,8 @@ use crate::run::clues::{Knowledge, clues};
 use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms, plural};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::account::{AnomalyKind, Ending};
 use firedrill_checkers::expect::Expectation;
+use firedrill_checkers::measure::account::{AnomalyKind, Ending};
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::properties::PropertyKind;
 use firedrill_checkers::text::listed;
@@ -201,7 +201,7 @@ fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
             })
         }
         Symptom::Damage => match measured.account.damage.first()? {
-            firedrill_checkers::account::Damage::StoppedWork { .. } => {
+            firedrill_checkers::measure::account::Damage::StoppedWork { .. } => {
                 sentence(Symptom::SideService, measured)
             }
             _ => Some("Something is worse after the recovery than before the fault.".to_owned()),

@@ -6,7 +6,7 @@ use super::setup::settings_of;
 use super::{Scene, time};
 use crate::result::cause::{Clue, ClueKind, Symptom::Loss};
 use crate::run::lanes::{Absence, Lane, moment};
-use firedrill_checkers::account::{self, Erasure, ErasureKind};
+use firedrill_checkers::measure::account::{self, Erasure, ErasureKind};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{Life, NodeClass, SimTime};
 

@@ -8,8 +8,8 @@ use crate::analysis::clients::{because, waited_for_the_heal};
 use crate::analysis::cover::{listed, seconds};
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::run::lanes::{Absence, Lane, MarkAt, moment};
-use firedrill_checkers::account::{self, Ending};
 use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::measure::account::{self, Ending};
 use firedrill_checkers::record::{FaultKind, Life, Mark, NodeClass, SimTime};
 
 const ABOUT: &[Symptom] = &[Symptom::Outage];

@@ -3,7 +3,7 @@
 use super::{Scene, clue};
 use crate::analysis::steady_state::warning;
 use crate::result::cause::{Clue, ClueKind, Symptom};
-use firedrill_checkers::account::Damage;
+use firedrill_checkers::measure::account::Damage;
 
 pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
     let Some(state) = &scene.measured.steady_state else { return Vec::new() };

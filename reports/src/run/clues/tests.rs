@@ -1,8 +1,8 @@
 use super::*;
 use crate::result::Seed;
 use crate::result::cause::Cause;
-use firedrill_checkers::account::{Ending, Outage, Service};
 use firedrill_checkers::measure::Whole;
+use firedrill_checkers::measure::account::{Ending, Outage, Service};
 use firedrill_checkers::record::programs::{Crash, Programs};
 use firedrill_checkers::record::roll_calls::Flaw;
 use firedrill_checkers::record::setup::Setting;
