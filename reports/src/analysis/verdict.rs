@@ -19,12 +19,31 @@ pub(crate) fn those_that_ran(campaign: &Campaign) -> Vec<&ScenarioSummary> {
     campaign.scenarios.iter().map(|s| &s.summary).filter(|s| s.runs > 0 || !campaign.partial).collect()
 }
 
-/// Number of scenarios per verdict, worst first, leaving out what did not occur and the failures that are accepted.
-pub fn tally(scenarios: &[&ScenarioSummary]) -> Vec<(Verdict, u64)> {
-    let of = |verdict| {
-        (verdict, scenarios.iter().filter(|s| s.verdict == verdict && !s.is_accepted()).count() as u64)
-    };
-    Verdict::BY_WEIGHT.iter().rev().map(|verdict| of(*verdict)).filter(|(_, n)| *n > 0).collect()
+/// Groups the scenarios by the words for their outcome, worst first. It leaves out the failures that are accepted.
+fn by_outcome<'a>(scenarios: &[&'a ScenarioSummary]) -> Vec<Vec<&'a ScenarioSummary>> {
+    let mut groups: Vec<Vec<&ScenarioSummary>> = Vec::new();
+    for verdict in Verdict::BY_WEIGHT.iter().rev() {
+        for s in scenarios.iter().filter(|s| s.verdict == *verdict && !s.is_accepted()) {
+            match groups.iter_mut().find(|group| group[0].phrase() == s.phrase()) {
+                Some(group) => group.push(s),
+                None => groups.push(vec![s]),
+            }
+        }
+    }
+    groups
+}
+
+/// Returns words such as `2 damaged` for one of these groups.
+fn counted(group: &[&ScenarioSummary]) -> String {
+    format!("{} {}", count(group.len() as u64), group[0].phrase())
+}
+
+fn names(group: &[&ScenarioSummary]) -> String {
+    let mut names = Vec::from_iter(group.iter().map(|s| s.name.as_str()));
+    match names.split_off(names.len().min(NAMED_MAX)).len() {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
 }
 
 /// The line that everybody reads: `PASS  12 scenarios passed   exit 0`.
@@ -217,10 +236,8 @@ impl<'a> Conclusion<'a> {
     /// Names the scenarios that did not pass, the damage that was intended, and the result of the comparison.
     pub fn details(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        for (verdict, scenarios) in tally(&self.scenarios) {
-            if verdict != Verdict::Ok {
-                lines.push(format!("{} {}: {}", count(scenarios), verdict.phrase(), self.names(verdict)));
-            }
+        for group in by_outcome(&self.scenarios).iter().filter(|group| group[0].verdict != Verdict::Ok) {
+            lines.push(format!("{}: {}", counted(group), names(group)));
         }
         if !self.all_show_damage {
             lines.extend(as_expected(&self.scenarios));
@@ -229,15 +246,6 @@ impl<'a> Conclusion<'a> {
             lines.push(format!("Against the baseline: {}.", comparison.phrase()));
         }
         lines
-    }
-
-    fn names(&self, verdict: Verdict) -> String {
-        let own = self.scenarios.iter().filter(|s| s.verdict == verdict && !s.is_accepted());
-        let mut names = Vec::from_iter(own.map(|s| s.name.as_str()));
-        match names.split_off(names.len().min(NAMED_MAX)).len() {
-            0 => names.join(", "),
-            more => format!("{} and {more} more", names.join(", ")),
-        }
     }
 
     pub fn last_line(&self) -> LastLine {
@@ -284,10 +292,7 @@ impl<'a> Conclusion<'a> {
                 None => format!("{total} passed"),
             };
         }
-        let mut parts = Vec::new();
-        for (verdict, scenarios) in tally(&self.scenarios) {
-            parts.push(format!("{} {}", count(scenarios), verdict.phrase()));
-        }
+        let mut parts = Vec::from_iter(by_outcome(&self.scenarios).iter().map(|group| counted(group)));
         if self.accepted > 0 {
             parts.push(format!("{} accepted", count(self.accepted)));
         }

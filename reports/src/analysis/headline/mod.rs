@@ -12,7 +12,6 @@ pub use super::account::confidence::rule_of_three;
 pub use super::scenario::figures::{longest_phase, loss_age};
 pub use super::scenario::goals::{asked_for, over_target};
 pub use super::scenario::outcome::mood;
-pub use super::verdict::tally;
 pub use crate::text::Mood;
 
 use super::account::Account;
