@@ -4,7 +4,6 @@ use firedrill_checkers::expect::{Judged, Verdict};
 use firedrill_checkers::import::{self, ImportedHistory, Model};
 use firedrill_checkers::linear::{Options, Overall, check_imported};
 use firedrill_checkers::slo::YearEstimate;
-use firedrill_reports::result::ExpectationResult;
 use std::sync::Arc;
 
 #[test]
@@ -29,7 +28,6 @@ fn the_array_of_model_names_keeps_its_length() {
 #[test]
 fn results_have_defaults_that_do_not_pass() {
     assert_eq!(Judged { measured: Some(1.0), ..Default::default() }.verdict, Verdict::Inconclusive);
-    assert_eq!(ExpectationResult { bound: Some(1.0), ..Default::default() }.verdict, Verdict::Inconclusive);
     assert_eq!(YearEstimate { failures_per_year: 2.0, ..Default::default() }.availability, 0.0);
 }
 

@@ -159,7 +159,7 @@ fn the_limit_on_lost_writes_judges_the_newest_entries_and_a_total_loss() {
     run.measured.rpo.writes = Some(40);
     run.measured.rpo.everything = true;
     assert_eq!(run.damage().len(), 1);
-    run.terms.expectations.push("rpo.longest <= 1s".to_owned());
+    run.terms.expectations.push("rpo.longest <= 1s".parse().unwrap());
     assert_eq!(run.damage(), []);
 }
 
@@ -217,7 +217,7 @@ fn a_duplicate_counts_unless_a_queue_a_modelled_library_or_the_scenario_allows_i
     assert_eq!(damage(|_| {}), [Damage::Duplicates { writes: 3 }]);
     assert_eq!(damage(|run| run.records.is_queue = true), []);
     assert_eq!(damage(|run| run.records.programs = None), []);
-    assert_eq!(damage(|run| run.terms.expectations.push("duplicates <= 5".to_owned())), []);
+    assert_eq!(damage(|run| run.terms.expectations.push("duplicates <= 5".parse().unwrap())), []);
     let resend = |run: &mut Run| {
         run.observe(12, WORKER, 0, Fact::Gauge { name: SENT_AGAIN.to_owned(), value: 7.0 });
         run.measured.rpo.sent_again = 2;

@@ -20,7 +20,7 @@ fn unexplained(lost: &[u64], last_fault: &str) -> f64 {
     builder.records.roll_calls = Some(RollCalls { spells, ..RollCalls::default() });
     builder.survives_all_but(&[A, B, C], lost);
     builder.sort();
-    let terms = Terms { expectations: vec![format!("{METRIC} == 0")], ..Terms::default() };
+    let terms = Terms { expectations: vec![format!("{METRIC} == 0").parse().unwrap()], ..Terms::default() };
     judge::measure(&builder.records, &terms, |_| Linearizability::Holds).extra[METRIC]
 }
 

@@ -61,7 +61,7 @@ impl TargetStatus {
             for (result, expectation) in counted(scenario, stated) {
                 asked = true;
                 unknown |= result.verdict == Verdict::Inconclusive;
-                standing.take(&scenario.name, result, &expectation);
+                standing.take(&scenario.name, result, expectation);
             }
         }
         standing.met = match (asked, standing.misses.is_empty()) {
@@ -104,10 +104,10 @@ fn value(result: &ExpectationResult) -> String {
 }
 
 /// The expectations of a scenario that count.
-pub(super) fn counted<'a>(
-    scenario: &'a ScenarioSummary,
+pub(super) fn counted(
+    scenario: &ScenarioSummary,
     stated: bool,
-) -> impl Iterator<Item = (&'a ExpectationResult, &'a Expectation)> {
+) -> impl Iterator<Item = (&ExpectationResult, &Expectation)> {
     scenario.expectations.iter().map(|result| (result, &result.expect)).filter(move |(_, expectation)| {
         expectation.subject.name() != SHORTENED && (stated || expectation.is_limit())
     })

@@ -80,13 +80,9 @@ fn the_headline_leads_with_an_application_that_did_not_recover() {
 #[test]
 fn a_run_has_not_passed_if_an_expectation_could_not_be_judged() {
     let mut summary = ScenarioSummary::default();
-    assert_eq!(objections(&summary, &run()), [""; 0]);
-    let expect = "rpo.writes_max == 0".to_owned();
-    summary.expectations.push(ExpectationResult {
-        expect,
-        verdict: Judgement::Inconclusive,
-        ..Default::default()
-    });
+    assert!(Objection::others(&summary, &run()).is_empty());
+    let expect: Expectation = "rpo.writes_max == 0".parse().unwrap();
+    summary.expectations.push(ExpectationResult::of(&expect, &expect.judge(&[])));
     let page = page_in_report(&summary, &run());
     assert!(
         page.contains("rpo.writes_max == 0 could not be judged") && !page.contains("met all expectations")

@@ -112,7 +112,9 @@ mod tests {
 
     #[test]
     fn expectations_over_many_runs_become_promises_of_one() {
-        let text = |text, opposite| of_a_run(text, opposite).expect("it is an expectation").text;
+        let text = |text: &str, opposite| {
+            of_a_run(&text.parse().unwrap(), opposite).expect("it is an expectation").text
+        };
         assert_eq!(text("rto.p99 <= 12s", false), "rto <= 12s");
         assert_eq!(text("rpo.writes_min >= 600", true), "rpo.writes < 600");
         assert_eq!(text("not converged", true), "converged");
