@@ -219,7 +219,7 @@ impl Import {
         let gap = |(objective, given, metrics): (&str, Option<u64>, &[&str])| {
             given?;
             let tests_it = |text: &str| metrics.iter().any(|metric| text.starts_with(metric));
-            if jobs.iter().flat_map(|job| &job.loaded.scenario.expect).any(|it| tests_it(it.metric())) {
+            if jobs.iter().flat_map(|job| &job.loaded.scenario.expect).any(|it| tests_it(&it.text)) {
                 return None;
             }
             let would_test_it = |drill: &Value| {
