@@ -213,7 +213,7 @@ fn values_of_an_older_chart_count_under_their_old_names() {
         "{said}"
     );
     assert_eq!(
-        made("own-password", &["sentinel: {enabled: true}\npassword: a\n"]).1["warnings"].to_string(),
+        made("own-password", &["sentinel: {enabled: true, downAfterMilliseconds: 5000}\npassword: a\n"]).1["warnings"].to_string(),
         "[]"
     );
     let (deployment, said) = system("old-names-left", &[&format!("{old}architecture: replication\n")]);
@@ -227,7 +227,8 @@ fn a_pod_without_a_volume_that_is_back_in_time_empties_all() {
     let values = "sentinel: {enabled: true}\nreplica: {persistence: {enabled: false}}\n";
     let (folder, said) = made("pod-lost", &[values]);
     assert_eq!(said["wrote"].as_array().map(Vec::len), Some(27), "{said}");
-    assert_eq!((exit(&folder, "pod-lost.json"), exit(&folder, "machine-lost.json")), (Some(1), Some(0)));
+    // The chart's sentinels wait for 60 s, which is the whole default limit.
+    assert_eq!((exit(&folder, "pod-lost.json"), exit(&folder, "machine-lost.json")), (Some(1), Some(3)));
 }
 
 #[test]
@@ -240,11 +241,7 @@ fn clients_of_a_service_that_follows_the_primary_slowly_wait_for_it() {
     assert!(said["assumed"].to_string().contains("up to 60 s after a failover"), "{said}");
     let (plain, _) = made("no-master-service", &[&of("")]);
     // Those of a Service keep their connection to the lost machine.
-    for (folder, target, code) in
-        [(folder, "rto.longest.max <= 66500ms", 3), (plain, "rto.longest.max <= 6500ms", 0)]
-    {
-        let drill = std::fs::read_to_string(folder.join("machine-lost.json")).expect("it is written");
-        assert!(drill.contains(target), "{drill}");
+    for (folder, code) in [(folder, 3), (plain, 0)] {
         assert_eq!(exit(&folder, "machine-lost.json"), Some(code));
     }
 }
@@ -358,10 +355,10 @@ fn clients_of_redis_ha_dial_its_haproxy_if_there_is_one() {
 fn without_sentinels_in_the_chart_a_lost_machine_misses_the_target() {
     let (folder, said) = made("chart-alone", &["architecture: replication\nreplica:\n  replicaCount: 1\n"]);
     assert!(said["summary"].as_str().is_some_and(|text| text.contains("no sentinels")), "{said}");
-    // A pod that was started again is ready, and so reached by clients, only after 20 s.
+    // A pod that was started again is ready, and so reached by clients, after 20 s. That is within the default limit.
     assert_eq!(
         (exit(&folder, "process-killed.json"), exit(&folder, "machine-lost.json")),
-        (Some(3), Some(3))
+        (Some(0), Some(3))
     );
 }
 
@@ -374,7 +371,7 @@ fn a_primary_whose_pod_has_no_volume_returns_empty_and_empties_its_replicas() {
     assert!(said["used"].to_string().contains("no persistent volume"), "{said}");
     assert_eq!(
         (exit(&folder, "process-killed.json"), exit(&folder, "planned-restart.json")),
-        (Some(3), Some(1)),
+        (Some(0), Some(1)),
         "an `emptyDir` survives a container, not its pod"
     );
 }

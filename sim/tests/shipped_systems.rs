@@ -46,7 +46,13 @@ fn the_times_of_a_description_follow_its_settings_unless_it_has_its_own() {
     folder.write("mine/deployment.json", &serde_json::json!({ "programs": programs }).to_string());
     folder.write("mine/product.yaml", "name: Mine\nsettings: {lease: 5}\nrecovery: 2 * lease\n");
     folder.run("new --system ./mine --out first", 0);
-    assert!(folder.read("first/frozen.json").contains("<= 42s"));
+    // The limit does not follow the setting, but the fault outlasts both.
+    assert!(folder.read("first/frozen.json").contains("<= 60s"));
+    let longer = programs.to_string().replace("21", "41");
+    folder.write("mine/deployment.json", &format!(r#"{{"programs": {longer}}}"#));
+    folder.run("new --system ./mine --out longer", 0);
+    let drill = folder.read("longer/frozen.json");
+    assert!(drill.contains("<= 60s") && drill.contains("\"92s\""), "{drill}");
     folder.write("mine/server.yaml", "recovery: 7s\n");
     folder.run("new --system ./mine --out second", 0);
     assert!(folder.read("second/frozen.json").contains("<= 7s"));

@@ -136,8 +136,7 @@ impl Objectives {
     }
 
     /// Returns the time that drills leave for a failover, which usually takes `usual_ms`. Faults outlast the RTO,
-    /// so that a slow failover can still meet it. They need not outlast the default limit, because an outage that ends only with its
-    /// fault meets no limit.
+    /// so that a slow failover can still meet it.
     pub fn time_for_failover_ms(self, usual_ms: u64) -> u64 {
         usual_ms.max(self.rto_ms.unwrap_or(self.first_recovery_ms))
     }

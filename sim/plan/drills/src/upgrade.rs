@@ -26,7 +26,11 @@ impl Draft {
             let help = "give the new manifests in its place, or the field `operator.upgrade` (`firedrill manual operators`)";
             return Err(refused_upgrade(why, help));
         }
-        let setting = Setting { topology: &self.topology, recovery: self.usual_recovery_ms() };
+        let setting = Setting {
+            topology: &self.topology,
+            recovery: self.usual_recovery_ms(),
+            limit: self.default_rto_ms(),
+        };
         let members = setting.platform().add_release(&mut self.system, to)?;
         if members.is_empty() {
             self.assumed.push("an upgrade changes the image of only the data nodes' containers".to_owned());

@@ -17,8 +17,8 @@ In a drill's name, `cut` means a network partition. An *arbiter* or *coordinator
 Examples are a Redis sentinel and Patroni's etcd.
 
 Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
-[healthy](recovery.md) before the first fault, and must fully recover after the last. A *long* fault lasts at least 10 s more than your
-RTO and than a failover with your settings, so a system cannot pass by waiting for the fault to end. Before the first fault, the load runs for longer than the RPO, up
+[healthy](recovery.md) before the first fault, and must fully recover after the last. A *long* fault lasts at least 10 s more than the
+limit on an outage, and than a failover with your settings. So a system cannot pass by waiting for the fault to end. Before the first fault, the load runs for longer than the RPO, up
 to five minutes, so that a larger loss can show.
 
 ## Evidence

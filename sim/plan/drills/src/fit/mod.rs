@@ -46,7 +46,7 @@ pub(crate) struct Fit<'a> {
 impl<'a> Fit<'a> {
     pub fn new(topology: &'a Topology, profile: &'a Profile, objectives: Objectives) -> Fit<'a> {
         let recovery = objectives.time_for_failover_ms(millis(profile.recovery));
-        let platform = Setting { topology, recovery }.platform();
+        let platform = Setting { topology, recovery, limit: objectives.recovery_ms() }.platform();
         Fit { topology, platform, model: None, profile, objectives, recovery, has_one_victim: false }
     }
 
@@ -66,7 +66,11 @@ impl<'a> Fit<'a> {
     }
 
     fn platform_of(&self, facts: &'a ModelFacts) -> Models<'a> {
-        let setting = Setting { topology: self.topology, recovery: self.recovery };
+        let setting = Setting {
+            topology: self.topology,
+            recovery: self.recovery,
+            limit: self.objectives.recovery_ms(),
+        };
         Models { setting, facts, first_detection_ms: self.objectives.first_detection_ms }
     }
 

@@ -241,7 +241,7 @@ impl Platform for Kubernetes<'_> {
     }
 
     fn outage(&self) -> u64 {
-        self.setting.recovery.max(NOTICED_MS) + BEYOND_RECOVERY_MS
+        self.setting.outlasted().max(NOTICED_MS) + BEYOND_RECOVERY_MS
     }
 
     /// A pod ends, and its successor waits in a back-off. The caller adds the time for the data.

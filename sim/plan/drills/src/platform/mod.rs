@@ -50,6 +50,15 @@ pub(crate) struct Setting<'a> {
     pub topology: &'a Topology,
     /// The time that the drills leave for a failover.
     pub recovery: u64,
+    /// The limit on an outage.
+    pub limit: u64,
+}
+
+impl Setting<'_> {
+    /// The time that a long fault must outlast. Within the limit, a deployment could pass by waiting for the fault's end.
+    fn outlasted(&self) -> u64 {
+        self.recovery.max(self.limit)
+    }
 }
 
 /// The defaults describe members that stay on their machines.
@@ -156,9 +165,9 @@ pub(crate) trait Platform {
     /// The time that a target gets to shut down.
     fn grace(&self, target: &Target) -> u64;
 
-    /// The length of a fault that outlasts a failover.
+    /// The length of a fault that outlasts a failover and the limit on an outage.
     fn long(&self) -> u64 {
-        self.setting().recovery + BEYOND_RECOVERY_MS
+        self.setting().outlasted() + BEYOND_RECOVERY_MS
     }
 
     /// The length of a machine's failure that both the servers and the platform must notice.

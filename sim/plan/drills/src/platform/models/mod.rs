@@ -178,7 +178,7 @@ impl Platform for Models<'_> {
     }
 
     fn long(&self) -> u64 {
-        self.setting.recovery + BEYOND_RECOVERY_MS
+        self.setting.outlasted() + BEYOND_RECOVERY_MS
     }
 
     fn fixed_start(&self) -> Option<At> {
