@@ -135,11 +135,10 @@ impl Drill {
             println!("{}", self.story(seed));
             return testing::assert_holds(&self.run(&seed.to_string()), |seed| self.story(seed));
         }
-        let campaign = self.run(seeds);
-        let result = &campaign.scenarios[0];
+        let (campaign, writes_real_files) = self.run_and_watch_files(seeds);
         // Real files outlive their run and are written by other threads, so a second run would differ and hide that reason.
-        let repeated = if result.summary.unproven.is_empty() { REPEATED } else { 0 };
-        for line in result.lines.iter().take(repeated) {
+        let repeated = if writes_real_files { 0 } else { REPEATED };
+        for line in campaign.scenarios[0].lines.iter().take(repeated) {
             let again = self.one(line.seed.0, false).trace.hex();
             assert!(line.trace_hash == again, "{}", self.difference(line.seed.0));
         }
@@ -152,11 +151,17 @@ impl Drill {
     /// # Panics
     /// Panics if `seeds` cannot be parsed, or if the code under test panics or tries to use the real network.
     pub fn run(&self, seeds: &str) -> Campaign {
+        self.run_and_watch_files(seeds).0
+    }
+
+    /// Also returns whether the code has written a real file that a fault should have affected.
+    fn run_and_watch_files(&self, seeds: &str) -> (Campaign, bool) {
         let job = self.job(testing::seeds(seeds));
         let (lines, written_files): (Vec<_>, Vec<_>) =
             job.seeds.iter().map(|seed| self.line(&job, *seed)).unzip();
         let mut result = judge(&job, lines);
-        if let Some(path) = written_files.iter().flatten().next() {
+        let real_file = written_files.iter().flatten().next();
+        if let Some(path) = real_file {
             let note = format!(
                 "your code has written the real file {path}, which a simulated power loss or a lost disk cannot affect. Use \
                  firedrill::own::fs in the place of std::fs and tokio::fs. Open a log file before the drill begins"
@@ -168,7 +173,7 @@ impl Drill {
         for failure in &mut result.summary.failures {
             failure.replay = testing::replay_command(failure.seed.0);
         }
-        Campaign { scenarios: vec![result], ..Campaign::default() }
+        (Campaign { scenarios: vec![result], ..Campaign::default() }, real_file.is_some())
     }
 
     /// Runs one seed and returns its timeline as text.
