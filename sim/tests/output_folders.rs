@@ -172,6 +172,10 @@ fn a_read_only_settings_file_is_refused_before_the_runs() {
     folder.write("firedrill.yaml", "rto: 30s\n");
     let read_only = std::os::unix::fs::PermissionsExt::from_mode(0o444);
     std::fs::set_permissions(folder.0.join("firedrill.yaml"), read_only).expect("it is ours");
+    // Root may write to any file.
+    if std::fs::File::options().write(true).open(folder.0.join("firedrill.yaml")).is_ok() {
+        return drop(folder.run("run a.json --accept-remaining rare --out out", 0));
+    }
     folder.says(
         "run a.json --accept-remaining rare --out out",
         74,

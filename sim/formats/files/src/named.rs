@@ -87,12 +87,11 @@ fn target_of(path: &Path) -> PathBuf {
 
 /// Opens the file that is to be replaced, if there is one.
 fn open_old(path: &Path) -> io::Result<Option<File>> {
-    // The operating system would let root write to it.
-    if fs::metadata(path).is_ok_and(|old| old.permissions().readonly()) {
-        return Err(io::Error::new(ErrorKind::PermissionDenied, "the file is read-only"));
-    }
     match File::options().write(true).open(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            Err(io::Error::new(error.kind(), "the file is read-only"))
+        }
         opened => opened.map(Some),
     }
 }
@@ -169,12 +168,14 @@ mod tests {
     }
 
     #[test]
-    fn a_read_only_file_is_refused_even_to_root() {
+    fn a_read_only_file_is_replaced_only_if_the_system_allows_it() {
         let (_folder, path) = old_file();
         fs::set_permissions(&path, Permissions::from_mode(0o444)).unwrap();
-        assert_eq!(must_be_replaceable(&path).unwrap_err().to_string(), "the file is read-only");
-        assert!(replace(&path, Content::Exact(b"new")).is_err());
-        assert_eq!(fs::read(&path).unwrap(), b"old");
+        let is_root = File::options().write(true).open(&path).is_ok();
+        assert_eq!(must_be_replaceable(&path).is_ok(), is_root);
+        assert_eq!(replace(&path, Content::Exact(b"new")).is_ok(), is_root);
+        assert_eq!(fs::read(&path).unwrap(), if is_root { b"new" } else { b"old" });
+        assert!(fs::metadata(&path).unwrap().permissions().readonly());
     }
 
     #[test]
