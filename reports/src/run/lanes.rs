@@ -2,6 +2,7 @@
 //! clients saw, and the steps of the failover. The drawing, the timeline and the trace are all built from
 //! these lanes, so they cannot disagree.
 
+pub(crate) use crate::analysis::outage::{judged_outage, outage_length};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::account::{Ending, Outage};
 use firedrill_checkers::measure::{Measurement, Span};
@@ -115,27 +116,6 @@ pub fn node_name(records: &Records, node: NodeIndex) -> String {
         Some(info) => info.name.clone(),
         None => format!("node {}", node.0),
     }
-}
-
-/// Returns the full length of the outage by which a run is judged. It begins at [`outage_fault`].
-pub(crate) fn outage_length(measured: &Measurement) -> Option<Span> {
-    match measured.rto.longest {
-        Some(_) if measured.rto.judges_longest => {
-            Some(judged_outage(measured).map_or(Span::default(), |outage| Span {
-                ms: outage.elapsed_ms(),
-                censored: outage.ending == Ending::Never,
-            }))
-        }
-        _ => measured.rto.first,
-    }
-}
-
-/// Returns the entry of the account that decides the RTO, if the run is judged by the verdict rule.
-pub(crate) fn judged_outage(measured: &Measurement) -> Option<&Outage> {
-    let outages = measured.account.outages_of_shards().map(|(_, outage)| outage);
-    let worst =
-        outages.reduce(|worst, outage| if outage.badness() > worst.badness() { outage } else { worst });
-    if measured.rto.judges_longest { worst } else { None }
 }
 
 /// Converts a time of the account.

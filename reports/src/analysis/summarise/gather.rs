@@ -5,10 +5,10 @@ use super::{
     Backups, add_failovers, add_linearizable, add_loss, add_reads, add_split_brain, phases, rto, with_rates,
 };
 use crate::analysis::clients::{UNPROVOKED_MS, because, waited_for_the_heal};
+use crate::analysis::outage::outage_length;
 use crate::result::gathered::{Gathered, InjectionOutcomes};
 use crate::result::transactions::TransactionSummary;
 use crate::result::{ClientsSummary, RunLine, ScenarioResult, ScenarioSummary, UnfinishedWork, figure};
-use crate::run::lanes::outage_length;
 use firedrill_checkers::expect::KnownMetric;
 use firedrill_checkers::expect::registry::METRICS;
 use firedrill_checkers::injections::InjectionStage;
