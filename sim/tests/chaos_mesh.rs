@@ -41,7 +41,8 @@ fn the_annotations_are_the_figures_of_the_exported_run() {
     let predicted =
         |name: &str| workflow["metadata"]["annotations"][format!("firedrill/predicted-{name}")].clone();
     assert!(run["rpo"]["writes"].as_u64() > Some(0), "{run}");
-    assert_eq!(predicted("lost-writes"), run["rpo"]["writes"].to_string());
+    let lost: u64 = ["writes", "probe_writes"].iter().filter_map(|count| run["rpo"][count].as_u64()).sum();
+    assert_eq!(predicted("lost-writes"), lost.to_string());
     assert_eq!(
         predicted("recovery-ms"),
         format!("{:.0}", run["rto"]["first"]["ms"].as_f64().expect("it recovers"))

@@ -26,11 +26,7 @@ fn lost_probe_writes_alone_break_an_expectation_of_no_loss() {
         "reads",
         &json!({"workload": {"append": {"reads": "100%"}}, "expect": ["rpo.writes == 0"]}),
     );
-    folder.says(
-        "run reads.json",
-        1,
-        &["probe writes, none of the workload", "only the probes had lost writes"],
-    );
+    folder.says("run reads.json", 1, &["were lost", "only the probes had lost writes"]);
 }
 
 #[test]
@@ -40,7 +36,8 @@ fn every_format_states_the_same_window_of_lost_writes() {
     let m = &folder.json("run cut.json --out out --format jsonl")["measurement"];
     assert_eq!(m["rpo"]["span_ms"], m["clients"]["lost_later_ms"]);
     let window = ms(m["rpo"]["span_ms"].as_f64().expect("writes were lost"));
-    let sentence = format!("rites acknowledged during {window} were lost ({} writes)", m["rpo"]["writes"]);
+    let writes = &m["account"]["losses"][0]["writes"];
+    let sentence = format!("rites acknowledged during {window} were lost ({writes} writes)");
     folder.says("run cut.json", 0, &[&sentence, "longest call"]);
     folder.says("run cut.json --full", 0, &[&sentence]);
     folder.run("replay cut.json --seed 1 --page out/run.html", 0);

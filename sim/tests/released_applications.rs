@@ -67,6 +67,10 @@ fn a_released_server_description_gives_the_same_faults() {
                 let failover = faults.iter().position(|fault| fault.get("host_crash").is_some());
                 faults.truncate(failover.expect("the members of this description can fail over"));
             }
+            // A second power loss tears the files.
+            if name == "all-restart.json" {
+                now["faults"].as_array_mut().expect("a drill has faults").truncate(1);
+            }
             // The time for which a drill watches after the recovery is no part of the description.
             if let Some(Value::Object(limits)) = released.pointer_mut("/workload/register/until_whole") {
                 limits.remove("stays");

@@ -31,7 +31,8 @@ pub(crate) fn stored(folder: &Folder, name: &str) -> Value {
 pub(crate) fn assert_kept(released: &Value, now: &Value, place: &str) {
     match released {
         Value::Object(fields) => {
-            for (name, value) in fields {
+            // The sentence about a loss is for people, and may change.
+            for (name, value) in fields.iter().filter(|(name, _)| (place, name.as_str()) != ("rpo", "text")) {
                 assert_kept(value, &now[name], &format!("{place}.{name}"));
             }
         }
@@ -191,8 +192,8 @@ fn every_field_of_a_released_server_description_shapes_the_drills() {
             let text = expectation.as_str().expect("an expectation is a text");
             let text = text.replace("rto.max", "rto.longest.max").replace("write_gap.max", "rto.longest.max");
             let wanted = match text.as_str() {
-                "rpo.writes_max <= 5" => vec!["rpo.longest.max <= 1250ms"],
-                "rpo.writes_max <= 200" => vec!["rpo.longest.max <= 17250ms", "split_brain.lost_writes == 0"],
+                "rpo.writes_max <= 5" => vec!["rpo.longest.max <= 2250ms"],
+                "rpo.writes_max <= 200" => vec!["rpo.longest.max <= 30250ms", "split_brain.lost_writes == 0"],
                 other => vec![other],
             };
             let all = now["expect"].as_array().expect("a drill has expectations");

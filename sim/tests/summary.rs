@@ -208,13 +208,12 @@ fn writes_that_were_acknowledged_and_lost_are_no_outage() {
         "sentinel monitor m 10.0.0.1 6379 2\nsentinel down-after-milliseconds m 10000\n",
     );
     folder.run("new --from sentinel.conf --rto 10s --rpo 1s --out drills", 0);
-    folder.command("run drills/rolling-upgrade.json --runs 1 --out results").output().expect("it is built");
-    let words = ["acknowledged were later lost", "two writes that were kept"];
-    assert_summaries_say(&folder, "results", &words);
-    // The seed decides whether a probe meets the moment of the switch.
-    let is_short =
-        |text: &String| ["no outage there", "an outage of at most 0."].iter().any(|it| text.contains(it));
-    assert!(summaries(&folder, "results").iter().all(is_short));
+    let output = folder.command("run drills/rolling-upgrade.json --runs 1 --format jsonl").output();
+    let line: serde_json::Value =
+        serde_json::from_slice(&output.expect("it is built").stdout).expect("one run");
+    let run = &line["measurement"];
+    assert!(run["rpo"]["longest"]["length"]["ms"].as_f64() > Some(10_000.0), "{run}");
+    assert!(run["rto"]["longest"]["counted"]["ms"].as_f64() < Some(1_000.0), "{run}");
 }
 
 const CACHE: &str = "services:\n  cache:\n    image: redis:7\n    restart: always\n";

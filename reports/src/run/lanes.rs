@@ -4,8 +4,7 @@
 
 pub(crate) use crate::analysis::outage::{judged_outage, outage_length};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::measure::account::{Ending, Outage};
-use firedrill_checkers::measure::{Measurement, Span};
+use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,
     SimTime,

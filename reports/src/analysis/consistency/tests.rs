@@ -40,7 +40,7 @@ fn planted() -> Vec<(Value, &'static str)> {
             json!({ "rpo": loss, "extra": { "rpo.before_faults": 5.0, "rpo.holes": 2.0, "rpo.before_host_crash": 7.0 } }),
             "8 writes",
         ),
-        (json!({ "rpo": { "probe_writes": 1 } }), "(1 write)"),
+        (json!({ "rpo": { "probe_writes": 1 } }), "1 write"),
         (json!({ "split_brain": { "grade": 2, "ms": 12_300.0 } }), "12.3 s"),
         (
             json!({ "split_brain": { "grade": 4, "ms": 12_300.0, "divergent_writes": 1, "lost_writes": 1, "ack_window_ms": 1.0 } }),

@@ -189,7 +189,8 @@ impl Store {
                 .then(|| (id.clone(), None)));
         }
         if engine_id.is_some() && !engines.is_empty() && !engines.iter().any(Tool::is_running) {
-            let (wanted, name) = (search.wanted, engines[0].name);
+            let wanted = search.wanted;
+            let name = engines[0].name;
             return Err(Error::new(format!(
                 "{name} does not answer, so the cached image {wanted} may be out of date"
             ))

@@ -18,7 +18,7 @@ pub(crate) const CODES: [(u8, &str, &str); 18] = [
     (
         6,
         "inconclusive",
-        "The runs prove nothing. For example, there are too few, a fault had no effect, or a comparison is undecided.",
+        "The runs prove nothing. For example, there are too few, a fault had no effect, an objective or a database stayed untested, or a comparison is undecided.",
     ),
     (
         7,

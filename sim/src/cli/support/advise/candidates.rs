@@ -356,7 +356,7 @@ mod tests {
     fn a_probe_that_may_be_the_fence_is_not_loosened() {
         let fit_for = |symptom| {
             let mut probe = clue("probe", symptom);
-            probe.text = "db-0 fails its livenessProbe".to_owned();
+            probe.line = "the kubelet stops it, because it fails its livenessProbe".to_owned();
             fit("fail 12 times", &[probe], symptom, false)
         };
         assert_eq!(fit_for(Symptom::Outage), Some(Fit::Cause));

@@ -175,7 +175,8 @@ impl BinaryWorld {
         behaviour.under_load = under_load.iter().map(name).collect();
         for ((member, _), (request, error)) in &refusals.not_repeated {
             if containers.contains(member) && !under_load.contains(member) {
-                let (request, error) = (request.clone(), (*error).to_owned());
+                let request = request.clone();
+                let error = (*error).to_owned();
                 behaviour.abandoned.push(AbandonedRequest { container: name(member), request, error });
             }
         }
