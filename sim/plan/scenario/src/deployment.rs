@@ -126,6 +126,15 @@ impl Loaded {
         self.write_text(self.reservations());
     }
 
+    /// Replaces the reservations that it has. Everything else in its text keeps its line.
+    #[doc(hidden)]
+    pub fn replace_reservations(&mut self, reservations: &Reservations) {
+        if let Some((from, to, _)) = value_of(&self.text, RESERVATIONS) {
+            let line_ends = "\n".repeat(self.text[from..to].matches('\n').count());
+            self.text.replace_range(from..to, &format!("{}{line_ends}", serde_json::json!(reservations)));
+        }
+    }
+
     /// Adds an accepted risk to its reservations.
     #[doc(hidden)]
     pub fn accept(&mut self, risk: crate::risks::Risk) {

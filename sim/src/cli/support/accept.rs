@@ -174,10 +174,7 @@ pub(crate) fn upgrade_stored(loaded: &mut Loaded) {
             risk.drills.push(drill_name(&name).to_owned());
         }
     }
-    if let Some(risk) = stored.accepted.remove(&name) {
-        loaded.accept(risk);
-    }
-    loaded.accept_causes(&stored.accepted_causes);
+    loaded.replace_reservations(&stored);
 }
 
 /// Returns the name of a drill without the prefix that its scenario may have.
