@@ -765,10 +765,7 @@ fn drills_of_memgraph_last_until_clients_have_recovered() {
     };
     let frozen = run("frozen.json");
     let lost = run("machine-lost.json");
-    assert!(
-        frozen.contains("target missed") && frozen.contains("5 min"),
-        "the routing table expires: {frozen}"
-    );
+    assert!(frozen.contains("the outage lasts as long as the fault lasts"), "{frozen}");
     assert!(lost.contains("17 min"), "writes fail until the SYNC replica is back: {lost}");
 }
 

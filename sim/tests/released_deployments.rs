@@ -194,6 +194,8 @@ fn every_field_of_a_released_server_description_shapes_the_drills() {
             let wanted = match text.as_str() {
                 "rpo.writes_max <= 5" => vec!["rpo.longest.max <= 2250ms"],
                 "rpo.writes_max <= 200" => vec!["rpo.longest.max <= 30250ms", "split_brain.lost_writes == 0"],
+                // The machines now return up to 4 s apart.
+                "rto.longest.max <= 17s" if name == "all-restart.json" => vec!["rto.longest.max <= 21s"],
                 other => vec![other],
             };
             let all = now["expect"].as_array().expect("a drill has expectations");
