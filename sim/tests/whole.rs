@@ -161,6 +161,9 @@ services:
         let folder = project_with_drills("whole-late", &late(15), "whole_within: 60s");
         folder.says(&format!("{RUN} replica-lost"), 0, &["then watched for 3"]);
         folder.says(&format!("{RUN} rolling-restart"), 3, &outage);
+        // Otherwise the second power loss tears the append-only file, and Redis does not start.
+        let synced = format!("{SERVER} --appendfsync always");
+        folder.write("compose.yaml", &folder.read("compose.yaml").replace(SERVER, &synced));
         folder.says(&format!("{RUN} all-restart"), 3, &outage);
     }
 
