@@ -13,7 +13,7 @@ services:
         [ ! -e started ] || [ ${DAMAGED:-no} = no ] || { echo "$$(date +%T) the index is damaged"; exit 7; }
         redis-cli -h settings -p 7000 ping || exit 8
         touch started && sync
-        exec redis-server --protected-mode no --appendonly yes --replicaof primary 6379
+        exec redis-server --protected-mode no --appendonly yes --appendfsync always --replicaof primary 6379
   # From its second start on, this service opens its port only after eight minutes.
   settings:
     <<: *redis
