@@ -185,13 +185,13 @@ fn a_folder_without_a_record_keeps_its_expectations_and_a_copy_of_each_changed_f
     assert!(import(&update(&project)).is_err_and(|error| error.to_string().contains("--from")));
     edit(&project, "frozen.json", |scenario| scenario["expect"] = json!(["rto.max <= 7s"]));
     let before = project.output("frozen.json");
-    project.write("sentinel.conf", SENTINEL.replace("5000", "30000"));
+    project.write("sentinel.conf", SENTINEL.replace("5000", "90000"));
     let mut options = project.options(&FILES);
     options.update = true;
     report(&options);
     report(&update(&project));
     let frozen = project.output("frozen.json");
-    assert_eq!((&frozen["expect"], &frozen["faults"][0]["pause"]["for"]), (&before["expect"], &json!("80s")));
+    assert_eq!((&frozen["expect"], &frozen["faults"][0]["pause"]["for"]), (&before["expect"], &json!("115s")));
     assert_eq!(project.output("frozen.json.bak"), before);
     assert_eq!(project.output("long-cut.json")["expect"][0], "rto.longest.max <= 60s");
 }
