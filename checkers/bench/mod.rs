@@ -3,11 +3,9 @@
 
 mod baseline;
 pub mod generate;
-#[doc(hidden)]
 pub mod memory;
 pub mod proof;
 pub mod rng;
-#[doc(hidden)]
 pub mod stores;
 pub mod strings;
 mod table;

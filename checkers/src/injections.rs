@@ -83,7 +83,6 @@ pub struct InjectedFault {
 }
 
 impl InjectedFault {
-    #[doc(hidden)]
     pub fn fault_kind(&self) -> FaultKind {
         FaultKind::from_name(&self.kind)
     }
@@ -134,9 +133,7 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::InjectedFault as Strike;
-#[doc(hidden)]
 pub use self::InjectionStage as Moment;
 
 #[cfg(test)]

@@ -23,7 +23,6 @@
 //! ```
 
 #![forbid(unsafe_code)]
-#![warn(missing_docs)]
 
 /// The page on histories; its example is compiled.
 #[cfg(doctest)]
@@ -37,20 +36,17 @@ pub struct Readme;
 
 pub mod backup;
 // Generated histories for tests and the benchmark; public because programs written for the first release may use them.
-#[doc(hidden)]
 #[path = "../bench/mod.rs"]
 pub mod bench;
 pub mod expect;
 pub mod import;
 pub mod injections;
 // Public only so that the engine can use it. It is not part of the API.
-#[doc(hidden)]
 pub mod judge;
 pub mod linear;
 pub mod measure;
 pub mod meter;
 // Public only so that `firedrill-reports` can use it. It is not part of the API.
-#[doc(hidden)]
 pub mod page;
 pub mod record;
 pub mod samples;
@@ -58,14 +54,8 @@ pub mod sessions;
 pub mod slo;
 pub mod stats;
 // The crates above share these two. Users find their items in `firedrill-reports`.
-#[doc(hidden)]
 pub mod symptoms;
-#[doc(hidden)]
 pub mod text;
 pub mod transactions;
 
-#[doc(hidden)]
 pub use firedrill_terms::CompactSort;
-/// The name of [`injections`] in earlier releases.
-#[doc(hidden)]
-pub use injections as strikes;

@@ -391,7 +391,6 @@ pub fn lost_in_words(lost: f64) -> String {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::WithCalmTraffic as AmongCalm;
 
 #[cfg(test)]

@@ -14,7 +14,6 @@ pub enum MetricFamily {
 /// The ways in which a run can go wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Symptom {
     /// Acknowledged writes are gone.
     Loss,
@@ -40,7 +39,6 @@ pub enum Symptom {
 
 impl Symptom {
     /// Returns its name in a sentence, after "the".
-    #[doc(hidden)]
     pub fn noun(self) -> &'static str {
         match self {
             Symptom::Loss => "loss",
@@ -59,7 +57,6 @@ impl Symptom {
 
 /// The facts about a deployment that its records do not show.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Knowledge {
     /// Whether the data nodes take writes only while most of them are connected.
     pub needs_majority: bool,
@@ -68,13 +65,10 @@ pub struct Knowledge {
     /// The log lines whose meaning is known, with the most telling ones first.
     pub signs: Vec<Sign>,
     /// The known bugs that show in a clue.
-    #[doc(hidden)]
     pub bugs: Vec<KnownBug>,
 }
 
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct KnownBug {
     /// The name of its scenario.
     pub name: String,
@@ -86,7 +80,6 @@ pub struct KnownBug {
 
 /// A log line whose meaning is known.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Sign {
     /// The kind of the clue.
     pub kind: String,
@@ -99,10 +92,8 @@ pub struct Sign {
 }
 
 /// The groups in which a report lists failures.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Topic {
     Crashes,
     Network,

@@ -68,7 +68,6 @@ pub fn plural(value: u64, noun: &str) -> String {
 }
 
 /// The size of a database, in the units of `--data-size`.
-#[doc(hidden)]
 pub fn data_size(bytes: u64) -> String {
     let power = (bytes.max(1).ilog2() as usize / 10).min(4);
     let value = bytes as f64 / (1_u64 << (10 * power)) as f64;
@@ -119,7 +118,6 @@ pub fn listed(items: &[impl AsRef<str>]) -> String {
 }
 
 /// Begins the warning about a part that no drill tests, such as a second database. The verdict repeats it up to its first bracket.
-#[doc(hidden)]
 pub const UNTESTED_DATABASE: &str = "no drill tests ";
 
 #[cfg(test)]

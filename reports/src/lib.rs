@@ -25,23 +25,23 @@
 //! `formats` (output formats) and `experiments` (results of the commands that vary a scenario).
 
 #![forbid(unsafe_code)]
-#![warn(missing_docs)]
+
+// The sample names this crate as the tests beside it do.
+#[cfg(test)]
+extern crate self as firedrill_reports;
 
 mod analysis;
 mod experiments;
 mod formats;
 pub mod result;
 mod run;
-// A made-up campaign for tests; public because programs written for the first release may use it.
-#[doc(hidden)]
+#[cfg(test)]
 #[path = "../tests/sample/mod.rs"]
-pub mod sample;
+mod sample;
 pub mod table;
 pub mod text;
 
-#[doc(hidden)]
 pub use analysis::broken::explained_expectation;
-#[doc(hidden)]
 pub use analysis::transactions;
 pub use analysis::{clients, cover, damage, headline, side_by_side, summarise, targets};
 pub use experiments::{compare, confirmation, hunt, shrink, sweep, why};
@@ -49,10 +49,6 @@ pub use formats::{annotations, hgrm, html, human, json, junit, markdown, screen,
 use result::Campaign;
 pub use run::{clues, lanes, timeline};
 use std::io;
-
-/// The name of [`timeline`] in earlier releases.
-#[doc(hidden)]
-pub use run::timeline as story;
 
 /// A format that a campaign can be written in.
 pub trait Report {

@@ -8,7 +8,6 @@ use firedrill_checkers::record::SimTime;
 use firedrill_checkers::stats::samples_needed;
 use firedrill_checkers::text::is_unprintable;
 
-#[doc(hidden)]
 pub use firedrill_checkers::text::data_size;
 #[doc(inline)]
 pub use firedrill_checkers::text::{NOT_MEASURED, count, ms, number, plural, printable, shell_word};
@@ -224,7 +223,6 @@ pub(crate) fn write_harmless(
 
 /// Returns a text beside its label, in lines of at most `width` characters. Words stay whole, even if they are too
 /// long, and a number stays with its unit. So does a short piece of code between backticks.
-#[doc(hidden)]
 pub fn labelled(label: &str, text: &str, width: usize) -> String {
     const MARGIN: usize = 9;
     const CODE_MAX: usize = 30;
@@ -294,7 +292,6 @@ pub(crate) fn pieces(sentence: &str) -> Vec<Piece<'_>> {
 /// How a note begins that quotes a line of a real program's log.
 pub const LOG_LINE: &str = "| ";
 
-#[doc(hidden)]
 pub use firedrill_checkers::record::Sentence;
 
 /// How many writes were applied twice, and why if that is known; `None`: none.

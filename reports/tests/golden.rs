@@ -1,6 +1,8 @@
 //! Compares the output of every format for the sample campaign with the files in `snapshots/`. To accept an
 //! intended change, run `INSTA_UPDATE=always cargo test -p firedrill-reports` and review the diff.
 
+mod sample;
+
 use firedrill_reports::hgrm::Hgrm;
 use firedrill_reports::html::Html;
 use firedrill_reports::human::Human;
@@ -9,7 +11,7 @@ use firedrill_reports::junit::Junit;
 use firedrill_reports::markdown::Markdown;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::text::Style;
-use firedrill_reports::{Report, sample, timeline};
+use firedrill_reports::{Report, timeline};
 use insta::assert_snapshot;
 
 fn campaign() -> Campaign {

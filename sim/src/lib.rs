@@ -62,15 +62,9 @@
 extern crate firedrill_engine;
 
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub mod cli;
 
 pub use firedrill_engine::{
-    backends, campaign, certificates, explore, faults, files, gallery, kernel, nearest, own, papers, run,
-    scenario, systems, testing, trace, units, view, world,
+    backends, campaign, certificates, explore, faults, files, gallery, kernel, nearest, own, run, scenario,
+    systems, testing, trace, units, view, world,
 };
-
-/// The fuzz targets, under the path that they had in the first release.
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub use firedrill_bench::fuzz_targets as fuzz;

@@ -181,7 +181,8 @@ fn histograms_are_written_a_file_a_scenario_into_a_folder() {
 
 #[test]
 fn an_objective_that_is_no_percentage_is_refused() {
-    let year = |objective| ["year", "sentinel/primary-crash", "--seeds", "1", "--objective", objective];
+    let year =
+        |objective| ["availability", "sentinel/primary-crash", "--seeds", "1", "--objective", objective];
     ends(&year("0.9999"), 2, &["did you mean 99.99?"]);
     ends(&year("101"), 2, &["from 50 to 100"]);
 }

@@ -799,7 +799,7 @@ fn no_scenario_passes_while_something_that_breaks_failovers_is_not_simulated() {
     assert_eq!(run.status.code(), Some(6), "{run:?}");
     assert!(String::from_utf8_lossy(&run.stdout).contains("127.0.0.1"), "{run:?}");
 
-    let year = program(&["year", "--runs", "1"]).arg(folder.join("short-stall.json")).output();
+    let year = program(&["availability", "--runs", "1"]).arg(folder.join("short-stall.json")).output();
     assert_eq!(year.expect("the program is built").status.code(), Some(6));
 
     let file = folder.join("deployment.json");

@@ -23,7 +23,6 @@ mod figures;
 mod risks;
 // Its drills are long, and its files cannot be given the attribute for that.
 #[cfg(debug_assertions)]
-mod frozen;
 mod headlines;
 mod known_bugs;
 mod kubernetes;

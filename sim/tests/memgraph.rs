@@ -26,7 +26,7 @@ fn a_killed_main_costs_seconds_and_no_write() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn bolt_over_bytes_recovers_as_fast_as_typed_messages() {
     let scenario = main_killed();
-    Backend::Turmoil.supports(&scenario).expect("turmoil can do it");
+    Backend::Turmoil.check_support(&scenario).expect("turmoil can do it");
     let outcome = Backend::Turmoil.run(&scenario, 1, &Detail::default());
     let measured = measure(&scenario, &outcome.records);
     let rto = measured.rto.first.expect("there was an outage");

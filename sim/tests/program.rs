@@ -118,9 +118,9 @@ fn a_hazard_without_a_cure_must_cost_what_it_states() {
     let path = format!("{SCENARIOS}/museum/memgraph/hazard-finalize-lost.json");
     let mut entry: serde_json::Value =
         serde_json::from_slice(&std::fs::read(path).expect("it is shipped")).expect("it is JSON");
-    ends(&["museum", text(&file("hazard.json", &entry.to_string()))], 0, &[]);
+    ends(&["known-bugs", text(&file("hazard.json", &entry.to_string()))], 0, &[]);
     entry["expect"] = serde_json::json!(["rto.p50 <= 1ms", "rpo.writes_max > 1000000"]);
-    ends(&["museum", text(&file("hazard.json", &entry.to_string()))], 8, &[]);
+    ends(&["known-bugs", text(&file("hazard.json", &entry.to_string()))], 8, &[]);
 }
 
 #[test]
@@ -275,7 +275,7 @@ fn a_system_that_never_served_is_no_evidence_against_its_faults() {
     assert_eq!(run.status.code(), Some(6), "{told}");
     assert!(told.contains("no request ever succeeded"), "{told}");
     // Its mean outage is a lower bound: that the objective would allow it says nothing.
-    ends(&["year", text(&alone)], 6, &[]);
+    ends(&["availability", text(&alone)], 6, &[]);
 }
 
 #[test]

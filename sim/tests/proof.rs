@@ -75,7 +75,7 @@ fn year_sweep_and_compare_end_as_run_does() {
     );
     folder.scenario("calm", &json!({"faults": []}));
     for (name, why) in [("inert", "a fault had no effect"), ("calm", "has no fault")] {
-        for command in ["run", "year", "sweep --vary down_after=1s,2s", "compare --b down_after=2s"] {
+        for command in ["run", "availability", "sweep --vary down_after=1s,2s", "compare --b down_after=2s"] {
             folder.says(&format!("{command} {name}.json --runs 2"), 6, &[why]);
         }
     }

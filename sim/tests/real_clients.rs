@@ -3,8 +3,8 @@
 use crate::live::{self, GROUP, Live, eventually, free_addresses, wait_for_replicas, wait_until_complete};
 use firedrill_node::config::{Data, Role, Scripts};
 use firedrill_protocols::contract::SocketAddrV4;
+use firedrill_protocols::redis::config::settings::Durability;
 use firedrill_protocols::redis::persistence::Persistence;
-use firedrill_protocols::redis::settings::Durability;
 use redis::Commands;
 use redis::sentinel::{SentinelClient, SentinelServerType};
 use std::io::{Read, Write};

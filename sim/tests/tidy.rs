@@ -4,12 +4,11 @@ use std::path::{Path, PathBuf};
 
 const CHECKED: [&str; 7] = ["sim", "checkers", "reports", "failover", "examples", "system-tests", ".ci"];
 
-/// The models and the importer's translation are frozen, the programs of releases are never edited, and this file has bad examples.
-const EXEMPT: [&str; 6] = [
+/// The models and the importer's translation are frozen, the files of releases are never edited, and this file has bad examples.
+const EXEMPT: [&str; 5] = [
     "failover/protocols",
     "failover/node",
     "sim/plan/import/src/translation",
-    "sim/tests/frozen",
     "sim/tests/released",
     "sim/tests/tidy.rs",
 ];
@@ -80,8 +79,7 @@ fn banned_idioms_are_told_from_their_harmless_neighbours() {
 
 #[test]
 fn the_help_has_no_home_made_term() {
-    // The former name of `known-bugs` is a released alias.
-    let overview = help(&["--help"]).replace("(also: museum)", "");
+    let overview = help(&["--help"]);
     let (groups, _) = overview.split_once("\nOptions:").expect("the options follow the commands");
     let commands =
         Vec::from_iter(groups.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()));

@@ -20,10 +20,6 @@ pub use crate::record::backups::{
 };
 pub use run::{Backups, BrokenRule, judge};
 
-// These aliases keep the names of earlier releases working.
-#[doc(hidden)]
-pub use crate::record::backups::{Catalogued, Listed, Shown};
-
 use crate::record::Action;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -32,7 +32,6 @@ pub(super) struct Facts {
 
 /// What a run must have to measure a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Need {
     RecoveryChecks,
     /// A workload that reads during the run, as a queue does not.
@@ -107,7 +106,6 @@ impl Entry {
 
 impl Subject {
     /// Returns what a run must have to measure the metric.
-    #[doc(hidden)]
     pub fn need(&self) -> Option<Need> {
         self.facts().need
     }

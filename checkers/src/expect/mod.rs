@@ -40,7 +40,6 @@ mod transactions;
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
 pub use facts::Need;
 pub use judge::{AS_LONG_AS_THE_FAULT, Judged, Judging, Verdict};
 pub use parse::{ParseError, parse};

@@ -85,22 +85,18 @@ use WhenMissing::{Inconclusive, LeftOut};
 pub const SHORTENED: &str = "faults.shortened";
 
 /// The metric that every scenario expects to be 0, unless one of its expectations names it.
-#[doc(hidden)]
 pub const UNWRITTEN: &str = "reads.unwritten";
 
 /// The metric of broken promises, which every scenario also expects to be 0 unless one of its expectations names it.
-#[doc(hidden)]
 pub const BROKEN_PROMISES: &str = "transactions.broken";
 
 /// The metric of the programs' own checks, which every scenario also expects to be 0 unless one of its expectations names it.
-#[doc(hidden)]
 pub const FAILED_PROPERTIES: &str = "properties.failed";
 
 /// The metric of the account's damage. Every scenario expects it to be 0, unless it names the metric or is meant to show harm.
 pub const DAMAGE: &str = "damage";
 
 /// The minimum of this metric counts all runs of a scenario together.
-#[doc(hidden)]
 pub const UNREACHED_PROPERTIES: &str = "properties.unreached";
 
 /// All metrics that expectations can name.
@@ -559,9 +555,6 @@ fn linearizable(measurement: &Measurement) -> Option<Sample> {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::DefaultAggregation as Plain;
-#[doc(hidden)]
 pub use self::Severity as Gravity;
-#[doc(hidden)]
 pub use self::WhenMissing as Absent;

@@ -95,22 +95,6 @@ impl Model {
     pub fn names() -> &'static [&'static str] {
         &Model::NAMES
     }
-
-    /// The model of this name; Knossos, Elle and Jepsen have their own for some.
-    #[deprecated(note = "name the variant, or leave `Options::model` empty to detect the model")]
-    pub fn from_name(name: &str) -> Option<Model> {
-        match name {
-            "register" | "cas-register" => Some(Model::Register),
-            "append" => Some(Model::Append),
-            "kv" => Some(Model::Kv),
-            "mutex" => Some(Model::Mutex),
-            "set" | "set-full" => Some(Model::Set),
-            "counter" => Some(Model::Counter),
-            "txn" | "list-append" | "rw-register" | "long-fork" => Some(Model::Transactions),
-            "bank" => Some(Model::Bank),
-            _ => None,
-        }
-    }
 }
 
 /// How a history is written.

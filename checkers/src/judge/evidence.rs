@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 /// A fact which shows that a fault has served its purpose. The scenario's type of the same name explains each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Evidence {
     Failover,
     Writer,

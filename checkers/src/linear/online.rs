@@ -256,7 +256,5 @@ impl Maxima {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::EarlyViolation as Early;
-#[doc(hidden)]
 pub use self::OnlineChecker as Watch;

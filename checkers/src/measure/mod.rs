@@ -7,7 +7,6 @@
 pub mod account;
 mod rule;
 pub mod steady_state;
-#[doc(hidden)]
 pub mod transactions;
 
 pub use rule::{LeftOut, LongestLoss, LongestOutage};
@@ -56,7 +55,6 @@ pub struct Measurement {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concurrent: Option<u64>,
     /// The results of the transactions, if the scenario asks for them.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactions: Option<Box<transactions::Transactions>>,
     /// Violations of session guarantees and causal order, or `None` if they were not checked.
@@ -135,7 +133,6 @@ pub struct Measurement {
 /// The data with which real programs were tested. All sizes are in bytes, and are those of one data node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct TestedData {
     /// The data that the server really held before the run, by its own account.
     pub held: Option<u64>,
@@ -152,12 +149,10 @@ pub struct TestedData {
     /// Whether the time until the deployment had fully recovered includes a start, or the return of a replaced primary.
     pub whole_grows: bool,
     /// The longest stretch of each kind of work on the declared data.
-    #[doc(hidden)]
     pub work: Vec<crate::record::data::Work>,
     /// The time of a full copy that the declared writes would have made necessary, although the run had none.
     pub calculated_copy_ms: Option<f64>,
     /// The limits that the run would have exceeded with the declared figures.
-    #[doc(hidden)]
     pub exceeded: Vec<crate::record::data::Limit>,
     /// The servers that computed for long in no virtual time. This depends on the host.
     pub computed: std::collections::BTreeSet<String>,
@@ -168,7 +163,6 @@ pub struct TestedData {
 
 impl TestedData {
     /// Adds another run of the same scenario.
-    #[doc(hidden)]
     pub fn add(&mut self, other: &TestedData) {
         self.recovery_grows |= other.recovery_grows;
         self.whole_grows |= other.whole_grows;
@@ -181,7 +175,6 @@ impl TestedData {
     }
 
     /// Keeps a stretch of work if it is the longest of its kind.
-    #[doc(hidden)]
     pub fn add_work(&mut self, work: crate::record::data::Work) {
         match self.work.iter_mut().find(|own| own.kind == work.kind) {
             Some(own) if own.ms() < work.ms() => *own = work,
@@ -193,7 +186,6 @@ impl TestedData {
 
 impl Measurement {
     /// The properties that the real programs have checked themselves.
-    #[doc(hidden)]
     pub fn properties(&self) -> Option<&crate::record::properties::Properties> {
         self.programs.as_ref()?.properties.as_ref()
     }
@@ -213,7 +205,6 @@ impl Measurement {
 /// The redundancy of the deployment before the first fault and after the last.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Whole {
     /// Whether it was whole at the end, or `None` if the faults left no time to check that.
     pub holds: Option<bool>,
@@ -229,7 +220,6 @@ pub struct Whole {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub flaws_at_start: Vec<Flaw>,
     /// The lists of the servers that have grown since the start.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub grown: Vec<Growth>,
 }
@@ -237,7 +227,6 @@ pub struct Whole {
 /// The recovery of the user's application beside that of its database, after the fault from which it recovered last.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Application {
     /// The service whose check recovered last.
     pub service: String,
@@ -283,7 +272,6 @@ impl Application {
 /// The result of a restore after the loss of all data nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Restore {
     /// Whether one of its commands has failed.
     pub has_failed: bool,
@@ -646,7 +634,6 @@ pub struct SplitBrain {
 /// An address that two machines held at the same time. If that happened more than once, this names the longest case.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct SharedAddress {
     /// The address, as `10.1.0.100`.
     pub address: String,
@@ -718,7 +705,6 @@ pub struct FailoverQuality {
 /// A reason for not failing over, in the words of a server's log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LoggedReason {
     /// The nodes that logged this line, or one that differs only in its numbers.
     pub nodes: Vec<String>,
@@ -773,9 +759,6 @@ pub enum FailoverRequirement {
     /// Too few sentinels were outside TILT mode to form a quorum.
     Tilt,
 }
-
-// Earlier releases have this name.
-pub use FailoverRequirement as Step;
 
 /// The kind of node that votes on failovers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -912,5 +895,4 @@ pub struct Service {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::FailoverBlocker as Hindrance;

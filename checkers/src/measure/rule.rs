@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// The longest outage of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LongestOutage {
     /// Its length without the time that the rule leaves out. This is the figure that an RTO limits.
     pub counted: Span,
@@ -49,7 +48,6 @@ impl LongestOutage {
     }
 
     /// Combines the outages of two runs. Each figure is the larger of the two.
-    #[doc(hidden)]
     pub fn worse(self, other: LongestOutage) -> LongestOutage {
         let longest = if other.counted.ms > self.counted.ms { other } else { self };
         let longest_in_full = if other.elapsed.ms > self.elapsed.ms { other } else { self };
@@ -64,7 +62,6 @@ impl LongestOutage {
 /// A reason why some time of an outage does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum LeftOut {
     /// Several independent failures had left no majority of the voters.
     NoMajority,
@@ -97,7 +94,6 @@ impl LeftOut {
 /// The longest loss of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LongestLoss {
     /// Its length, which an RPO limits. It is 0 only if no write was lost, and a lower bound if no earlier write survived.
     pub length: Span,

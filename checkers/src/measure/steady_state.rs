@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// How the other containers behave after the recovery, compared with the time before the fault.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct SteadyState {
     /// The length of each of the two periods.
     pub watched_ms: f64,
@@ -20,7 +19,6 @@ pub struct SteadyState {
 /// A reason why a run could not compare its containers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum NotCompared {
     /// The backend cannot see into containers, or the deployment has none to watch.
     NotRecorded,
@@ -35,7 +33,6 @@ pub enum NotCompared {
 /// One watched container.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ComparedContainer {
     /// The name of the container.
     pub name: String,
@@ -48,7 +45,6 @@ pub struct ComparedContainer {
 
 /// A recurring event that has stopped, is new, or has another rate since the recovery.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Change {
     /// The kind of the event.
     pub signal: Signal,
@@ -95,7 +91,6 @@ impl SteadyState {
 
     /// Adds another run of the same scenario. Each container keeps the changes of the first run in which it has stopped
     /// some work, or else has changed.
-    #[doc(hidden)]
     pub fn add(&mut self, run: &SteadyState) {
         self.not_compared = self.not_compared.or(run.not_compared);
         if self.containers.is_empty() {

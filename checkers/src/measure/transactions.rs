@@ -10,7 +10,6 @@ pub const CONCURRENT_MIN: u64 = 10;
 /// The figures and the anomalies of the transactions in all bursts of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Transactions {
     pub committed: u64,
     pub aborted: u64,
@@ -41,7 +40,6 @@ pub struct Transactions {
 
 /// A model that must hold.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Promise {
     pub model: Level,
     /// The documentation that makes the promise. It is `None` for a demand of the user.
@@ -57,7 +55,6 @@ impl Promise {
 /// The reads from replicas or through a read port.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ReplicaReads {
     pub reads: u64,
     /// The reads that lack a surviving commit which was acknowledged before they began.
@@ -76,7 +73,6 @@ pub struct ReplicaReads {
 /// The kinds of anomalies, the gravest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Kind {
     /// A read has an element that no client appended, or has one twice.
     CorruptRead,
@@ -155,7 +151,6 @@ impl Kind {
 
 /// The smallest example of one kind of anomaly.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Anomaly {
     pub kind: Kind,
     /// The number of cases that were found. For cycles, it is a lower bound.
@@ -173,7 +168,6 @@ pub struct Anomaly {
 /// A transaction of an example.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Participant {
     pub process: u32,
     pub server: Option<String>,
@@ -189,7 +183,6 @@ pub struct Participant {
 /// A statement in the database's own language.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Statement {
     pub text: String,
     /// The list that it has read, such as `[.. 12 17]`.
@@ -203,7 +196,6 @@ pub struct Statement {
 /// The reasons for which one transaction must come before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Dependency {
     /// The next one has appended after its append.
     WriteWrite,

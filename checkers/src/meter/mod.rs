@@ -56,12 +56,10 @@ use crate::record::{Fact, NodeIndex, Operation, Purpose, Records, SENT_AGAIN, Si
 pub use availability::windows;
 use availability::{clients, redundancy, rto};
 use data::{reads, rpo};
-#[doc(hidden)]
 pub use failover::addresses::{AddressConflict, address_conflicts};
 use failover::{blocker, quality, split_brain};
 use firedrill_terms::CompactSort;
 use index::Run;
-#[doc(hidden)]
 pub use sentinels::FOLLOWED_PRIMARY;
 use std::collections::BTreeMap;
 

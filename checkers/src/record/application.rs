@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The checks of the application in one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Application {
     /// The checks, in the order of the options.
     pub checks: Vec<Check>,
@@ -33,7 +32,6 @@ pub struct Application {
 /// One URL or one command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Check {
     /// The name of the service that it tests.
     pub service: String,
@@ -52,7 +50,6 @@ pub struct Check {
 /// One request, or one run of a command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Attempt {
     /// The time at which it began.
     pub began: SimTime,
@@ -77,7 +74,6 @@ pub struct Attempt {
 /// A state of the application while its checks failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Finding {
     /// The kind of the clue that it gives.
     pub kind: String,

@@ -96,9 +96,6 @@ pub struct Restore {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::BackupRecord as Catalogued;
-#[doc(hidden)]
 pub use self::CatalogEntry as Listed;
-#[doc(hidden)]
 pub use self::RestoreRecord as Shown;

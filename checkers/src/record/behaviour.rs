@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// The recorded behaviour of the watched containers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Behaviour {
     /// The names of the watched containers.
     pub containers: Vec<String>,
@@ -44,7 +43,6 @@ pub struct Series {
 /// A kind of event that the simulation sees from outside a program. The kinds that tell a reader most come first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Signal {
     /// The container has logged a line.
     Log,
@@ -61,7 +59,6 @@ pub enum Signal {
 /// The other end of a connection. Members of the database are known by their roles, because a failover exchanges those.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Peer {
     /// A data node of any role, or a proxy before the data nodes.
     Database,

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 /// All sizes are in bytes, and are those of one data node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct DataUse {
     /// The data that the server really held before the run, by its own account.
     pub held: Option<u64>,
@@ -39,7 +38,6 @@ pub struct DataUse {
 /// The kinds of work that grow with the data.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum WorkKind {
     /// A server reads its data into memory.
     #[default]
@@ -61,7 +59,6 @@ pub enum WorkKind {
 /// One stretch of such work.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Work {
     /// The index of its node.
     pub node: u16,
@@ -93,7 +90,6 @@ impl Work {
 /// A limit that is too small.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Limit {
     /// The kind of its clue.
     pub kind: String,

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The nodes, links or services that one injection of a fault took away, and for how long.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Impact {
     /// The index of the fault in its scenario. The repetitions of one fault share it, because they are not independent.
     pub fault: u32,
@@ -38,7 +37,6 @@ impl Impact {
 /// Something that a drill can withhold, and that no member of a deployment can replace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Withheld {
     /// DNS gave no answer, or an old one.
     Dns,

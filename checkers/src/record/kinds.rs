@@ -10,7 +10,6 @@ use super::data::Limit;
 macro_rules! stored_kinds {
     ($(#[$meta:meta])* $kind:ident { $($variant:ident = $name:literal,)* }) => {
         $(#[$meta])*
-        #[doc(hidden)]
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum $kind {
             $($variant,)*
@@ -211,21 +210,18 @@ impl ClueKind {
 }
 
 impl FaultRecord {
-    #[doc(hidden)]
     pub fn fault_kind(&self) -> FaultKind {
         FaultKind::from_name(&self.kind)
     }
 }
 
 impl Finding {
-    #[doc(hidden)]
     pub fn clue_kind(&self) -> ClueKind {
         ClueKind::from_name(&self.kind)
     }
 }
 
 impl Limit {
-    #[doc(hidden)]
     pub fn clue_kind(&self) -> ClueKind {
         ClueKind::from_name(&self.kind)
     }

@@ -11,43 +11,29 @@
 
 pub mod application;
 pub mod backups;
-#[doc(hidden)]
 pub mod behaviour;
-#[doc(hidden)]
 pub mod cluster;
-#[doc(hidden)]
 pub mod code;
-#[doc(hidden)]
 pub mod connections;
-#[doc(hidden)]
 pub mod data;
-#[doc(hidden)]
 pub mod holds;
 pub mod impacts;
 mod kinds;
 mod parsed;
 pub mod programs;
-#[doc(hidden)]
 pub mod properties;
 pub mod roll_calls;
 pub mod runbooks;
 mod sentence;
-#[doc(hidden)]
 pub mod setup;
-#[doc(hidden)]
 pub mod stacks;
 pub mod state;
-#[doc(hidden)]
 pub mod transactions;
-#[doc(hidden)]
 pub mod witnessed;
 
 pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
-#[doc(hidden)]
 pub use kinds::{ClueKind, FaultKind};
-#[doc(hidden)]
 pub use parsed::{KubernetesEvent, Note, PodChange, Reason, StorageHarm, SummaryNote};
-#[doc(hidden)]
 pub use sentence::Sentence;
 
 use serde::{Deserialize, Serialize};
@@ -138,7 +124,6 @@ pub struct KeyIndex(pub u32);
 pub type Value = u64;
 
 /// Stands in a read for a value that has not even the form of the workload's values.
-#[doc(hidden)]
 pub const GARBLED: Value = Value::MAX;
 
 /// The operations of all clients, with their results.
@@ -313,12 +298,10 @@ pub struct Observation {
 }
 
 /// The beginning of a note that quotes a server's reason for not failing over. Such a note is recorded even if no others are.
-#[doc(hidden)]
 pub const FAILOVER_BLOCKED: &str = "failover blocked: ";
 
 /// The beginning of a note about a decision of the control plane, such as an eviction. Such a note is always recorded,
 /// because it shows that a fault is still unfolding.
-#[doc(hidden)]
 pub const KUBERNETES_STEP: &str = "Kubernetes: ";
 
 /// The name of the gauge by which the user's own server shows that it has returned an error. A note with that error follows it.
@@ -420,7 +403,6 @@ pub struct LifeEvent {
 
 /// A machine gains or loses a floating address.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct AddressEvent {
     /// When it happened. An address that was added before the run has the time 0.
     pub instant: Instant,
@@ -568,7 +550,6 @@ pub struct Records {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub digests: Vec<programs::Digest>,
     /// The transactions of the bursts, if the scenario asks for them.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactions: Option<transactions::Transactions>,
     /// The clients that faults cut off, and for which periods.

@@ -8,7 +8,6 @@ use super::{FAILOVER_BLOCKED, FaultKind, FaultRecord, KUBERNETES_STEP, Sentence}
 
 /// The meaning of a [`Fact::Note`](super::Fact::Note).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Note<'a> {
     /// A decision of the control plane, which [`KubernetesEvent::parse`] reads.
     Kubernetes(&'a str),
@@ -69,7 +68,6 @@ impl<'a> Note<'a> {
 
 /// A decision of the control plane of Kubernetes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum KubernetesEvent<'a> {
     Pod {
         name: &'a str,
@@ -84,7 +82,6 @@ pub enum KubernetesEvent<'a> {
 
 /// A change in the state of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum PodChange {
     Scheduled,
     Started,
@@ -121,7 +118,6 @@ impl<'a> KubernetesEvent<'a> {
 
 /// The harm that a fault did to the storage of its targets. Only the fault's label records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum StorageHarm {
     VolumeLost,
     DataWiped,
@@ -130,7 +126,6 @@ pub enum StorageHarm {
 }
 
 impl FaultRecord {
-    #[doc(hidden)]
     pub fn storage_harm(&self) -> Option<StorageHarm> {
         if Sentence::VolumeLost.occurs_in(&self.label) {
             Some(StorageHarm::VolumeLost)
@@ -146,7 +141,6 @@ impl FaultRecord {
     }
 
     /// Returns the words of an operator's command. If it had no effect, the reason follows them.
-    #[doc(hidden)]
     pub fn command(&self) -> Option<&str> {
         if self.fault_kind() != FaultKind::Command {
             return None;
@@ -155,7 +149,6 @@ impl FaultRecord {
     }
 
     /// Returns the words of an operator's command alone. `reason` says why it had no effect, if it had none.
-    #[doc(hidden)]
     pub fn command_without(&self, reason: Option<&str>) -> Option<&str> {
         let label = self.command()?;
         // Passwords may be hidden in only one of the two texts, so only the reason's beginning is sure to be in the label.
@@ -166,7 +159,6 @@ impl FaultRecord {
 
 impl Flaw {
     /// Whether the member's inventory lacks some of the user's own data.
-    #[doc(hidden)]
     pub fn lacks_own_data(&self) -> bool {
         Sentence::LacksOwnData.occurs_in(&self.what)
     }
@@ -174,7 +166,6 @@ impl Flaw {
 
 /// The meaning of a note in the summary of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum SummaryNote {
     /// Some runs lack the evidence that the drill did what its description says.
     MissingEvidence,
@@ -197,7 +188,6 @@ impl SummaryNote {
 
 impl Crash {
     /// Whether a signal has ended the process, which therefore did not exit by itself.
-    #[doc(hidden)]
     pub fn is_by_signal(&self) -> bool {
         Sentence::Signal.matches(&self.how)
     }
@@ -206,7 +196,6 @@ impl Crash {
 /// The meaning of a stored reason: why a command had no effect, why a run proves nothing, why the members disagree at the end, or why a
 /// model does not stand for the deployment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Reason {
     /// A command did not reach its node, or got no answer.
     NotAnswered,

@@ -11,7 +11,6 @@ pub const NEW_ADDRESS: &str = "returned with the new address ";
 /// A digest of all data of one node at the end of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Digest {
     /// The name of the node.
     pub node: String,
@@ -25,7 +24,6 @@ pub struct Digest {
 
 impl Digest {
     /// Whether the command has answered with an error. A missing answer says nothing about the data.
-    #[doc(hidden)]
     pub fn has_failed(&self) -> bool {
         use super::Reason;
         let is_silent = matches!(Reason::parse(&self.text), Reason::NotAnswered | Reason::CommandKilled);
@@ -36,7 +34,6 @@ impl Digest {
 /// The real programs of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Programs {
     /// What ran, as `Redis 7.0.15`.
     pub software: String,
@@ -85,35 +82,27 @@ pub struct Programs {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub application: Option<super::application::Application>,
     /// Only the records of a scenario with `probe.evidence` have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub witnessed: Option<super::witnessed::Witnessed>,
     /// Only records have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data: Option<super::data::DataUse>,
     /// Only the records of containers have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<super::setup::Setup>,
     /// Only the records of a scenario with `probe.steady_state` have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub behaviour: Option<super::behaviour::Behaviour>,
     /// The assertions and the test commands, if a program has used an Antithesis SDK. A summary has those of all its runs.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub properties: Option<super::properties::Properties>,
     /// The holds of the fault `delay_threads`. Only records have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<super::holds::Hold>,
     /// The code that instrumented programs have reached. Only records have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub code: Vec<super::code::Module>,
     /// Only the records of a run that keeps its logs have this field.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub connections: Option<super::connections::Connections>,
 }
@@ -149,7 +138,6 @@ impl Programs {
 /// Digests of the files that a run has read, and the properties of its host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Fingerprints {
     /// The digest of each program and library, by its path.
     pub files: BTreeMap<String, String>,
@@ -178,7 +166,6 @@ pub struct Fingerprints {
 /// A program that has failed by itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Crash {
     /// The name of its node.
     pub node: String,
@@ -195,20 +182,17 @@ pub struct Crash {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_examined: bool,
     /// The thread that got the fatal signal, if a signal explains the crash.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stack: Option<super::stacks::Stack>,
 }
 
 impl Fingerprints {
     /// Removes the parts that only records and capsules keep.
-    #[doc(hidden)]
     pub fn shorten(&mut self) {
         (self.read, self.modes, self.surroundings) = Default::default();
     }
 
     /// As [`Fingerprints::differences`], for the programs, the libraries and the files of a deployment alone.
-    #[doc(hidden)]
     pub fn differences_in_files(&self, earlier: &Fingerprints) -> Vec<String> {
         differences(&self.files, &earlier.files, "loaded")
     }

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// The results of all roll calls of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct RollCalls {
     /// The flaws before the first fault. It is empty if any roll call has found none at that time.
     pub at_start: Vec<Flaw>,
@@ -22,7 +21,6 @@ pub struct RollCalls {
 /// One way in which a deployment is not whole.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Flaw {
     /// The member that shows it. It is empty if the flaw is one of the whole deployment.
     pub member: String,
@@ -43,8 +41,6 @@ impl Flaw {
 /// A list of the servers, such as their known peers, that is longer after the last recovery than before the first fault.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
-#[doc(hidden)]
 pub struct Growth {
     /// The entries of the list in words, such as "other sentinels".
     pub entries: String,

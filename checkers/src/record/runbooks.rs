@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// One runbook, or one restore.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Runbook {
     /// The time of its first step.
     pub began: SimTime,

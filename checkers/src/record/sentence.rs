@@ -10,7 +10,6 @@ const GAP: &str = "{}";
 
 /// The kind of a stored sentence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Sentence {
     /// The note of an application, with the error.
     CheckFails,

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// The facts that the start of a run has shown about its containers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Setup {
     pub settings: Vec<Setting>,
     /// The proxies and poolers between the clients and the data, each with the name of its server.
@@ -29,7 +28,6 @@ pub struct Setup {
 /// A setting that can be the reason for some kinds of clues.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Setting {
     /// The member that has it. It is empty for a setting of the whole cluster.
     pub member: String,

@@ -10,7 +10,6 @@ use std::collections::BTreeSet;
 /// The facts that neither the clients nor the logs can show.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Witnessed {
     /// Whether the simulation could look into the programs. It cannot on a real engine, which leaves the sets empty.
     pub sees_inside: bool,
@@ -27,7 +26,6 @@ pub struct Witnessed {
     /// The reason why the user's own data was not counted.
     pub lack_of_inventory: Option<String>,
     /// The lists of the servers that have grown since the start.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub grown: Vec<Growth>,
     /// The state of the containers before the first fault and after each recovery.

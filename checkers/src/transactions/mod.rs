@@ -128,9 +128,6 @@ pub enum MicroOp {
     },
 }
 
-// Earlier releases have this name.
-pub use MicroOp as Step;
-
 impl History {
     /// Adds an object; objects are numbered from 0.
     pub fn key(&mut self, name: &str) -> u32 {

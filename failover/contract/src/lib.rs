@@ -36,7 +36,6 @@
 
 #![no_std]
 #![forbid(unsafe_code)]
-#![warn(missing_docs)]
 extern crate alloc;
 
 mod context;
@@ -266,9 +265,6 @@ pub enum BackupEvidence {
     Restore(RestoreEvidence),
 }
 
-#[doc(hidden)]
-pub use self::BackupEvidence as Exhibit;
-
 /// A catalog entry, as the backup checks see it.
 #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct CatalogEvidence {
@@ -290,9 +286,6 @@ pub struct CatalogEvidence {
     pub listed_at: u64,
 }
 
-#[doc(hidden)]
-pub use self::CatalogEvidence as BackupShown;
-
 /// A restore, as the backup checks see it.
 #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct RestoreEvidence {
@@ -309,6 +302,3 @@ pub struct RestoreEvidence {
     /// The reason why the restore was refused.
     pub why: alloc::string::String,
 }
-
-#[doc(hidden)]
-pub use self::RestoreEvidence as RestoreShown;

@@ -274,7 +274,6 @@ impl JsonSchema for Seconds {
 }
 
 /// Reads and writes a type as text, in the form that its `FromStr` and `Display` agree on.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! as_text {
     ($type:ident, $expecting:literal, $pattern:expr) => {

@@ -10,7 +10,6 @@ pub mod certificates;
 pub mod disk;
 pub mod driver;
 pub mod faulty_disk;
-#[doc(hidden)]
 pub mod host;
 pub mod memory_disk;
 pub mod refusal;

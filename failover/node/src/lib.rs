@@ -15,7 +15,6 @@ pub mod bolt;
 mod children;
 pub mod cluster_bus;
 pub mod config;
-#[doc(hidden)]
 pub mod memgraph;
 pub mod process;
 pub mod resp;

@@ -1,7 +1,6 @@
 //! This module runs a node as a process, and handles its configuration, files, log and shutdown.
 
 use crate::children::Children;
-#[doc(hidden)]
 pub use crate::config::Config;
 use crate::disk::{Disk, Folder};
 use crate::driver::{

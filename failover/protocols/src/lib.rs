@@ -28,5 +28,4 @@ pub mod sentinel;
 
 pub use firedrill_contract::{flat, settings, units};
 
-#[doc(hidden)]
 pub use firedrill_contract::as_text;

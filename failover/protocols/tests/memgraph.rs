@@ -9,7 +9,7 @@ use firedrill_protocols::memgraph::coordinator::{Choice, Coordinator, Coordinato
 use firedrill_protocols::memgraph::instance::{ErrorCode, Instance, InstanceConfig, SyncFailure};
 use firedrill_protocols::memgraph::message::{Call, Message, Return};
 use firedrill_protocols::memgraph::quirks::Quirks;
-use firedrill_protocols::memgraph::settings::{InstanceSettings, PoolSettings};
+use firedrill_protocols::memgraph::settings::{ClusterSettings, InstanceSettings, PoolSettings};
 use firedrill_protocols::memgraph::state::*;
 use firedrill_protocols::memgraph::storage::{Committed, EpochId};
 use firedrill_protocols::memgraph::version::Version;
@@ -30,7 +30,7 @@ const PATIENCE: Duration = Duration::from_millis(800);
 #[derive(Clone)]
 struct Setup {
     modes: [Mode; 3],
-    settings: Settings,
+    settings: ClusterSettings,
     instance: InstanceConfig,
     ttl: Duration,
     locked: bool,
@@ -45,7 +45,7 @@ impl Default for Setup {
     fn default() -> Self {
         Setup {
             modes: [Mode::Sync; 3],
-            settings: Settings::default(),
+            settings: ClusterSettings::default(),
             instance: InstanceConfig::default(),
             ttl: Duration::from_secs(300),
             locked: false,
@@ -536,7 +536,7 @@ fn a_restored_snapshot_replaces_what_came_after_it_everywhere() {
 
 #[test]
 fn an_import_in_analytical_mode_is_durable_and_replicated_once_the_mode_has_ended() {
-    let settings = Settings { enabled_reads_on_main: true, ..Settings::default() };
+    let settings = ClusterSettings { enabled_reads_on_main: true, ..ClusterSettings::default() };
     let mut cluster = Cluster::new(Setup { settings, ..Setup::of(Version::V3_13) });
     let mode =
         |cluster: &mut Cluster, mode| cluster.command_to(DATA[0], &format!("STORAGE MODE IN_MEMORY_{mode}"));
@@ -729,7 +729,7 @@ fn health_checks_every_0_seconds_are_refused_since_3_13_and_end_coordinators_bef
 #[test]
 fn async_replicas_are_no_candidates_unless_a_setting_says_so() {
     for (sync_failover_only, expected) in [(true, Role::Replica), (false, Role::Primary)] {
-        let settings = Settings { sync_failover_only, ..Settings::default() };
+        let settings = ClusterSettings { sync_failover_only, ..ClusterSettings::default() };
         let mut cluster = Cluster::new(Setup { modes: [Mode::Async; 3], settings, ..Setup::default() });
         cluster.append(1);
         cluster.world.crash(DATA[0], false);
@@ -779,7 +779,7 @@ fn a_write_on_a_demoted_main_keeps_failing_until_the_table_expires_or_the_code_s
 
 #[test]
 fn a_table_without_readers_is_refused_even_for_writes() {
-    let settings = Settings { max_replica_read_lag: 0, ..Settings::default() };
+    let settings = ClusterSettings { max_replica_read_lag: 0, ..ClusterSettings::default() };
     let setup = Setup { modes: [Mode::Async; 3], settings, ttl: Duration::from_secs(5), ..Setup::default() };
     let mut cluster = Cluster::new(setup);
     assert_eq!(cluster.append(1), Outcome::Done);

@@ -9,13 +9,10 @@ mod sort;
 mod words;
 
 use serde::{Deserialize, Serialize};
-#[doc(hidden)]
 pub use sort::CompactSort;
-#[doc(hidden)]
 pub use words::in_words;
 
 /// The options of Redis and its sentinels whose value is a password.
-#[doc(hidden)]
 pub const REDIS_PASSWORD_OPTIONS: &[&str] = &[
     "requirepass",
     "masterauth",

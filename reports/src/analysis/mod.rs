@@ -20,6 +20,5 @@ pub mod side_by_side;
 pub(crate) mod steady_state;
 pub mod summarise;
 pub mod targets;
-#[doc(hidden)]
 pub mod transactions;
 pub(crate) mod verdict;

@@ -120,7 +120,6 @@ pub(crate) fn verdict(rows: &[Row]) -> String {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::TargetResult as Kept;
 
 #[cfg(test)]

@@ -47,7 +47,6 @@ fn names(group: &[&ScenarioSummary]) -> String {
 }
 
 /// The line that everybody reads: `PASS  12 scenarios passed   exit 0`.
-#[doc(hidden)]
 pub struct LastLine {
     word: (&'static str, Mood),
     results: String,

@@ -13,7 +13,6 @@ const LOSS_SLACK_WRITES: f64 = 5.0;
 
 /// What the real program made of a result that was found with the model.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct Confirmation {
     /// What ran, as `Redis 7.0.15`.
     pub software: String,

@@ -319,7 +319,6 @@ impl Hunt {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::LengthTrial as Tried;
 
 #[cfg(test)]

@@ -304,7 +304,6 @@ fn plain(event: &str) -> &str {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::BranchVariation as Differs;
 
 #[cfg(test)]

@@ -70,16 +70,7 @@ pub fn write_line(line: &RunLine, out: &mut dyn io::Write) -> io::Result<()> {
     out.write_all(b"\n")
 }
 
-/// Reads one run. Lines of the first release name no version.
-///
-/// # Errors
-/// It is none, or one of a newer version.
-pub fn read_line(text: &[u8]) -> Result<RunLine, String> {
-    parse_line(text).map_err(|error| error.to_string())
-}
-
 /// Why a line of `runs.jsonl` could not be read.
-#[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 pub enum LineError {
     #[error("a run of version {0}, and this program reads up to {LINE_VERSION}: use a newer firedrill")]
@@ -88,7 +79,11 @@ pub enum LineError {
     NoRun(#[from] serde_json::Error),
 }
 
-fn parse_line(text: &[u8]) -> Result<RunLine, LineError> {
+/// Reads one run. Lines of the first release name no version.
+///
+/// # Errors
+/// It is none, or one of a newer version.
+fn read_line(text: &[u8]) -> Result<RunLine, LineError> {
     check_version(text)?;
     Ok(run(text)?)
 }
@@ -140,12 +135,6 @@ pub fn records(text: &[u8]) -> serde_json::Result<Records> {
 ///
 /// # Errors
 /// It is of a newer one.
-pub fn check_line(text: &[u8]) -> Result<(), String> {
-    check_version(text).map_err(|error| error.to_string())
-}
-
-/// Checks a line as [`check_line`] does, but returns a typed error.
-#[doc(hidden)]
 pub fn check_version(text: &[u8]) -> Result<(), LineError> {
     let named = text.trim_ascii_start().strip_prefix(b"{\"run\":");
     let digits = named.map(|named| named.split(|byte| !byte.is_ascii_digit()).next().unwrap_or_default());
@@ -200,7 +189,7 @@ pub fn read_lines(mut input: impl BufRead) -> Result<ReadLines, ReadError> {
         if text.trim_ascii().is_empty() {
             continue;
         }
-        match parse_line(&text) {
+        match read_line(&text) {
             Ok(line) => read.lines.push(line),
             Err(_) if text.last() != Some(&b'\n') => read.torn = true,
             Err(error) => return Err(ReadError { line: number, why: error.to_string() }),

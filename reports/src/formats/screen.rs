@@ -18,15 +18,12 @@ pub struct Screen {
     pub next: Option<(String, String)>,
 }
 
-#[doc(hidden)]
 pub use crate::analysis::verdict::LastLine;
 
 /// Begins the sentence of a cover that names the drills which a command has not run.
-#[doc(hidden)]
 pub const NOT_RUN: &str = "This command did not run ";
 
 /// The options that the command line adds to a [`Screen`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Default)]
 pub struct Options<'a> {
     /// Whether to write every figure instead of one screen.
@@ -57,7 +54,6 @@ impl Screen {
     ///
     /// # Errors
     /// Only those of `out`.
-    #[doc(hidden)]
     pub fn write_up_to_verdict(
         &self,
         campaign: &Campaign,

@@ -3,7 +3,6 @@
 use super::Seed;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
 pub use firedrill_checkers::record::ClueKind;
 #[doc(inline)]
 pub use firedrill_checkers::symptoms::Symptom;
@@ -11,7 +10,6 @@ pub use firedrill_checkers::symptoms::Symptom;
 /// An observation in one run that can explain a symptom.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Clue {
     /// Its kind, such as `crash-loop`. The advice in a server's folder names the kinds that it helps with.
     pub kind: String,
@@ -25,7 +23,6 @@ pub struct Clue {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub line: String,
     /// The message of the property that has failed, if the clue is about one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "String::is_empty")]
     pub property: String,
     /// The details on which advice can depend, such as `voters=2`. Only the renderers read `text`.
@@ -42,7 +39,6 @@ pub struct Clue {
 }
 
 impl Clue {
-    #[doc(hidden)]
     pub fn clue_kind(&self) -> ClueKind {
         ClueKind::from_name(&self.kind)
     }
@@ -76,7 +72,6 @@ impl Clue {
 /// The reason why a scenario did not pass, as one of its runs shows it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Cause {
     /// The seed of that run.
     pub seed: Seed,
@@ -86,16 +81,13 @@ pub struct Cause {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub symptoms: Vec<Symptom>,
     /// The causes of all failed runs, which may differ from that of this run.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub named: Vec<NamedCause>,
 }
 
 /// One of the causes of a scenario's failures. Findings are grouped by its name, and a user accepts it by that name.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct NamedCause {
     /// It is the same for all seeds and members, such as `not-replicated`.
     pub name: String,
@@ -147,7 +139,6 @@ pub enum Figure {
 }
 
 /// Collects the causes of all runs of a scenario. Its size does not grow with their number.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct CauseTally {
     pub(crate) causes: Vec<NamedCause>,
@@ -187,7 +178,6 @@ impl Cause {
     }
 
     /// Adds a symptom that only another run may have, with the clues of that run.
-    #[doc(hidden)]
     pub fn add(&mut self, symptom: Symptom, seed: Seed, clues: &[Clue]) {
         if self.symptoms.contains(&symptom) {
             return;

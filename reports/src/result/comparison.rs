@@ -110,7 +110,6 @@ pub struct MetricComparison {
 
 /// Counts the runs that lie clearly outside the range of a baseline's runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Outside {
     /// All runs with this figure, including those that were made only for the comparison.
     pub runs: u64,

@@ -8,40 +8,32 @@ use std::collections::BTreeMap;
 /// What a report says about a campaign apart from its results. A campaign's folder stores it as `cover.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Cover {
     /// The name of the deployment, such as `Session cache, production`. It is empty if the deployment has none.
     pub title: String,
     /// The day of the last run in UTC, such as `2026-03-01`. It is empty if that was not recorded.
     pub date: String,
     /// The facts that are needed to repeat the campaign. Earlier releases stored none.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provenance: Option<Provenance>,
     /// The further seeds of a campaign that chooses them. They have a file of their own, because they are part of the plan.
-    #[doc(hidden)]
     #[serde(skip)]
     pub seed_choice: Option<super::seed_choice::SeedChoice>,
     /// For each standard drill, the failure in a few plain words, and its topic.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub titles: BTreeMap<String, (String, Topic)>,
     /// The requests and commands with which the user's application was checked.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<String>,
     /// The files that describe the deployment.
     pub sources: Vec<String>,
     /// For each generated drill that the user has not edited, the first file of its deployment.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub derived_from: BTreeMap<String, String>,
     /// The user's RTO in milliseconds, for each drill whose limit on the write gap Firedrill has derived from it.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub given_rto_ms: BTreeMap<String, u64>,
     /// Whether the scenarios include the standard drills of a deployment.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub are_drills: bool,
     /// The software and its release, such as `Redis 7.0`. This list and the next three hold each distinct text of the scenarios.
@@ -57,7 +49,6 @@ pub struct Cover {
     /// What the results take for granted, in sentences.
     pub assumptions: Vec<String>,
     /// Sentences with the choices and notes of the discovery, and the reasons why some standard drills do not apply.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub discovery: Vec<String>,
     /// What had to be tested and was not, such as an objective or a second database, in sentences that say what to do. With any
@@ -88,7 +79,6 @@ pub struct Cover {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_roles: Vec<String>,
     /// The scenarios in which a model meets a one-way partition or heavy packet loss. Its connections go on, where Linux stalls them.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unlike_linux: Vec<String>,
     /// The variables of the shell and the overrides that define the tested configuration, without passwords.
@@ -104,7 +94,6 @@ pub struct Cover {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub candidates: Vec<AdvisedChange>,
     /// The changes against the anomalies of transactions that fail no drill.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub preventions: Vec<super::transactions::Prevention>,
     /// The changes that help most, if they were measured.
@@ -112,10 +101,8 @@ pub struct Cover {
     pub advice: Option<Advice>,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Provenance {
     /// Firedrill's version and build id.
     pub version: String,
@@ -128,13 +115,11 @@ pub struct Provenance {
     pub inputs: BTreeMap<String, String>,
 }
 
-#[doc(hidden)]
 pub use firedrill_checkers::symptoms::Topic;
 
 /// A series of changes. Each one was measured together with the ones before it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Advice {
     /// The largest number of runs of a scenario behind each figure.
     pub runs: u64,
@@ -157,31 +142,25 @@ pub struct Advice {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rejected: Vec<String>,
     /// The result of the search for each finding, if the changes were measured on the real programs.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Outcome>,
     /// The drills that apply only after the changes. They have not run.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub new_drills: Vec<String>,
     /// The path of `fix.patch`, if the command has written one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub patch: Option<String>,
     /// The patched files whose modes `git apply` does not keep, such as a private `.env`, each with its mode in octal digits.
     #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub file_modes: std::collections::BTreeMap<String, String>,
     /// The reason why the changes of the files could not be written as a patch.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_patch: Option<String>,
 }
 
 /// The result of the search for one finding.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Outcome {
     /// The cause, as the finding states it.
     pub cause: String,
@@ -202,10 +181,8 @@ pub struct Outcome {
 }
 
 /// The figures of one drill without and with some changes.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Gain {
     /// The positions of the changes in [`Advice::steps`].
     pub steps: Vec<usize>,
@@ -214,20 +191,16 @@ pub struct Gain {
 }
 
 /// One change, or two together, that was tried and is not recommended.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Rejection {
     pub changes: Vec<String>,
     pub objection: Objection,
 }
 
 /// The reason why a change is not recommended.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Objection {
     /// The change did not clearly help in this drill.
     NoGain(String),
@@ -247,7 +220,6 @@ pub enum Objection {
 /// One change and the figures with it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct AdvisedChange {
     /// What to do, as a sentence.
     pub change: String,
@@ -263,7 +235,6 @@ pub struct AdvisedChange {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub rollout_source: String,
     /// The result of making the change in a simulated deployment that runs and has data, if that was tried.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rehearsal: Option<super::rehearsal::Rehearsal>,
     /// The figures of each scenario, in the order of [`Advice::today`].
@@ -272,30 +243,22 @@ pub struct AdvisedChange {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub lines: Vec<ChangedLine>,
     /// The scenarios whose causes it fits, if it was not measured.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fits: Vec<String>,
     /// Whether it changes the members, the volumes or the scripts of the deployment, and no setting.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_of_design: bool,
     /// The drills that fail with it or get clearly worse.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub harms: Vec<String>,
     /// For a change in the application, the line of `firedrill.yaml` that declares it. No patch has such a change.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub declaration: Option<String>,
 }
 
-// Earlier releases have this name.
-pub use AdvisedChange as Step;
-
 /// One line of a user's file, before and after a change. Passwords are masked.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ChangedLine {
     /// The path of the file, from the folder of the deployment's first file.
     pub file: String,
@@ -310,7 +273,6 @@ pub struct ChangedLine {
 /// The worst run of one scenario.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Figures {
     /// The name of the scenario.
     pub name: String,
@@ -326,23 +288,18 @@ pub struct Figures {
     /// Whether a primary lost all its data, so that `loss_ms` only tells how long the run had lasted.
     pub lost_everything: bool,
     /// Whether the scenario has not run with the change. It then has no figures.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub not_run: bool,
     /// Whether `outage` exceeds its limit. This field and the next three are set only for real programs.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub misses_rto: bool,
     /// Whether the loss exceeds its limit.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub misses_rpo: bool,
     /// Whether a fault outlasted the RTO, and writes returned only after that fault.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_heal: bool,
     /// The other reasons for its failure, each in a few words.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_failures: Vec<String>,
 }

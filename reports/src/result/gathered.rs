@@ -56,5 +56,4 @@ impl InjectionOutcomes {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::InjectionOutcomes as Hit;

@@ -10,10 +10,8 @@ pub mod comparison;
 pub mod cover;
 pub mod gathered;
 mod outage;
-#[doc(hidden)]
 pub mod rehearsal;
 pub mod seed_choice;
-#[doc(hidden)]
 pub mod transactions;
 
 pub use outage::OutageSummary;
@@ -100,7 +98,6 @@ pub struct RunLine {
     /// Events the world processed.
     pub events: u64,
     /// In a baseline, the detection time of the deployment from which the drill was written.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detection_ms: Option<u64>,
 }
@@ -239,11 +236,9 @@ pub struct Summary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed_choice: Option<seed_choice::SeedSummary>,
     /// The results of the transactions. All drills of a deployment share one entry.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub transactions: Vec<transactions::TransactionSummary>,
     /// The assertions and the test commands of all runs together, if a program has used an Antithesis SDK.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub properties: Option<firedrill_checkers::record::properties::Properties>,
 }
@@ -251,12 +246,10 @@ pub struct Summary {
 /// The redundancy of the deployment after the faults, over all runs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct WholeSummary {
     /// The number of runs at whose end the deployment was not whole.
     pub runs_not_whole: u64,
     /// Whether the inventory of the user's own data lacked something in any of them.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_own_data: bool,
     /// The seed of the first such run, and its flaws.
@@ -268,7 +261,6 @@ pub struct WholeSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watched_ms: Option<Figure>,
     /// The lists of the servers that have grown, each from the run in which it grew most.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub grown: Vec<firedrill_checkers::record::roll_calls::Growth>,
 }
@@ -325,7 +317,6 @@ pub struct ScenarioSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub concurrent: Option<u64>,
     /// The results of the transactions, if the scenario asks for them.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub transactions: Option<Box<transactions::TransactionSummary>>,
     /// How many faults were injected and how many had an effect.
@@ -428,7 +419,6 @@ pub struct ScenarioSummary {
 /// An accepted risk, and how a result compares with it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Acceptance {
     /// The user's reason.
     pub reason: String,
@@ -534,13 +524,11 @@ pub fn judgement_word(verdict: Judgement) -> &'static str {
 
 impl ScenarioSummary {
     /// Whether it has failed within the terms of an accepted risk.
-    #[doc(hidden)]
     pub fn is_accepted(&self) -> bool {
         self.acceptance.as_ref().is_some_and(|it| it.applies)
     }
 
     /// Whether it has failed, and lacks no evidence. No other result is ever accepted.
-    #[doc(hidden)]
     pub fn has_certainly_failed(&self) -> bool {
         matches!(self.verdict, Verdict::TargetMissed | Verdict::Stuck | Verdict::Safety)
             && self.unproven.is_empty()
@@ -548,7 +536,6 @@ impl ScenarioSummary {
     }
 
     /// Whether `--accept-remaining` can write an entry for it.
-    #[doc(hidden)]
     pub fn can_be_accepted_by_cause(&self) -> bool {
         self.has_certainly_failed() && self.cause.as_ref().is_some_and(|cause| !cause.named.is_empty())
     }
@@ -757,7 +744,6 @@ pub struct SplitBrainSummary {
 /// The runs in which two machines held the same address.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct SharedAddressSummary {
     /// The number of these runs.
     pub runs: u64,
@@ -942,7 +928,6 @@ pub struct FailureLine {
 
 impl FailureLine {
     /// Returns the command that replays it without comparing the digests.
-    #[doc(hidden)]
     pub fn unchecked_replay(&self) -> &str {
         self.replay.rsplit_once(" --digest ").map_or(&self.replay, |(start, _)| start)
     }
@@ -1205,11 +1190,8 @@ pub fn recovery_target<'a>(expectations: impl Iterator<Item = &'a Expectation>) 
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::LoadRun as Take;
-#[doc(hidden)]
 pub use self::RecordLoader as Shelf;
-#[doc(hidden)]
 pub use self::UnfinishedWork as LeftUndone;
 
 #[cfg(test)]

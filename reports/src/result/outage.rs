@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// The longest outage of each run, over the runs whose faults all had an effect.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct OutageSummary {
     /// The percentiles of `rto.longest`.
     pub longest_ms: RtoSummary,
@@ -30,7 +29,6 @@ impl ScenarioSummary {
     }
 
     /// Sets the target for the slowest recoveries.
-    #[doc(hidden)]
     pub fn set_recovery_target(&mut self, target: Option<f64>) {
         self.rto_ms.target = target;
         if let Some(outage) = &mut self.outage {

@@ -33,7 +33,6 @@ pub struct Rehearsal {
 /// How a rehearsal has ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Verdict {
     /// No rehearsal was possible, or it gave no result.
     #[default]

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 /// The reason why a drill has got more than its first seed. If several apply, the first one in this list is given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum SeedReason {
     /// The runs so far neither pass nor fail the drill.
     Inconclusive,
@@ -36,7 +35,6 @@ pub struct FurtherSeeds {
 /// The seeds that a campaign has added to its plan. A campaign's folder stores this as `seeds.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct SeedChoice {
     /// Whether every drill has been decided. This is false if the campaign was stopped before.
     pub is_complete: bool,
@@ -47,7 +45,6 @@ pub struct SeedChoice {
 /// How the seeds of a campaign were chosen, as its JSON summary states it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct SeedSummary {
     /// The number of runs in the campaign. Runs that only decide a comparison with a baseline do not count.
     pub runs: u64,

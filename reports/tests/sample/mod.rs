@@ -1,8 +1,6 @@
 //! Builds a synthetic campaign that is identical on every call. The tests, the documentation and the example
 //! report use it. Its numbers do not come from real runs.
 
-use crate::result::{Campaign, FailureLine, RunLine, ScenarioResult, Seed, StoredRun, Verdict, ViolationAt};
-use crate::summarise::summarise;
 use firedrill_checkers::expect::{Expectation, Judged};
 use firedrill_checkers::measure::{Linearizability, Measurement, Phases, Span};
 use firedrill_checkers::record::{
@@ -10,6 +8,10 @@ use firedrill_checkers::record::{
     NodeClass, NodeIndex, NodeInfo, Observation, Operation, Outcome, Purpose, Records, Returned, Role, Shard,
     SimTime, Topology,
 };
+use firedrill_reports::result::{
+    Campaign, FailureLine, RunLine, ScenarioResult, Seed, StoredRun, Verdict, ViolationAt,
+};
+use firedrill_reports::summarise::summarise;
 
 /// How much of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -159,9 +159,7 @@ pub(super) fn command() -> Command {
         let mut lines = format!("{heading}{task}:{heading:#}");
         for one in names.iter().filter_map(|name| command.find_subcommand(name)) {
             let about = one.get_about().map(ToString::to_string).unwrap_or_default();
-            let aliases: String =
-                one.get_visible_aliases().map(|alias| format!(" (also: {alias})")).collect();
-            lines += &format!("\n  {:<13} {about}{aliases}", one.get_name());
+            lines += &format!("\n  {:<13} {about}", one.get_name());
         }
         lines
     };
@@ -226,13 +224,6 @@ mod tests {
         for option in ["--resume", "--keep=all", "--partition=slice:1/2"] {
             let parses = |name| command().try_get_matches_from(["firedrill", name, option]).is_ok();
             assert!(parses("test") && !parses("run"), "{option}");
-        }
-    }
-
-    #[test]
-    fn earlier_and_guessed_names_reach_their_commands() {
-        for (alias, name) in [("museum", "known-bugs"), ("year", "availability"), ("import", "new")] {
-            assert_eq!(command().find_subcommand(alias).map(Command::get_name), Some(name));
         }
     }
 

@@ -71,10 +71,8 @@ enum Command {
     /// Write the reports of a stored test run.
     Report(report::Args),
     /// Check a recorded history for linearizability.
-    #[command(visible_alias = "check-history")]
     Check(check::Args),
     /// Write scenarios from your configuration files.
-    #[command(visible_alias = "import")]
     New(new::Args),
     /// Print a Chaos Mesh workflow that repeats a run on a staging cluster.
     Export(export::Args),
@@ -87,15 +85,13 @@ enum Command {
     /// Check this machine, that runs are deterministic, and that a planted bug is caught.
     Doctor(doctor::Args),
     /// Reproduce known bugs of real servers, and test their fixes.
-    #[command(name = "known-bugs", visible_alias = "museum")]
-    Museum(known_bugs::Args),
+    KnownBugs(known_bugs::Args),
     /// Compare the model with measured failovers of real servers.
     Calibrate(calibrate::Args),
     /// Run the benchmarks and compare with their targets.
     Bench(bench::Args),
     /// Estimate a year's availability from measured outages.
-    #[command(name = "availability", visible_alias = "year")]
-    Year(availability::Args),
+    Availability(availability::Args),
     /// Run one node of a model as a real server.
     Node(node::Args),
     /// Run one command on one simulated machine.
@@ -114,7 +110,7 @@ enum Command {
 impl Command {
     fn runs_scenarios(&self) -> bool {
         use Command::{
-            Bench, Calibrate, Compare, Doctor, Hunt, Merge, Museum, Replay, Run, Shrink, Sweep, Why,
+            Bench, Calibrate, Compare, Doctor, Hunt, KnownBugs, Merge, Replay, Run, Shrink, Sweep, Why,
         };
         matches!(
             self,
@@ -128,11 +124,11 @@ impl Command {
                 | Why(_)
                 | Merge(_)
                 | Doctor(_)
-                | Museum(_)
+                | KnownBugs(_)
                 | Calibrate(_)
                 | Bench(_)
                 | Command::New(new::Args { real: true, .. })
-        ) || matches!(self, Command::Year(args) if args.real.chosen().is_some())
+        ) || matches!(self, Command::Availability(args) if args.real.chosen().is_some())
     }
 }
 
@@ -209,10 +205,10 @@ fn execute(cli: &Cli) -> Result<Exit, Failure> {
         }
         Command::Schema(args) => Ok(schema::main(args)),
         Command::Doctor(args) => doctor::main(cli, args),
-        Command::Museum(args) => known_bugs::main(cli, args),
+        Command::KnownBugs(args) => known_bugs::main(cli, args),
         Command::Calibrate(args) => calibrate::main(cli, args),
         Command::Bench(args) => bench::main(cli, args),
-        Command::Year(args) => availability::main(cli, args),
+        Command::Availability(args) => availability::main(cli, args),
         Command::Node(args) => node::main(cli, args),
         Command::Images(args) => images::main(args),
         Command::Exec(args) => exec::main(args),

@@ -41,13 +41,6 @@ pub(crate) struct Windows {
     pub list: Vec<BadWindow>,
 }
 
-/// Returns the bad windows of a run for drawings. A measurement keeps only their totals.
-#[deprecated(note = "read the totals from the `Measurement` of the run")]
-pub fn bad_windows(records: &crate::record::Records, options: &crate::meter::MeterOptions) -> Vec<BadWindow> {
-    let run = Run::new(records, options);
-    all(&run, &Probes::collect(&run)).list
-}
-
 /// Finds the bad windows of every shard.
 pub(crate) fn all(run: &Run, probes: &Probes) -> Windows {
     let Some(first_fault) = run.fault_times().next() else { return Windows::default() };

@@ -9,7 +9,6 @@ use std::net::IpAddr;
 
 /// A period in which two machines held one address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AddressConflict<'a> {
     /// The address that both held.
     pub address: IpAddr,

@@ -128,9 +128,6 @@ pub enum RequestOp {
     },
 }
 
-// Earlier releases have this name.
-pub use RequestOp as Step;
-
 /// What was answered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Answer {

@@ -2,10 +2,8 @@
 
 use bytes::Bytes;
 use firedrill_protocols::contract::Duration;
-use firedrill_protocols::redis::locks;
-use firedrill_protocols::redis::quoting;
-use firedrill_protocols::redis::script;
 use firedrill_protocols::redis::wire::message::{Channel, ClientType, Command, Greeting, Payload, Shutdown};
+use firedrill_protocols::redis::wire::quoting;
 use firedrill_protocols::redis::wire::request::admin::{
     ClusterCommand, Replconf, SentinelCommand, SimulatedFailures, SlotState, TakeOver,
 };
@@ -13,6 +11,8 @@ use firedrill_protocols::redis::wire::request::calls::Call;
 use firedrill_protocols::redis::wire::request::collections::Collection;
 use firedrill_protocols::redis::wire::request::data::{Data, ExpireIf, SetOptions, Test, Ttl};
 use firedrill_protocols::redis::wire::request::expiry::{Expiry, at_millis};
+use firedrill_protocols::redis::wire::request::locks;
+use firedrill_protocols::redis::wire::request::script;
 use firedrill_protocols::redis::wire::request::slot_migration::SlotMigration;
 use firedrill_protocols::redis::wire::values::{Addr, Datum, Hex, Key, Offset, ReplId, RunId};
 use std::str::FromStr;

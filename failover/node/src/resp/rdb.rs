@@ -164,9 +164,6 @@ pub enum SnapshotItem {
     End,
 }
 
-#[doc(hidden)]
-pub use self::SnapshotItem as Found;
-
 /// Why an entry could not be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stop {

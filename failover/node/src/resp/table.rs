@@ -147,9 +147,6 @@ pub enum CommandQuery {
     Docs,
 }
 
-#[doc(hidden)]
-pub use self::CommandQuery as Asked;
-
 /// Whether these words ask for the table.
 pub fn asked(words: &[Bytes]) -> Option<CommandQuery> {
     let is = |word: &Bytes, name: &str| word.eq_ignore_ascii_case(name.as_bytes());

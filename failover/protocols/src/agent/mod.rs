@@ -72,18 +72,6 @@ pub mod settings;
 pub mod versions;
 pub mod wal;
 
-// These paths were released, and keep working.
-#[doc(hidden)]
-pub use self::{
-    cdc::process as cdc_reader,
-    fencing::{power_switch as fencer, shared_disk as disk, slots, watchdog},
-    lease::{keeper, semantics as lease_semantics},
-    node::states,
-    operations::{monitor, rollout},
-    routing::{client, router},
-    security::{intruder, privileges as verbs},
-};
-
 pub use message::{
     Answer, Ask, Body, Changed, CoordinationMessage, DiskMessage, Message, PeerMessage, Refusal, Route,
 };

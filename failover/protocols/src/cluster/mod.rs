@@ -67,16 +67,6 @@ pub mod state;
 #[cfg(test)]
 mod tests;
 
-// These paths were released, and keep working.
-#[doc(hidden)]
-pub use self::{
-    client::retries,
-    failover::{election, manual, shutdown},
-    membership::{configuration, gossip},
-    operator::{commands as operator_words, orchestrator, resharder},
-    resharding::open_slots,
-};
-
 use crate::contract::{SessionId, System};
 use crate::redis;
 use alloc::sync::Arc;

@@ -1,7 +1,7 @@
 //! This module defines the state that the coordinators replicate with Raft: the instances, the current MAIN and the
 //! cluster's settings.
 
-pub use super::settings::ClusterSettings as Settings;
+use super::settings::ClusterSettings;
 use crate::contract::Endpoint;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -95,7 +95,7 @@ pub struct ClusterState {
     pub coordinators: Vec<CoordinatorInstance>,
     /// The uuid of the current MAIN.
     pub main_uuid: Uuid,
-    pub settings: Settings,
+    pub settings: ClusterSettings,
     /// A failover of the design up to v2.20 is under way, or has stopped half way.
     pub lock_open: bool,
 }
@@ -107,7 +107,7 @@ pub struct Delta {
     pub coordinators: Option<Vec<CoordinatorInstance>>,
     /// The uuid of the current MAIN.
     pub main_uuid: Option<Uuid>,
-    pub settings: Option<Settings>,
+    pub settings: Option<ClusterSettings>,
     /// OPEN_LOCK and CLOSE_LOCK of the design up to v2.20.
     pub lock_open: Option<bool>,
 }

@@ -482,12 +482,6 @@ impl<E: Embed> Raft<E> {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// We stand for election, or ask whether to.
-    #[deprecated(note = "follow `Event::Suspecting` and `Event::Standing`")]
-    pub fn is_candidate(&self) -> bool {
-        matches!(self.role, Role::PreCandidate { .. } | Role::Candidate { .. })
-    }
-
     /// The leader of the current term, if known; ourselves if we lead.
     pub fn leader(&self) -> Option<Member> {
         self.leader

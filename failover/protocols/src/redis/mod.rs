@@ -60,17 +60,3 @@ pub mod wire;
 
 #[cfg(test)]
 mod tests;
-
-// These paths were released, and keep working.
-#[doc(hidden)]
-pub use self::{
-    auth::{login as passwords, users},
-    client::library,
-    commands::{operator, slow as blocking},
-    config::{access, eviction as memory, hosts, settings},
-    persistence::disk,
-    server::commands::{config as configuration, options, pubsub as channels, untyped as tools},
-    server::{connection, refusals},
-    wire::request::{admin, calls, collections, data, expiry, locks, script, slot_migration},
-    wire::{elements, info, instances, message, quoting, raw, scores, values, words},
-};

@@ -65,10 +65,6 @@ pub mod settings;
 #[cfg(test)]
 mod tests;
 
-// These paths were released, and keep working.
-#[doc(hidden)]
-pub use self::{client::pool, operator_commands as operator_words};
-
 pub use client::Client;
 pub use client::pool::Pool;
 pub use client::router::Router;

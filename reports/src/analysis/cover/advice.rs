@@ -43,7 +43,6 @@ impl Figures {
 
     /// Takes the figures that the table of results shows for a drill, such as the recovery of an application, and notes
     /// which limits they exceed.
-    #[doc(hidden)]
     pub fn of_drill(result: &ScenarioResult) -> Figures {
         let figures = Figures::of(result);
         if figures.inconclusive {
@@ -71,7 +70,6 @@ impl Figures {
 }
 
 /// Returns the cause and the names of the scenarios of each finding, with the most harmful finding first.
-#[doc(hidden)]
 pub fn scenarios_by_cause(campaign: &Campaign) -> Vec<(String, Vec<&str>)> {
     Account::of(campaign).causes().iter().map(|it| (it.sentences.join(" "), names_of(it))).collect()
 }
@@ -284,7 +282,6 @@ impl Advice {
     }
 
     /// Returns sentences on the limits of the patch: that it could not be written, and in which drills it has run.
-    #[doc(hidden)]
     pub fn limits_of_patch(&self) -> Vec<String> {
         let lack = self.no_patch.as_ref().map(|reason| format!("There is no patch, because {reason}."));
         lack.into_iter().chain(self.coverage()).collect()

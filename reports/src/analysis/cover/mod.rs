@@ -14,17 +14,13 @@ pub(crate) mod remedy;
 pub(crate) mod sentences;
 pub(crate) mod subject;
 
-#[doc(hidden)]
 pub use firedrill_checkers::text::UNTESTED_DATABASE;
 #[doc(inline)]
 pub use firedrill_checkers::text::listed;
 
 /// [`crate::result::cover::Cover::faults`] has these finer kinds beside those of a scenario.
-#[doc(hidden)]
 pub const PARTIAL_CUT: &str = "partial_cut";
-#[doc(hidden)]
 pub const ONE_WAY_CUT: &str = "one_way_cut";
-#[doc(hidden)]
 pub const STUCK_DISK: &str = "stuck_disk";
 
 /// A time in seconds. The summary uses this one unit, so that a column can be compared at a glance.

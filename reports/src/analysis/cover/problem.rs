@@ -67,7 +67,6 @@ fn of_symptom(symptom: Symptom) -> &'static str {
         Symptom::SideService => "A container does not return to its steady state",
         Symptom::Property => "A property fails",
         Symptom::Damage => "The fault leaves damage",
-        _ => "An expectation is broken",
     }
 }
 

@@ -212,7 +212,6 @@ impl Rejection {
     }
 
     /// Returns a sentence with the change and the objection to it.
-    #[doc(hidden)]
     pub fn in_words(&self) -> String {
         let name = Vec::from_iter(self.changes.iter().map(|change| short_name(change))).join(" with ");
         match &self.objection {

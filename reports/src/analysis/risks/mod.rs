@@ -7,7 +7,6 @@ use crate::result::{Judgement, ScenarioResult, ScenarioSummary};
 
 impl ScenarioSummary {
     /// Returns each expectation that is not known to hold. A run that does not recover fails without one.
-    #[doc(hidden)]
     pub fn unmet(&self) -> impl Iterator<Item = &str> {
         let unmet = self
             .expectations
@@ -44,7 +43,6 @@ impl ScenarioResult {
     const OUTAGE_METRICS: [&str; 3] = ["rto.longest", "application.outage", "restore.least_time"];
 
     /// Whether an accepted recovery time bounds this metric.
-    #[doc(hidden)]
     pub fn is_recovery_metric(metric: &str) -> bool {
         Self::RECOVERY_METRICS.contains(&metric) || Self::OUTAGE_METRICS.contains(&metric)
     }

@@ -76,7 +76,6 @@ fn worst_restore(earlier: Option<Restore>, run: Option<&Restore>) -> Option<Rest
 
 impl Gatherer {
     /// The real programs of the runs so far, with the properties of all of them.
-    #[doc(hidden)]
     pub fn programs(&self) -> Option<&firedrill_checkers::record::programs::Programs> {
         self.summary.programs.as_ref()
     }

@@ -33,14 +33,6 @@ impl ClientsSummary {
     }
 }
 
-/// Returns the distribution of the recovery times. Runs that never recovered sort last, as longer than any
-/// other.
-#[deprecated(note = "use `summarise(lines).rto_ms`, or collect the samples into a `Distribution`")]
-pub fn recovery_times<'a>(measured: impl Iterator<Item = &'a Measurement>) -> Distribution {
-    let spans = measured.filter_map(|m| m.rto.first).filter(|span| span.ms.is_finite());
-    spans.map(|span| Sample { value: span.ms, censored: span.censored }).collect()
-}
-
 /// Summarises recovery times as percentiles, or returns an empty summary if there are none. An end of the p99's
 /// confidence interval is `None` if it is unknown or only a lower bound. The caller sets the target.
 pub(crate) fn rto(times: &Distribution) -> RtoSummary {

@@ -126,7 +126,6 @@ fn broken_rule(sum: &TransactionSummary, anomaly: &Anomaly) -> String {
 }
 
 /// Anomalies that no promise forbids, and that have the same fix.
-#[non_exhaustive]
 pub struct Allowed {
     /// The clue that they would give with the demand.
     pub clue: Clue,

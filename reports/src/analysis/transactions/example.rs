@@ -68,7 +68,6 @@ pub(crate) fn arrow(anomaly: &Anomaly, at: usize) -> Option<Arrow> {
         Dependency::ReadWrite => ("rw", format!("{own} did not see the append of {next}")),
         Dependency::Session => ("session", format!("the client of {own} began {next} later")),
         Dependency::RealTime => ("real time", format!("{own} ended before {next} began")),
-        _ => ("order", format!("{own} comes before {next}")),
     };
     Some(Arrow { to, label, words })
 }

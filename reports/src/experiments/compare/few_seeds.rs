@@ -83,7 +83,6 @@ impl Comparison {
     }
 
     /// Returns the scenarios in which more seeds can change the verdict, the most promising one first.
-    #[doc(hidden)]
     pub fn undecided(&self, gate: &Gate) -> Vec<&str> {
         let all = || self.scenarios.iter().flat_map(|s| s.shown().map(move |m| (s, m)));
         let is_main = |m: &MetricComparison| MAIN.contains(&m.metric.as_str());

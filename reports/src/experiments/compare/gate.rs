@@ -26,7 +26,6 @@ const UNHARMED: f64 = 0.1;
 
 /// The rule that says which differences are regressions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Gate {
     /// Any worse figure is a regression, unless the change is a trade-off: it improves recovery time, data loss or split-brain,
     /// worsens none of the three, and breaks no upper limit.
@@ -48,7 +47,6 @@ impl std::str::FromStr for Gate {
 }
 
 /// A name in a gate that no compared figure has.
-#[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 #[error("`{0}` is not a compared figure; write `auto`, `all`, or some of these: {names}", names = Vec::from_iter(compared()).join(", "))]
 pub struct UnknownFigure(String);
@@ -59,7 +57,6 @@ fn compared() -> impl Iterator<Item = &'static str> {
 
 impl Gate {
     /// Parses the text as `from_str` does, but returns a typed error.
-    #[doc(hidden)]
     pub fn parse(text: &str) -> Result<Gate, UnknownFigure> {
         let canonical = |name: &str| registry::find(name).map(|metric| metric.name);
         let figure = |name: &str| {

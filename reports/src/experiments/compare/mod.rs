@@ -19,7 +19,6 @@ mod unpaired;
 
 pub use first_difference::{FirstDifference, parts_at};
 pub use gate::Gate;
-#[doc(hidden)]
 pub use gate::UnknownFigure;
 pub use sides::{SideMetric, Sides, page};
 pub use unpaired::Unpaired;
@@ -272,7 +271,6 @@ pub fn compare_gated(baseline: &[RunLine], now: &[RunLine], gate: &Gate) -> Comp
 }
 
 /// Compares as [`compare_gated`] does, with `more` runs that were made only to decide the scenarios that have few pairs.
-#[doc(hidden)]
 pub fn compare_with_more(baseline: &[RunLine], now: &[RunLine], more: &[RunLine], gate: &Gate) -> Comparison {
     let before = by_scenario(baseline);
     let after = by_scenario(now);
@@ -757,7 +755,6 @@ impl MetricComparison {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::FirstDifference as PartsAt;
 
 #[cfg(test)]

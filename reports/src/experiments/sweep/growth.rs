@@ -13,7 +13,6 @@ const MARGINS: [f64; 4] = [58.0, 24.0, 44.0, 42.0];
 
 /// The result of a sweep that varies only the size of the data.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct Growth {
     /// The sizes that have runs, with the smallest first.
     pub sizes: Vec<AtSize>,
@@ -27,7 +26,6 @@ pub struct Growth {
 
 /// The worst times at one size.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct AtSize {
     /// The size.
     pub bytes: u64,
@@ -72,7 +70,6 @@ impl AtSize {
 
 impl Growth {
     /// `points` has each point with its size in bytes.
-    #[doc(hidden)]
     pub fn of(mut points: Vec<(u64, &Point)>) -> Option<Growth> {
         points.retain(|(_, point)| point.scenarios.iter().all(|s| s.runs > s.inert));
         points.compact_sort_by_key(|(bytes, _)| *bytes);

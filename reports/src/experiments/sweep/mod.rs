@@ -732,11 +732,8 @@ impl Figures {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::CombinationRuns as Made;
-#[doc(hidden)]
 pub use self::Confidence as Sure;
-#[doc(hidden)]
 pub use self::TargetStatus as Standing;
 
 #[cfg(test)]

@@ -15,7 +15,6 @@ mod cover;
 mod deployment;
 mod figures;
 mod findings;
-#[doc(hidden)]
 pub mod frame;
 mod incident;
 mod injections;

@@ -211,7 +211,6 @@ fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
             let noun = if property.kind == PropertyKind::Exit { "test command" } else { "assertion" };
             Some(format!("The {noun} \u{201c}{}\u{201d} failed on {}.", property.message, failure.node))
         }
-        _ => None,
     }
 }
 

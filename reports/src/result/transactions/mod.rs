@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 /// The transactions of a scenario, or of all scenarios with the same servers and settings.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct TransactionSummary {
     pub scenarios: Vec<String>,
     pub committed: u64,
@@ -40,7 +39,6 @@ pub struct TransactionSummary {
 
 /// The smallest example of one kind of anomaly. Its `count` is the sum of all runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Example {
     pub scenario: String,
     pub seed: Seed,
@@ -53,7 +51,6 @@ pub struct Example {
 /// A change that its profile names against anomalies which fail no drill. It was not measured.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Prevention {
     /// The kind of the clue that these anomalies would give if they were forbidden.
     pub clue: String,

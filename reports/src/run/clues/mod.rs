@@ -29,7 +29,6 @@ use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::setup::Setup;
 use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, SimTime, StorageHarm};
 
-#[doc(hidden)]
 pub use firedrill_checkers::symptoms::KnownBug;
 #[doc(inline)]
 pub use firedrill_checkers::symptoms::{Knowledge, Sign};

@@ -647,9 +647,7 @@ impl TimelineBuilder<'_> {
 
 // These aliases keep the names of earlier releases working.
 
-#[doc(hidden)]
 pub use self::Timeline as Story;
-#[doc(hidden)]
 pub use self::timeline as story;
 
 #[cfg(test)]

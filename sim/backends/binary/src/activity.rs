@@ -43,10 +43,8 @@ pub struct Activity {
     /// A program has computed for some time without a system call, so simulated time stands still.
     pub is_computing: bool,
     /// The busy containers that their CPU limits slow down.
-    #[doc(hidden)]
     pub throttled: Vec<String>,
     /// The other containers that call Kubernetes' API server in a busy loop.
-    #[doc(hidden)]
     pub looping: Vec<String>,
 }
 
@@ -109,7 +107,6 @@ pub fn listen(listener: fn(Option<&Activity>)) {
 }
 
 /// Has `listener` called with a sentence about each program that computes for long or is throttled, while it still runs.
-#[doc(hidden)]
 pub fn listen_for_computations(listener: fn(&str)) {
     let _ = OF_COMPUTATIONS.set(listener);
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 /// The application of a deployment. Nodes are the indices of the layout's processes.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Application {
     pub checks: Vec<Check>,
     /// The containers that use the database, or that a check tests.
@@ -26,7 +25,6 @@ pub struct Application {
 
 /// A request or a command that succeeds while the application works.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Check {
     /// The name of the service that it tests.
     pub service: String,
@@ -35,12 +33,10 @@ pub struct Check {
     pub usual: Duration,
     /// Whether a wrong answer breaks safety.
     pub is_invariant: bool,
-    #[doc(hidden)]
     pub pace: Pace,
 }
 
 /// The rate of a check, which adapts to the application's limit.
-#[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct Pace {
     /// The time between two attempts, if it is not the usual one. Such a check sends no bursts.
@@ -53,31 +49,24 @@ pub struct Pace {
 }
 
 /// One attempt of a check.
-#[doc(hidden)]
 #[expect(clippy::large_enum_variant, reason = "it is taken apart at once")]
 pub enum Work {
     Request(Settings, Request),
     Command(usize, Command),
 }
 
-/// The released name of [`CheckMethod`].
-pub use CheckMethod as Way;
-
 #[derive(Clone)]
-#[non_exhaustive]
 #[allow(clippy::large_enum_variant, reason = "the variant is released, and a deployment has few of these")]
 pub enum CheckMethod {
     /// A new client of HTTP with these settings carries out an append.
     Request(Settings),
     /// In the words of the command, `{{ value }}` is a new number each time.
     Command(usize, Command),
-    #[doc(hidden)]
     Visit(Visitor),
 }
 
 /// A single database that stands for a managed one.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Managed {
     /// The first primary, whose names are the endpoint.
     pub primary: usize,
@@ -115,7 +104,6 @@ impl Check {
         !is_shared && !self.is_invariant && self.pace.pause.is_none()
     }
 
-    #[doc(hidden)]
     pub fn work(&self, value: u64) -> Work {
         let value = value.to_string();
         match self.way.clone() {
@@ -137,7 +125,6 @@ impl Check {
     }
 
     /// Keeps the session for the next attempt.
-    #[doc(hidden)]
     pub fn take_answer(&mut self, answer: Result<Reply, Failure>) -> Outcome {
         match (answer, &mut self.way) {
             (Ok(Reply::Visited(outcome, session)), CheckMethod::Visit(visitor)) => {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Container {
     pub sandbox: Sandbox,
     /// The first start waits for these nodes. Later starts do not, as in Docker.
@@ -44,7 +43,6 @@ pub struct Container {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Condition {
     Started,
     Healthy,
@@ -53,7 +51,6 @@ pub enum Condition {
 }
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct HealthCheck {
     pub command: Command,
     pub interval: Duration,
@@ -66,7 +63,6 @@ pub struct HealthCheck {
 
 /// The policy for a container that ends by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Restart {
     No,
     /// It restarts after an error, at most this many times if there is a limit.

@@ -55,9 +55,7 @@ pub struct Costs {
     /// Parts of the paths of its logs. A real log holds only recent writes, so the marks in it cost nothing.
     pub logs: Vec<String>,
     /// The ports at which the members of a group pass their recent writes on. As in a log, the marks there cost nothing.
-    #[doc(hidden)]
     pub group_ports: Vec<u16>,
-    #[doc(hidden)]
     pub tail: Option<Tail>,
     pub steps: Vec<CalculatedWork>,
     /// The facts that the records get.
@@ -66,7 +64,6 @@ pub struct Costs {
 
 /// The log that a server executes after it has loaded a file. Its time is spread over the marks of that file, because a real server
 /// answers its clients meanwhile.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Tail {
     /// A part of the path of that file.

@@ -26,7 +26,6 @@ pub fn file_fingerprint(path: &Path) -> Option<String> {
 }
 
 /// The permissions that a simulated program sees of a file, as `644`.
-#[doc(hidden)]
 pub fn file_mode(path: &Path) -> Option<String> {
     Some(format!("{:03o}", path.metadata().ok()?.mode() & 0o777))
 }

@@ -14,21 +14,15 @@
 #![deny(unsafe_code)]
 
 pub mod activity;
-#[doc(hidden)]
 pub mod application;
 mod container;
-#[doc(hidden)]
 pub mod data;
-#[doc(hidden)]
 pub mod examination;
 mod fingerprint;
-#[doc(hidden)]
 pub mod host;
 pub mod orchestration;
-#[doc(hidden)]
 pub mod profile;
 mod program;
-#[doc(hidden)]
 pub mod real_time;
 pub mod roll_call;
 mod sandbox;
@@ -54,7 +48,6 @@ pub use program::{
 pub use sandbox::{Mount, Running, Sandbox, Source};
 pub use snapshots::{Branching, Reuse, Snapshots};
 pub use startup::{ContainerState, Seen, Startup, TwoWatchers, Watcher};
-#[doc(hidden)]
 pub use startup::{Conversation, Refusal};
 
 use firedrill_contract::{SocketAddrV4, System};
@@ -82,19 +75,15 @@ pub struct Deployment {
     /// Decides which pods run, and where.
     pub orchestration: Option<orchestration::Orchestration>,
     /// Runs the containers in real time, in the place of the simulation.
-    #[doc(hidden)]
     pub engine: Option<Box<dyn real_time::ContainerEngine>>,
     /// Decides when the containers are ready for the run.
     pub watcher: Option<Watcher>,
-    #[doc(hidden)]
     pub two_watchers: Option<TwoWatchers>,
     /// Whether the watcher begins only when all programs are ready and have formed their cluster.
-    #[doc(hidden)]
     pub watches_after_forming: bool,
     /// The questions that a recovery check asks. A watcher may replace them.
     pub questions: Vec<roll_call::Question>,
     /// The ways in which an operator sends commands in the Redis protocol. A watcher may replace them.
-    #[doc(hidden)]
     pub consoles: Vec<roll_call::Console>,
     /// Virtual addresses, each of which leads to a machine whatever address that has.
     pub services: Vec<(SocketAddrV4, HostIndex)>,
@@ -109,7 +98,6 @@ pub struct Deployment {
     /// The size of the largest packet between machines, if it is not Ethernet's.
     pub mtu: Option<u16>,
     /// Whether some seeds let small TCP segments arrive in two parts.
-    #[doc(hidden)]
     pub splits_segments: bool,
     /// The features that the CPU shows in addition to the usual ones, by their names in `/proc/cpuinfo`.
     pub cpu_features: Vec<String>,
@@ -121,7 +109,6 @@ pub struct Deployment {
     pub known_loops: Vec<KnownLoop>,
     /// Lets every call stop the guest. A run is the same either way.
     pub without_fast_path: bool,
-    #[doc(hidden)]
     pub examination: examination::Examination,
 }
 
@@ -135,7 +122,6 @@ pub struct BusyLoop {
 
 /// A busy loop that counts its turns, with all that a run has learned about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct KnownLoop {
     /// The program or library, as the node sees it.
     pub file: String,
@@ -165,7 +151,6 @@ impl KnownLoop {
     pub const MAX: usize = 12;
 
     /// Whether a run that knew only `known` is to be repeated with this loop. That is never so once `known` has reached its limit.
-    #[doc(hidden)]
     pub fn is_new_among(&self, known: &[KnownLoop]) -> bool {
         !known.contains(self) && known.len() < KnownLoop::MAX
     }
@@ -179,7 +164,6 @@ pub struct Values {
     /// The size of a value.
     pub bytes: usize,
     /// The number of the workload's clients that stay with one server each.
-    #[doc(hidden)]
     pub staying_clients: usize,
 }
 
@@ -191,7 +175,6 @@ pub trait ProgramWorld: Simulation {
     fn memory(&self) -> u64;
 
     /// Continues the world after the run, until its last test command has exited. It does nothing without test commands.
-    #[doc(hidden)]
     fn finish_test_commands(&mut self, _are_faults_over: bool) {}
 
     /// Ends the run and kills its programs, which completes [`Report::usage`].
@@ -206,9 +189,7 @@ pub struct Report {
     /// The programs that ended with an error or by a fatal signal of their own.
     pub crashes: Vec<Crash>,
     /// The stack of each crash that a signal explains, by its index in `crashes`.
-    #[doc(hidden)]
     pub stacks: BTreeMap<usize, firedrill_checkers::record::stacks::Stack>,
-    #[doc(hidden)]
     pub examined: examination::Examined,
     /// A sentence for each client program that had not answered for a long time when the run ended.
     pub hanging: Vec<String>,
@@ -225,7 +206,6 @@ pub struct Report {
     /// The other files of the host that were opened.
     pub read: Vec<PathBuf>,
     /// The entries of bind mounts that were looked up or listed.
-    #[doc(hidden)]
     pub seen: Vec<PathBuf>,
     pub deviations: Vec<Deviation>,
     pub usage: Usage,
@@ -238,21 +218,13 @@ pub struct Report {
     /// The name and the log of each program, if the world ended before its run began. Passwords are not masked yet.
     pub start_logs: Vec<(String, String)>,
     /// A run that records its notes also lists these.
-    #[doc(hidden)]
     pub durable_steps: Vec<DurableStep>,
-    #[doc(hidden)]
     pub witnessed: firedrill_checkers::record::witnessed::Witnessed,
-    #[doc(hidden)]
     pub data: firedrill_checkers::record::data::DataUse,
-    #[doc(hidden)]
     pub behaviour: Option<firedrill_checkers::record::behaviour::Behaviour>,
-    #[doc(hidden)]
     pub holds: Vec<firedrill_checkers::record::holds::Hold>,
-    #[doc(hidden)]
     pub connections: Option<firedrill_checkers::record::connections::Connections>,
-    #[doc(hidden)]
     pub properties: Option<firedrill_checkers::record::properties::Properties>,
-    #[doc(hidden)]
     pub code: Vec<firedrill_checkers::record::code::Module>,
     /// The attempts of the application's checks.
     pub application: Option<firedrill_checkers::record::application::Application>,
@@ -260,7 +232,6 @@ pub struct Report {
 
 /// A system call, an option or a situation that a run has met, and in which the simulation differs from Linux.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Deviation {
     pub name: &'static str,
     /// The call has failed. Otherwise it was approximated.
@@ -346,19 +317,9 @@ pub fn library_paths_of(program: &std::path::Path) -> Vec<String> {
     Vec::new()
 }
 
-/// What a program prints when it runs alone in a world without a network, as for `--version`. It runs once in the life of this process.
-///
-/// # Errors
-/// Why it has not succeeded, as the end of a sentence.
-pub fn output_of(program: &Program) -> Result<String, String> {
-    result_of(program).map_err(|failure| failure.why)
-}
-
 /// The reason why a program that ran alone has not succeeded.
-#[doc(hidden)]
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{why}")]
-#[non_exhaustive]
 pub struct LoneFailure {
     /// Its exit, if it could be simulated to its end.
     pub exit: Option<Exit>,
@@ -372,13 +333,15 @@ impl LoneFailure {
     }
 }
 
-/// As [`output_of`], with the exit of a program that has failed.
-#[doc(hidden)]
+/// What a program prints when it runs alone in a world without a network, as for `--version`. It runs once in the life of this process.
+///
+/// # Errors
+/// Why it has not succeeded, as the end of a sentence.
 #[cfg_attr(
     not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
     expect(unused_variables)
 )]
-pub fn result_of(program: &Program) -> Result<String, LoneFailure> {
+pub fn output_of(program: &Program) -> Result<String, LoneFailure> {
     #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return world::output_of(program);
     #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
@@ -445,13 +408,10 @@ pub fn start<S: System>(
     Err(Error::Platform)
 }
 
-#[doc(hidden)]
 pub use firedrill_simulator::shared::disk::Tear;
 
 /// A completed call that changes or syncs a file. A crash at such a moment can leave a server's files half changed.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DurableStep {
     /// The time since the beginning of the run.
     pub at: Duration,

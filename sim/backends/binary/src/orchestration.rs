@@ -5,7 +5,6 @@
 
 use crate::{Command, Exit, Sandbox};
 pub use firedrill_checkers::record::KUBERNETES_STEP;
-#[doc(hidden)]
 pub use firedrill_checkers::record::{Sentence, SimTime, cluster as facts};
 pub use firedrill_simulator::shared::net::{Dropped, Filter, Permit, Protocol, Translations};
 use std::any::Any;
@@ -25,7 +24,6 @@ pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
 pub const NAME_SERVER_POD: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 53);
 
 /// With an orchestrator, the world starts only the clients by itself.
-#[non_exhaustive]
 pub struct Orchestration {
     pub orchestrator: Box<dyn Orchestrator>,
     /// The nodes of all slots.
@@ -73,11 +71,9 @@ pub trait Orchestrator: Any {
     fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)>;
 
     /// Takes the roles from the orchestrator of a run, which continues from this one's discovery.
-    #[doc(hidden)]
     fn learn_roles(&mut self, _of_run: &dyn Orchestrator) {}
 
     /// Returns the lives of all pods so far. Their times are those of [`Runtime::now`].
-    #[doc(hidden)]
     fn history(&self) -> Vec<facts::Pod> {
         Vec::new()
     }
@@ -90,7 +86,6 @@ pub trait Orchestrator: Any {
 
 /// The state of a pod in a recovery check.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Attendance {
     /// The name that it shares with the pods that do the same work.
     pub workload: String,
@@ -102,7 +97,6 @@ pub struct Attendance {
 
 /// A record of the DNS.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Record {
     Address(Ipv4Addr),
     Pointer(String),
@@ -115,7 +109,6 @@ pub struct Handle(pub(crate) u64);
 
 /// The state of a connection or a command.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Transfer {
     /// The connection is open, or the command has started.
     pub has_begun: bool,
@@ -129,7 +122,6 @@ pub struct Transfer {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct NodeState {
     pub is_running: bool,
     pub is_paused: bool,
@@ -138,14 +130,11 @@ pub struct NodeState {
     /// How the container's last process 1 has ended.
     pub exit: Option<Exit>,
     /// Its memory limit has killed a process since its last start.
-    #[doc(hidden)]
     pub is_oom_killed: bool,
     pub power_losses: u32,
     /// The container has got its stop signal since its last start.
-    #[doc(hidden)]
     pub is_stopping: bool,
     /// A fault drops the traffic between the node and the control plane, in at least one direction.
-    #[doc(hidden)]
     pub is_cut_off: bool,
 }
 

@@ -72,7 +72,6 @@ impl fmt::Display for Exit {
 
 /// A privilege that Linux can give to a process that is not root. It has effects only inside the simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Capability {
     /// `CAP_NET_ADMIN` allows a process to add and remove addresses.
     NetAdmin,
@@ -169,7 +168,6 @@ pub struct Program {
 
 /// The settings that only some programs need.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Additions {
     /// Commands that run in turn when all programs are ready. Each is repeated until it succeeds.
     pub once: Vec<Command>,
@@ -177,7 +175,6 @@ pub struct Additions {
     pub formed: Option<Monitor<bool>>,
     pub capabilities: Vec<Capability>,
     /// Whether the program has the device `/dev/watchdog`.
-    #[doc(hidden)]
     pub has_watchdog: bool,
     /// A client that runs in the supervisor, in the place of the command.
     pub built_in: Option<firedrill_clients::Settings>,
@@ -185,7 +182,6 @@ pub struct Additions {
 }
 
 /// The other release of a program.
-#[non_exhaustive]
 pub struct Upgrade {
     /// Only its `launch` counts.
     pub program: Program,
@@ -193,7 +189,6 @@ pub struct Upgrade {
     /// The file of the host that must have run after an upgrade.
     pub file: Option<PathBuf>,
     /// A text that tells apart the upgrades of runs that share one start.
-    #[doc(hidden)]
     pub identity: String,
 }
 

@@ -51,9 +51,6 @@ pub enum Order {
     Cut(BTreeSet<(usize, usize)>),
 }
 
-/// The released name of [`EngineEvent`].
-pub use EngineEvent as News;
-
 pub enum EngineEvent {
     Started(usize, Option<Ipv4Addr>),
     Printed {

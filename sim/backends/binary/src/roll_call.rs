@@ -8,7 +8,6 @@ use std::rc::Rc;
 ///
 /// A server may hide a command, or demand TLS. So a question without an answer shows a problem only if it had one before the first fault.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Question {
     pub node: usize,
     pub way: QuestionRoute,
@@ -18,10 +17,8 @@ pub struct Question {
     pub needs_answer: bool,
     pub read: Rc<dyn Fn(&str) -> Answer>,
     /// The exchange may follow others to the same port on one connection. A server that hangs in one of them would hang in all.
-    #[doc(hidden)]
     pub shares_connection: bool,
     /// With this, the question only counts the entries of a list, and no answer to it is a problem.
-    #[doc(hidden)]
     pub list: Option<List>,
     /// With this, the question only reads the settings of a primary, which are compared with those before the first fault.
     pub guarantees: Option<ReadGuarantees>,
@@ -40,9 +37,7 @@ pub struct Guarantee {
 }
 
 /// A list that each member keeps, and that should not grow from one recovery to the next.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct List {
     /// Its entries in words, such as "known sentinels".
     pub entries: String,
@@ -52,12 +47,8 @@ pub struct List {
     pub is_harmless: bool,
 }
 
-/// The released name of [`QuestionRoute`].
-pub use QuestionRoute as Way;
-
 /// How a question reaches its member.
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum QuestionRoute {
     /// The member is asked on its own machine.
     Ask(Query),
@@ -67,7 +58,6 @@ pub enum QuestionRoute {
 
 /// The meaning of a reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Answer {
     /// The reply says nothing about the member, as a refused login does. The text quotes it.
     Useless(String),
@@ -78,9 +68,7 @@ pub enum Answer {
 }
 
 /// Sends an operator's words to one member in its own protocol, with its login.
-#[doc(hidden)]
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Console {
     pub node: usize,
     pub query: Rc<dyn Fn(&str) -> Query>,
@@ -102,7 +90,6 @@ impl Console {
 
 impl Question {
     /// Returns the question whether a data node still has the user's own data.
-    #[doc(hidden)]
     pub fn about_inventory(node: usize, client: Settings, server: firedrill_clients::Address) -> Question {
         Question::new(
             node,

@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Sandbox {
     pub image: Arc<Image>,
     pub host_name: String,
@@ -32,21 +31,17 @@ pub struct Sandbox {
     /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. That of CPU slows only a container that stays busy.
     pub memory_limit: Option<u64>,
     /// The bytes that it may hold beyond that limit.
-    #[doc(hidden)]
     pub swap_limit: u64,
     pub cpu_limit: Option<u32>,
     /// The address at which it reaches Kubernetes' API server. Traffic with that server counts toward its CPU limit.
-    #[doc(hidden)]
     pub api_server: Option<SocketAddr>,
     /// The names and values of kernel settings. Each must pass [`Sandbox::simulates_sysctl`].
     pub sysctls: Vec<(String, String)>,
     /// The paths below `/dev` that lead to the machine's watchdog.
-    #[doc(hidden)]
     pub watchdogs: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Mount {
     pub source: Source,
     /// An absolute path in the container.
@@ -59,7 +54,6 @@ pub struct Mount {
 }
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Source {
     /// All containers that name a volume share it. An empty one gets what the image has at the target, if `copies_image`.
     Volume { name: String, copies_image: bool },
@@ -73,7 +67,6 @@ pub enum Source {
 
 /// A process of a node.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Running {
     /// The path of its executable. For a script, that is the interpreter.
     pub program: String,

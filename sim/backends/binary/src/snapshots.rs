@@ -10,7 +10,6 @@ use std::time::Duration;
 
 /// Describes how a run leaves its start. The seed of the start is that of the [`Settings`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Branching {
     pub seed: u64,
     /// The run draws from its own seed from this moment, or from an earlier operation or fault.
@@ -21,16 +20,12 @@ pub struct Branching {
     /// The memory for the snapshots of one start. Its first snapshot and its newest are kept in any case.
     pub bytes_max: u64,
     /// Whether other runs will have the same first fault, and differ only after it.
-    #[doc(hidden)]
     pub shares_first_fault: bool,
-    #[doc(hidden)]
     pub reuse: Reuse,
 }
 
 /// The way in which later runs will build on a run. It decides only where snapshots are taken.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Reuse {
     #[default]
     Unknown,
@@ -42,7 +37,6 @@ pub enum Reuse {
 
 /// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Snapshots(
     #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     crate::branching::Store,
@@ -75,7 +69,6 @@ impl Snapshots {
     ///
     /// # Errors
     /// Fails as [`start`](Self::start) does.
-    #[doc(hidden)]
     #[cfg_attr(
         not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
         expect(unused_variables)

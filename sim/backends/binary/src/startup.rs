@@ -14,15 +14,12 @@ use std::time::Duration;
 pub type Watcher = Box<dyn FnOnce(&mut dyn Startup) -> Result<(), String>>;
 
 /// The findings that the first half of a [`TwoWatchers`] hands to the second.
-#[doc(hidden)]
 pub type Seen = Box<dyn std::any::Any>;
 
 type First = Box<dyn FnOnce(&mut dyn Startup) -> Result<Seen, String>>;
 type Second = Box<dyn FnOnce(&mut dyn Startup, Seen) -> Result<(), String>>;
 
 /// Takes the place of the watcher in one start. The first half knows no roles, so it can run before the drills exist, as their survey.
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct TwoWatchers {
     /// A text that is equal only for equal containers and first halves.
     pub identity: String,
@@ -40,7 +37,6 @@ impl TwoWatchers {
 }
 
 /// The traffic of all connections from one client to one port of a node.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Conversation {
     /// The node that has opened the connections. It is `None` for the requests of the watcher.
@@ -58,7 +54,6 @@ pub struct Conversation {
 }
 
 /// The reply of a server that takes no write because it is read-only.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Refusal {
     pub at: Duration,
@@ -122,7 +117,6 @@ pub trait Startup {
     fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure>;
 
     /// Works like `request`, but a failure may have one of the hidden causes.
-    #[doc(hidden)]
     fn request_exactly(
         &mut self,
         from: usize,
@@ -145,16 +139,13 @@ pub trait Startup {
         let _ = questions;
     }
 
-    #[doc(hidden)]
     fn set_consoles(&mut self, _consoles: Vec<crate::roll_call::Console>) {}
 
     /// Lets data take time during the run. Returns false in real time, where a sample can stand for nothing.
-    #[doc(hidden)]
     fn set_costs(&mut self, _costs: crate::data::Costs) -> bool {
         false
     }
 
-    #[doc(hidden)]
     fn memory_limit(&self, _node: usize) -> Option<u64> {
         None
     }
@@ -171,13 +162,11 @@ pub trait Startup {
     }
 
     /// Returns the use that the containers and our own clients have made of each container so far. A real engine shows none.
-    #[doc(hidden)]
     fn conversations(&self) -> Vec<Conversation> {
         Vec::new()
     }
 
     /// Whether a container has test templates, and its project has emitted `setup_complete`.
-    #[doc(hidden)]
     fn awaits_test_commands(&self, _node: usize) -> bool {
         false
     }
@@ -207,7 +196,6 @@ pub trait Startup {
 
 impl Running {
     /// Describes a process without arguments, variables or ports, so that other crates can implement [`Startup::running`].
-    #[doc(hidden)]
     pub fn new(program: String, working_directory: String) -> Running {
         Running {
             program,
@@ -220,7 +208,6 @@ impl Running {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ContainerState {
     /// It is 0 while the container waits for its dependencies.
     pub starts: u32,

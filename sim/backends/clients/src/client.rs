@@ -32,7 +32,6 @@ impl Client {
     }
 
     /// Lets the client announce the questions of its search for the primary, so that the driver can answer them from a scout.
-    #[doc(hidden)]
     pub fn with_scouts(self) -> Client {
         self.io.0.borrow_mut().has_scouts = true;
         self
@@ -62,7 +61,6 @@ impl Client {
     }
 
     /// Works like `poll`, but a failure may have one of the hidden causes.
-    #[doc(hidden)]
     pub fn poll_exactly(&mut self, now: Duration) -> Option<Result<Reply>> {
         self.io.0.borrow_mut().now = now;
         let polled = self.task.as_mut()?.as_mut().poll(&mut Context::from_waker(Waker::noop()));

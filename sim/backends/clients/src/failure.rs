@@ -27,19 +27,14 @@ pub enum Cause {
     Expired,
     Redirected(Box<Redirect>),
     /// The server has not answered in time.
-    #[doc(hidden)]
     Timeout,
     /// The client and the server have not agreed on TLS. Another password would not help.
-    #[doc(hidden)]
     Tls(TlsProblem),
     /// The server needs a protocol or a login method that the client lacks.
-    #[doc(hidden)]
     Unsupported,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum TlsProblem {
     /// This build lacks the feature `tls`.
     NotBuilt,
@@ -67,13 +62,11 @@ pub struct Redirect {
 
 impl Cause {
     /// Whether the client's settings are probably wrong, including those of TLS.
-    #[doc(hidden)]
     pub fn is_denial(&self) -> bool {
         matches!(self, Cause::Denied | Cause::Tls(_) | Cause::Unsupported) && !self.is_mistake()
     }
 
     /// Whether trying again is useless.
-    #[doc(hidden)]
     pub fn is_mistake(&self) -> bool {
         matches!(self, Cause::Mistake | Cause::Tls(TlsProblem::NotBuilt))
     }
@@ -85,7 +78,6 @@ impl Cause {
 
 impl Failure {
     /// Replaces a hidden cause with the documented one that covers it, which is what users of the library compare with.
-    #[doc(hidden)]
     pub fn with_general_cause(self) -> Failure {
         let cause = match self.cause {
             Cause::Timeout => Cause::Outage,

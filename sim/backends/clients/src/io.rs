@@ -25,10 +25,8 @@ pub enum Effect {
     Send(ConnectionId, Vec<u8>),
     Close(ConnectionId),
     /// The connection that was just requested begins with this question, so [`Event::Directions`] may replace it.
-    #[doc(hidden)]
     Inquire(ConnectionId, Topic),
     /// The server of the last inquiry has given an answer that a scout could repeat.
-    #[doc(hidden)]
     SuggestScout,
 }
 
@@ -40,7 +38,6 @@ pub enum Event<'a> {
     /// The connection has ended or could not be made. `UnexpectedEof` is an orderly end, and `NotFound` an unknown host name.
     Ended(ErrorKind),
     /// A scout has answered the connection's inquiry, so the connection is not made.
-    #[doc(hidden)]
     Directions(Option<&'a Address>),
 }
 

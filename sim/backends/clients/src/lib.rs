@@ -34,7 +34,6 @@ mod settings;
 mod sql;
 mod staying;
 pub mod tls;
-#[doc(hidden)]
 pub mod transaction;
 mod zookeeper;
 
@@ -42,17 +41,13 @@ mod zookeeper;
 mod tests;
 
 pub use client::Client;
-#[doc(hidden)]
 pub use failure::TlsProblem;
 pub use failure::{Cause, Failure};
 pub use io::{ConnectionId, Effect, Event};
-#[doc(hidden)]
 pub use mongodb::options::{MONGODB_OPTIONS, MONGODB_READ_OPTIONS};
 pub use operation::{Action, Operation, Reply, Request, Role};
-#[doc(hidden)]
 pub use read_only::read_only_error;
 pub use redis::cluster::slot_of;
 pub use redis::graph::GRAPH;
-#[doc(hidden)]
 pub use router::Topic;
 pub use settings::{Address, Login, Protocol, Settings};

@@ -16,31 +16,23 @@ pub enum Request {
     /// a value.
     Exchange(Address, Vec<u8>, fn(&[u8]) -> bool),
     /// Counts the user's own data in this server's copy.
-    #[doc(hidden)]
     Inventory(Address),
     /// Sends this statement to the server, and lists the rows of its answer.
-    #[doc(hidden)]
     Query(Address, String),
     /// Sends this statement to the server, and fails if that refuses it.
-    #[doc(hidden)]
     Execute(Address, String),
     /// Sends the requests of a check, with this text as its `value`.
-    #[doc(hidden)]
     Visit(Box<Visitor>, String),
     /// Works like `Exchange`, but keeps the connection for the next poll if the function has accepted the reply. If the connection
     /// breaks, the reply is the part that has arrived.
-    #[doc(hidden)]
     Poll(Address, Vec<u8>, fn(&[u8]) -> bool),
     /// Asks this server one question of the search for the primary, on a session that it keeps. The reply is `Directions`, or
     /// `Done` if the searching client must log in itself.
-    #[doc(hidden)]
     Scout(Address, Topic),
     /// Creates the table of the transactions on the primary, and asks for the settings with these names. The reply is `Prepared`,
     /// and has no styles if the protocol has none.
-    #[doc(hidden)]
     Prepare(Vec<String>),
     /// Carries out the transaction once. A failure with the cause `Conflict` leaves the client ready for the next one.
-    #[doc(hidden)]
     Transact(Box<Transaction>),
 }
 
@@ -105,21 +97,15 @@ pub enum Reply {
     /// The server's role, and its term if the protocol has terms.
     Role(Role, Option<u64>),
     /// The server is the first of a group whose members all take writes, and has just heard from that group.
-    #[doc(hidden)]
     FirstOfGroup,
     /// The number of entries in each part of the data, such as `the table shop.orders`, and the checksum of each table.
-    #[doc(hidden)]
     Inventory(std::collections::BTreeMap<String, u64>, std::collections::BTreeMap<String, String>),
     /// The outcome of a check, and the session for its next attempt.
-    #[doc(hidden)]
     Visited(Outcome, Box<Session>),
     /// The server takes no writes. It names this primary, or none.
-    #[doc(hidden)]
     Directions(Option<Address>),
-    #[doc(hidden)]
     Prepared(Box<Abilities>),
     /// The transaction has committed on this server, and its reads have found these lists.
-    #[doc(hidden)]
     Committed(Address, Vec<Vec<String>>),
 }
 

@@ -75,7 +75,6 @@ pub struct Login {
     /// In a session with this login, a write to Redis counts as acknowledged only if `WAIT` reports that this many replicas have it.
     pub wait_replicas: u8,
     /// The transactions of a session with this login follow these choices.
-    #[doc(hidden)]
     pub choices: crate::transaction::Choices,
 }
 

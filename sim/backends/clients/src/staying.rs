@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 impl Settings {
     /// Keeps only one of the servers. Clients with consecutive numbers get different ones, whatever the order of their lists.
-    #[doc(hidden)]
     pub fn stay_with_one_server(&mut self, client: usize) {
         let servers = BTreeSet::from_iter(&self.servers);
         if servers.len() < 2 {

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 /// A project cannot start on Docker. Each variant is displayed as a sentence without its full stop.
 #[derive(Debug, thiserror::Error)]
-#[doc(hidden)]
 pub enum StartError {
     /// The engine is remote, does not answer, or has refused a request.
     #[error("{0}")]

@@ -24,11 +24,8 @@ mod project;
 
 pub use agent::serve as serve_as_agent;
 pub use engine::Engine;
-#[doc(hidden)]
 pub use error::StartError;
 pub use project::{check, is_busy, start};
-#[doc(hidden)]
-pub use project::{try_check, try_start};
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -91,13 +91,7 @@ fn prepare(request: &Request, name: &str) -> Result<(Api, Compose, Value), Start
 ///
 /// # Errors
 /// There is no local engine or no Compose, an image is missing, or the project reaches into the host.
-pub fn check(request: &Request) -> Result<()> {
-    try_check(request).map_err(|error| error.to_string())
-}
-
-/// Does the same as [`check`], with a typed error.
-#[doc(hidden)]
-pub fn try_check(request: &Request) -> Result<(), StartError> {
+pub fn check(request: &Request) -> Result<(), StartError> {
     prepare(request, NAME_PREFIX).map(drop)
 }
 
@@ -105,13 +99,7 @@ pub fn try_check(request: &Request) -> Result<(), StartError> {
 ///
 /// # Errors
 /// [`check`] fails, a fixed subnet is in use, or Compose fails.
-pub fn start(request: &Request) -> Result<Engine> {
-    try_start(request).map_err(|error| error.to_string())
-}
-
-/// Does the same as [`start`], with a typed error.
-#[doc(hidden)]
-pub fn try_start(request: &Request) -> Result<Engine, StartError> {
+pub fn start(request: &Request) -> Result<Engine, StartError> {
     let name = format!("{NAME_PREFIX}{}", random_name());
     let (api, compose, original) = prepare(request, &name)?;
     let subnets = Vec::from_iter(subnets_in(

@@ -133,7 +133,6 @@ impl Cluster {
     }
 
     /// As [`Cluster::obstacle`], with the kind of the reason.
-    #[doc(hidden)]
     pub fn unready(&self, pod: &Value) -> Option<Unready> {
         // A Job may form the cluster, so it must complete.
         let owner = view::Pod(pod).owner();

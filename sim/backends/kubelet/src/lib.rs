@@ -15,7 +15,6 @@
 #![forbid(unsafe_code)]
 
 mod api;
-#[doc(hidden)]
 pub mod certificates;
 mod cluster;
 pub mod control_plane;
@@ -25,7 +24,6 @@ mod node;
 pub mod object;
 mod pod;
 mod policies;
-#[doc(hidden)]
 pub mod release;
 pub mod selector;
 mod server;
@@ -42,7 +40,6 @@ pub use cluster::Cluster;
 pub use services::ServicePort;
 pub use slots::Slot;
 pub use storage::storage_class;
-#[doc(hidden)]
 pub use unready::{Unready, UnreadyKind};
 
 use firedrill_binary::Exit;
@@ -61,7 +58,6 @@ pub const CLIENTS: RangeInclusive<Ipv4Addr> =
 /// Finds an image by its name, or says how to provide it.
 pub type Images = Box<dyn Fn(&str) -> Result<Arc<Image>, String>>;
 
-#[non_exhaustive]
 pub struct Settings {
     /// The index of the first process of [`control_plane::PROCESSES`] in the layout. The others follow, and then the kubelets.
     pub first_process: usize,
@@ -87,11 +83,8 @@ pub struct Settings {
     pub reserved_names: Vec<String>,
     /// The omissions that the discovery has reported. It is `None` in the discovery itself, which also adds all slots.
     pub known_omissions: Option<Vec<String>>,
-    #[doc(hidden)]
     pub installation: Vec<release::Step>,
-    #[doc(hidden)]
     pub upgrade: Option<release::Upgrade>,
-    #[doc(hidden)]
     pub cert_manager: Option<certificates::StandIn>,
 }
 

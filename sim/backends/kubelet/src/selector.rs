@@ -20,7 +20,6 @@ pub fn meets(expression: &Value, label: Option<&str>) -> bool {
 }
 
 /// Whether a selector with `matchLabels` and `matchExpressions` selects these labels. An empty one selects all.
-#[doc(hidden)]
 pub fn selects(selector: &Value, labels: &Value) -> bool {
     selector["matchLabels"].fields().all(|(key, value)| labels[key] == *value)
         && selector["matchExpressions"].items().iter().all(|it| meets(it, labels[it["key"].text()].as_str()))

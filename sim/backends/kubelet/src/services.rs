@@ -12,7 +12,6 @@ use std::time::Duration;
 
 /// One TCP port of a Service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct ServicePort {
     /// The full name of the Service in the DNS.
     pub host: String,

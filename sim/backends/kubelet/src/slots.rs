@@ -17,7 +17,6 @@ const CONTAINERS_MAX: usize = 100;
 
 /// The nodes in which one pod at a time runs.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Slot {
     /// The namespace and the name that the pods share which can use it.
     pub group: String,

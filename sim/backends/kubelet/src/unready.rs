@@ -2,7 +2,6 @@
 
 /// The kinds are ordered from the likeliest cause of a failed start to the least likely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum UnreadyKind {
     /// The pod or one of its containers has not started, or has failed.
     NotRunning,
@@ -13,7 +12,6 @@ pub enum UnreadyKind {
 }
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Unready {
     pub kind: UnreadyKind,
     /// A clause that follows "because".

@@ -27,7 +27,6 @@ pub type Network = [u8; 2];
 pub const SIMULATED: Network = [10, 1];
 
 /// The system of a layout in which every process is a real program. It has no messages, timers or records.
-#[non_exhaustive]
 pub enum NoModel {}
 
 impl System for NoModel {

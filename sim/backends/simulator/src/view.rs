@@ -45,7 +45,6 @@ enum PlaceKind {
 }
 
 /// The reason why a target can never name a node of a system.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
     #[error("`{0}` matches no target of this system")]
@@ -412,19 +411,10 @@ impl View {
         self.hosts_in(kind, if kind == PlaceKind::Zone { zone } else { region })
     }
 
-    /// Whether a part of a target can ever name somebody.
-    ///
-    /// # Errors
-    /// Why it cannot.
-    pub fn check_target(&self, part: &str) -> Result<(), String> {
-        self.validate_target(part).map_err(|error| error.to_string())
-    }
-
     /// As [`View::check_target`], with a typed error.
-    #[doc(hidden)]
-    pub fn validate_target(&self, part: &str) -> Result<(), TargetError> {
+    pub fn check_target(&self, part: &str) -> Result<(), TargetError> {
         if let Some(inside) = part.strip_prefix(POD).filter(|inside| !inside.starts_with(POD)) {
-            return self.validate_target(inside);
+            return self.check_target(inside);
         }
         let (word, shard) = part.split_once(':').map_or((part, None), |(word, shard)| (word, Some(shard)));
         if !WORDS.iter().any(|(known, _)| *known == word) {
@@ -436,9 +426,7 @@ impl View {
                     Err(TargetError::NoRacks(part.to_owned()))
                 }
                 // Not the place of a place.
-                Some((_, inside)) if place(inside).is_none() && self.validate_target(inside).is_ok() => {
-                    Ok(())
-                }
+                Some((_, inside)) if place(inside).is_none() && self.check_target(inside).is_ok() => Ok(()),
                 _ => Err(TargetError::Unknown(part.to_owned())),
             };
         }
@@ -538,7 +526,6 @@ impl View {
     }
 
     /// The hosts that a fault strikes for these nodes of its target: their pods if the target names pods, or else their machines.
-    #[doc(hidden)]
     pub fn hosts_meant(&self, target: &str, nodes: &[NodeIndex]) -> Vec<HostIndex> {
         let mut hosts = self.hosts_of(nodes);
         if target.split('+').any(|part| part.starts_with(POD)) {

@@ -5,14 +5,4 @@ pub mod compiled;
 
 pub use firedrill_simulator::{kernel, own, secrets, shared, tcp, trace, turmoil, view, world};
 
-#[doc(hidden)]
-pub use shared::{self as driven, certificates, children, load};
-
-/// The older name of [`certificates`].
-#[doc(hidden)]
-pub mod papers {
-    pub use crate::shared::certificates::*;
-
-    #[deprecated = "use `certificates::Credentials`"]
-    pub type Papers = Credentials;
-}
+pub use shared::{certificates, children, load};

@@ -26,7 +26,6 @@ pub struct Request {
 
 /// The services and networks that `docker compose up` would start.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Project {
     pub name: String,
     /// `COMPOSE_COMPATIBILITY` is set, so `_` instead of `-` joins the parts of the default names of images and containers.
@@ -40,14 +39,12 @@ pub struct Project {
     /// The place of `x-firedrill`, or else `firedrill.yaml` or the first file.
     pub hints_place: Place,
     /// The `firedrill.yaml` among the files. The services have their hints from it, but `hints` lacks those of the project.
-    #[doc(hidden)]
     pub settings: Option<crate::settings::Settings>,
     /// The Compose files and files of variables that were read, in that order. The sources of mounts are not read.
     pub files: Vec<PathBuf>,
     /// The names of [`Request::variables`] that were used.
     pub shell_variables: BTreeSet<String>,
     /// Each variable that the files use, with the value that `.env` or another file of variables gives it. Secrets are not masked.
-    #[doc(hidden)]
     pub used_variables: BTreeMap<String, Option<String>>,
     /// The variables that are used without a default and are not set. They are empty, as in Compose, which warns of them.
     pub unset_variables: BTreeSet<String>,
@@ -92,7 +89,6 @@ impl fmt::Display for Place {
 
 /// A part of the input that is left out. It is displayed as `file:line: name: reason`, and contains no password.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Omission {
     pub place: Place,
     /// The path of keys, such as `services.db.sysctls`.
@@ -107,7 +103,6 @@ impl fmt::Display for Omission {
 }
 
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Service {
     pub name: String,
     pub place: Place,
@@ -148,7 +143,6 @@ pub struct Service {
     /// Names in upper case and without `CAP_`, or `ALL`.
     pub cap_add: Vec<String>,
     /// The paths in the container at which `devices` provides the host's watchdog.
-    #[doc(hidden)]
     pub watchdogs: Vec<String>,
     pub cap_drop: Vec<String>,
     pub privileged: bool,
@@ -156,7 +150,6 @@ pub struct Service {
     /// In bytes.
     pub memory_limit: Option<u64>,
     /// The limit of memory and swap together. It is `u64::MAX` if the swap has none.
-    #[doc(hidden)]
     pub memory_and_swap_limit: Option<u64>,
     /// The number of processors that it may use.
     pub cpu_limit: Option<f64>,
@@ -188,7 +181,6 @@ impl Service {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Dependency {
     pub service: String,
     pub condition: Condition,
@@ -205,7 +197,6 @@ pub enum Condition {
 
 /// Each `None` is taken from the image. Docker treats zero in the same way, so no value is zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HealthCheck {
     /// As in an image: `["NONE"]`, `["CMD", program, ..]` or `["CMD-SHELL", script]`. `disable: true` gives the first.
     pub test: Option<Vec<String>>,
@@ -227,7 +218,6 @@ pub enum Restart {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Mount {
     /// An absolute path in the container, without `.`, `..` or a slash at its end.
     pub target: String,
@@ -251,7 +241,6 @@ pub enum Source {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct VolumesFrom {
     pub service: String,
     pub read_only: bool,
@@ -272,7 +261,6 @@ pub enum NetworkMode {
 
 /// The membership of a service in a network.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Attachment {
     /// A key of [`Project::networks`].
     pub network: String,
@@ -282,7 +270,6 @@ pub struct Attachment {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Link {
     pub service: String,
     /// The name of the service, unless the link gives another.
@@ -290,7 +277,6 @@ pub struct Link {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Port {
     /// The port in the container.
     pub target: u16,
@@ -302,7 +288,6 @@ pub struct Port {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Network {
     /// Docker's name for it, such as `shop_default`.
     pub name: String,

@@ -25,7 +25,6 @@ const SERVICES: &str = "services";
 
 /// The content of a `firedrill.yaml`. Its texts are taken as they stand, without replacing variables.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Settings {
     pub path: PathBuf,
     /// All keys that have a value, and the objectives in any case.

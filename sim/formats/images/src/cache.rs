@@ -32,7 +32,6 @@ pub struct Cache {
 }
 
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct CachedImage {
     /// The list is empty if all its names have passed to newer images.
     pub names: Vec<String>,

@@ -65,7 +65,6 @@ impl Error {
     }
 
     /// Returns only the notes, each on a new line, to follow another message.
-    #[doc(hidden)]
     pub fn note_lines(&self) -> String {
         labelled("note", &self.notes)
     }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Image {
     /// The digest of its configuration, as `sha256:...`. Docker calls it the image id, and no way of storing the image changes it.
     pub digest: String,
@@ -17,7 +16,6 @@ pub struct Image {
 
 /// The defaults that an image gives to its containers. An empty text means that the image has no such default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Config {
     pub entrypoint: Vec<String>,
     pub command: Vec<String>,
@@ -33,7 +31,6 @@ pub struct Config {
 
 /// A health check. A field that is empty or `None` takes the next default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HealthCheck {
     /// It begins with `NONE`, `CMD` or `CMD-SHELL`.
     pub test: Vec<String>,
@@ -45,7 +42,6 @@ pub struct HealthCheck {
 }
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Entry {
     pub kind: Kind,
     /// The permissions, with the set-id and sticky bits.
@@ -57,7 +53,6 @@ pub struct Entry {
 }
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Kind {
     /// `content` is a file of the host that never changes. Entries with the same `content` are hard links of one file.
     File {

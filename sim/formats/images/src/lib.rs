@@ -26,7 +26,6 @@ pub use image::{Config, Entry, HealthCheck, Image, Kind};
 pub use store::Store;
 
 /// The host's architecture as images name it. Programs run on the real CPU, so images for another one cannot run.
-#[doc(hidden)]
 pub const ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
 
 /// Is called many times a second during slow work, with a text such as `unpacking redis:7, layer 1 of 3, 40 %`. It may

@@ -68,7 +68,6 @@ impl Store {
     }
 
     /// Has a function called with the problem and its fix if the cache cannot be used.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_trouble(self, on_trouble: fn([String; 2])) -> Store {
         Store { on_trouble, ..self }

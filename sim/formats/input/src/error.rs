@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 /// The reason why an import failed. Each message says what is wrong, where, and what to do.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// An input file cannot be read.
     #[error("{0}")]
@@ -14,7 +13,6 @@ pub enum Error {
     #[error("{0}")]
     BadInput(String),
     /// The containers have formed no cluster. Users of the library get this as [`BadInput`](Self::BadInput).
-    #[doc(hidden)]
     #[error("{message}")]
     NoCluster {
         message: String,
@@ -44,17 +42,7 @@ impl From<FolderError> for Error {
 }
 
 impl Error {
-    /// Replaces a hidden variant with the documented one that covers it, which is what users of the library compare with.
-    #[doc(hidden)]
-    pub fn documented(self) -> Error {
-        match self {
-            Error::NoCluster { message, .. } => Error::BadInput(message),
-            other => other,
-        }
-    }
-
     /// Returns the error with its message changed by `clean`, and with control characters made visible.
-    #[doc(hidden)]
     pub fn cleaned(self, clean: impl Fn(&str) -> String) -> Error {
         let printable = |line: &str| line.replace(char::is_control, "\u{fffd}");
         let lines =

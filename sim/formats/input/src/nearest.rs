@@ -17,7 +17,6 @@ pub fn nearest<'a>(wrong: &str, names: impl Iterator<Item = &'a str>) -> Option<
 }
 
 /// Whether a key that could have any name was surely meant to be `name`. One that only adds a suffix, as anchors do, was not.
-#[doc(hidden)]
 pub fn is_misspelling(key: &str, name: &str) -> bool {
     let is_own = key.strip_prefix(name).is_some_and(|rest| !rest.starts_with(char::is_alphabetic));
     !is_own && key.len() <= LENGTH_MAX && strsim::damerau_levenshtein(&key.to_lowercase(), name) <= 2

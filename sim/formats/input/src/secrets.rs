@@ -52,7 +52,6 @@ impl Secrets {
     }
 
     /// Keeps the name of a service or an image readable, even if a password occurs in it.
-    #[doc(hidden)]
     pub fn keep_name(&self, name: &str) {
         self.passwords.borrow_mut().keep_name(name);
     }

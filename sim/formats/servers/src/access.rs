@@ -7,7 +7,6 @@ use firedrill_input::yaml::Cursor;
 use regex_lite::Regex;
 
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Access {
     /// Each matches a whole setting, and its last three groups are the ways to quote the password.
     password_lines: Vec<Regex>,
@@ -50,7 +49,6 @@ impl Access {
 
 impl Catalog {
     /// Returns the `access` of every folder. Each applies to all servers, because forks and proxies share their formats.
-    #[doc(hidden)]
     pub fn access(&self) -> impl Iterator<Item = &Access> {
         self.products().iter().map(|product| &product.access)
     }

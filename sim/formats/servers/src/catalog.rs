@@ -175,7 +175,6 @@ impl Catalog {
     }
 
     /// Returns the server, and then the folder that its `advice_from` names.
-    #[doc(hidden)]
     pub fn with_advisor<'a>(&'a self, product: &'a Product) -> impl Iterator<Item = &'a Product> {
         let other = product.advice_from.as_ref().and_then(|from| self.by_id(from.value.as_str()?));
         [product].into_iter().chain(other.map(|it| &**it))

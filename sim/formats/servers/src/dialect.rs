@@ -7,7 +7,6 @@ use firedrill_input::yaml::Cursor;
 
 /// The manual's page `folders` explains the fields. Those that a folder leaves out are empty.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Dialect {
     pub ask_info: String,
     pub is_primary: String,
@@ -75,7 +74,6 @@ impl Dialect {
 
 impl Catalog {
     /// Returns a server's own dialect, completed by those of the cluster and of the typical servers, and then by the built-in ones.
-    #[doc(hidden)]
     pub fn dialect_of(&self, product: &Product) -> Dialect {
         let all = self.products().iter().chain(Catalog::built_in().products()).map(|it| &**it);
         let shared = all.filter(|it| it.is_typical || it.purpose == Purpose::Cluster);

@@ -16,7 +16,6 @@ const LEVELS_OF_SETTINGS: usize = 2;
 pub struct Formula(pub(crate) Value);
 
 /// The reason why a formula has no value of the expected type. Each variant has the formula.
-#[doc(hidden)]
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub enum FormulaError {
     #[error("cannot evaluate `{text}`: {cause}")]
@@ -91,7 +90,6 @@ impl Scope {
     }
 
     /// A formula without a value is false.
-    #[doc(hidden)]
     pub fn condition(&self, formula: &Formula) -> Result<bool, FormulaError> {
         match self.text(formula)?.as_str() {
             "true" => Ok(true),
@@ -101,7 +99,6 @@ impl Scope {
     }
 
     /// Returns a number of bytes, or `None` for a formula without a value.
-    #[doc(hidden)]
     pub fn bytes(&self, formula: &Formula) -> Result<Option<u64>, FormulaError> {
         let text = self.text(formula)?;
         match text.parse::<f64>() {
@@ -127,7 +124,6 @@ impl Scope {
     }
 
     /// Works as [`Scope::millis`], with a typed error.
-    #[doc(hidden)]
     pub fn promised_millis(&self, formula: &Formula) -> Result<Option<u64>, FormulaError> {
         let text = self.text(formula)?;
         match text.parse::<f64>() {

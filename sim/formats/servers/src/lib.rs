@@ -20,7 +20,6 @@ mod fields;
 pub mod formula;
 mod product;
 mod read;
-#[doc(hidden)]
 pub mod rollout;
 mod running;
 mod situation;
@@ -31,11 +30,8 @@ mod timing;
 
 pub use catalog::{Catalog, OWN_FOLDERS};
 pub use fields::HELP;
-#[doc(hidden)]
 pub use product::Witness;
 pub use product::{Advice, Files, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby};
 pub use timing::Timing;
-#[doc(hidden)]
 pub use {access::Access, dialect::Dialect, product::Job, product::Rollout};
-#[doc(hidden)]
 pub use {running::Running, running::Settings, situation::Situation, syntax::Syntax};

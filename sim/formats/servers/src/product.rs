@@ -9,7 +9,6 @@ use std::path::PathBuf;
 
 /// The protocol in which a built-in client uses a database and asks for its role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Protocol {
     Redis,
     Postgresql,
@@ -27,7 +26,6 @@ pub enum Protocol {
 
 /// The part that a server has in a deployment of containers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Purpose {
     /// The server holds data.
     Store(Protocol),
@@ -56,7 +54,6 @@ pub enum Purpose {
 
 /// The facts about a server that hold in every deployment. The default is a server of which nothing is known.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Product {
     pub folder: PathBuf,
     /// Whether the folder is the user's.
@@ -71,7 +68,6 @@ pub struct Product {
     /// The programs of other servers under whose names it is also installed.
     pub poses_as: Vec<String>,
     /// The kinds of an operator's custom resources, each with its group, as in `Cluster.postgresql.cnpg.io`.
-    #[doc(hidden)]
     pub resources: Vec<String>,
     /// Its usual port for clients, or 0.
     pub port: u16,
@@ -95,10 +91,8 @@ pub struct Product {
     /// The questions that show whether a member is a part of its cluster.
     pub whole: Option<Part>,
     /// The rules for the settings of its data nodes.
-    #[doc(hidden)]
     pub audit: Option<Part>,
     /// The ways in which its times and limits depend on the size of its data.
-    #[doc(hidden)]
     pub size: Option<Part>,
     /// For each step of a failover, the pattern of the log line that shows it.
     pub log: Option<Part>,
@@ -120,20 +114,15 @@ pub struct Product {
     pub files: Option<Files>,
     pub standby: Option<Standby>,
     pub library: Library,
-    #[doc(hidden)]
     pub witness: Option<Witness>,
     pub(crate) access: Access,
     pub(crate) dialect: Option<Dialect>,
-    #[doc(hidden)]
     pub jobs: Vec<Job>,
-    #[doc(hidden)]
     pub known_bugs: Vec<KnownBug>,
 }
 
 /// A bug of some releases, which shows in a clue of this kind.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct KnownBug {
     pub name: String,
     pub clue: String,
@@ -142,7 +131,6 @@ pub struct KnownBug {
 
 /// A process whose unfinished work only an operator can repair.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Job {
     pub node: String,
     /// The beginning of the line that it logs when it has finished.
@@ -152,7 +140,6 @@ pub struct Job {
 
 /// The way to give a single database a standby, so that it stands for a managed one. The commands are for `/bin/sh`.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Standby {
     /// The options that the primary gets in addition to its own.
     pub arguments: Vec<String>,
@@ -171,7 +158,6 @@ pub struct Standby {
 
 impl Standby {
     /// Returns the words with which the primary starts.
-    #[doc(hidden)]
     pub fn words_of_primary(&self, original: &[String]) -> Vec<String> {
         // A script in the place of the server would not pass the options on.
         let is_script = original.iter().any(|word| ["-c", "-ec", "-ce"].contains(&word.as_str()));
@@ -179,7 +165,6 @@ impl Standby {
     }
 
     /// Returns the words that come before the standby's entry point.
-    #[doc(hidden)]
     pub fn wrapper(&self, primary: &str, port: u16) -> Vec<String> {
         let Standby { shell, before_start, .. } = self;
         let script = format!(
@@ -192,7 +177,6 @@ impl Standby {
         }
     }
 
-    #[doc(hidden)]
     pub fn changed_variables(&self, is_set: &dyn Fn(&str) -> bool) -> Vec<(&String, &String)> {
         self.variables.iter().filter(|(name, _)| is_set(name)).flat_map(|(_, changes)| changes).collect()
     }
@@ -200,7 +184,6 @@ impl Standby {
 
 /// The signs that an application uses a client library. A server has none.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Library {
     /// Parts of the paths of its files.
     pub files: Vec<String>,
@@ -214,8 +197,6 @@ pub struct Library {
 
 /// The ways to tell a manager's witness from a primary.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct Witness {
     /// A text that only a witness logs.
     pub log: String,
@@ -226,7 +207,6 @@ pub struct Witness {
 
 /// A field whose format belongs to another crate, which also checks it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Part {
     pub value: Value,
     /// Its file and line.
@@ -235,7 +215,6 @@ pub struct Part {
 
 /// The ways to ask a server for its release.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Release {
     pub flag: Option<String>,
     /// An HTTP path, and a JSON pointer into its reply.
@@ -244,7 +223,6 @@ pub struct Release {
 
 /// The places of a server's logins, beyond those that all servers share.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Logins {
     /// Empty texts select the protocol's administrator and its default database.
     pub user: String,
@@ -252,7 +230,6 @@ pub struct Logins {
     /// The variables that name a user who may have no password.
     pub user_variables: Vec<String>,
     /// A variable such as `POSTGRES_USER`, which names both a user and the default database.
-    #[doc(hidden)]
     pub database_variable: Option<String>,
     pub password_variables: Vec<String>,
     /// The options of its command line and configuration files whose values are passwords.
@@ -265,7 +242,6 @@ pub struct Logins {
 
 /// A change that an operator can make to the server.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Advice {
     pub change: String,
     /// The drawback of the change, which the drills do not show.
@@ -279,22 +255,16 @@ pub struct Advice {
     /// The kinds of the clues that it helps with, or words in those clues. Without these and `bears_on`, it may help with every failure.
     pub helps: Vec<String>,
     /// The symptoms that the change can lessen whatever their cause, such as `loss`. It is then measured, but never just proposed.
-    #[doc(hidden)]
     pub bears_on: Vec<String>,
     /// The symptoms that the change can worsen. It is not offered for a failure that has one of them.
-    #[doc(hidden)]
     pub never_for: Vec<String>,
     /// The options whose values a cause states, beside those that `edits` would change.
-    #[doc(hidden)]
     pub caused_by: Vec<String>,
     /// Whether it changes the members, the volumes or the scripts of a deployment, because no setting removes the cause.
-    #[doc(hidden)]
     pub is_of_design: bool,
     /// The name of the profile that has this advice.
-    #[doc(hidden)]
     pub profile: String,
     /// Whether a change to the platform is for all members, and not only for those like the one that showed the cause.
-    #[doc(hidden)]
     pub is_for_all_members: bool,
     /// The conditions under which it applies, and under which it can reach the objectives.
     pub(crate) needs: Option<Formula>,
@@ -305,10 +275,8 @@ pub struct Advice {
     /// The steps that make the change in the user's files.
     pub edits: Vec<Edit>,
     /// For a change in the application, the hints with which the built-in clients behave in the same way.
-    #[doc(hidden)]
     pub hints: Option<Value>,
     /// The change that takes its place where a primary has only one replica.
-    #[doc(hidden)]
     pub with_one_replica: Option<String>,
     /// Drills start a new deployment, so they cannot show what the change does to one that has data.
     pub rollout: Option<Rollout>,
@@ -327,7 +295,6 @@ pub struct Rollout {
 
 /// A line of the server's log whose meaning is known.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Sign {
     pub kind: String,
     /// The line contains one of these texts.
@@ -340,14 +307,12 @@ pub struct Sign {
 
 /// The ways in which `new` recognises files of a server that it does not read. Each list has patterns between white space.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Files {
     /// The name in errors.
     pub of: String,
     /// Words in the names of its images, variables, charts and custom resources, in lower case.
     pub words: String,
     /// The words that end the names of the images and charts that run it. Only a server that keeps data has them.
-    #[doc(hidden)]
     pub images: String,
     /// The names of its configuration files.
     pub names: String,
@@ -379,7 +344,6 @@ impl Product {
     }
 
     /// Whether a field of the drills comes from a built-in folder.
-    #[doc(hidden)]
     pub fn inherits(&self, field: &str) -> bool {
         let formulas = self.formulas.iter().map(|(name, _, place)| (name, place));
         let mut all = formulas.chain(self.drills.iter().map(|(name, part)| (name, &part.place)));

@@ -6,7 +6,6 @@ use serde::Serialize;
 
 /// The facts that the formulas of an advice can name.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Situation {
     /// The objectives in seconds.
     pub rto: f64,
@@ -40,7 +39,6 @@ impl Situation {
 
 impl Advice {
     /// Returns the advice with the values that suit a situation, or `None` if it does not apply there.
-    #[doc(hidden)]
     pub fn fitted(&self, situation: &Situation) -> Option<Advice> {
         if !situation.fulfils(self.needs.as_ref()) {
             return None;
@@ -53,7 +51,6 @@ impl Advice {
     }
 
     /// Whether the change can reach the objectives at all. One that cannot may still lessen the damage.
-    #[doc(hidden)]
     pub fn can_suffice(&self, situation: &Situation) -> bool {
         situation.fulfils(self.suffices.as_ref())
     }

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 /// In each form, `{option}` and `{value}` stand for the option's name and its value.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Syntax {
     pub(crate) flag: Option<String>,
     pub(crate) variable: Option<String>,
@@ -68,7 +67,6 @@ impl Syntax {
 
 impl Catalog {
     /// Returns the ways in which a server takes options. Without its own, it has those of the profile whose advice it takes.
-    #[doc(hidden)]
     pub fn syntax_of(&self, product: &Product) -> Syntax {
         let related = || self.with_advisor(product);
         let names = related().flat_map(|it| it.programs.iter().chain([&it.name]));

@@ -19,7 +19,6 @@ const PROXIES: &str = "proxies";
 
 /// The fields of a `server.yaml` for containers. Each server that has a part in their failover adds its own.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Timing {
     pub fields: Map<String, Value>,
     /// The setting from which the times follow, with its value. Without one, they are those of the server's defaults.
@@ -31,7 +30,6 @@ pub struct Timing {
     /// The value of the variable `proxies`.
     pub proxies: usize,
     /// The settings that the servers have told.
-    #[doc(hidden)]
     pub running: crate::Running,
 }
 

@@ -4,7 +4,6 @@
 //! `firedrill-engine` and has no stable interface of its own.
 
 #![forbid(unsafe_code)]
-#![doc(hidden)]
 
 mod architecture;
 mod call_frames;

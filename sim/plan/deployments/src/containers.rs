@@ -8,7 +8,6 @@ use firedrill_contract::units::Span;
 use std::collections::BTreeMap;
 
 /// A system that consists of the user's own containers.
-#[doc(hidden)]
 pub trait Containers {
     fn files(&self) -> &[String];
 

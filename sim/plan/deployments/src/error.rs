@@ -114,26 +114,3 @@ pub struct UnreadFile {
     .0.escape_debug()
 )]
 pub struct InvalidNamespace(pub String);
-
-/// Lets `?` pass these errors on in the released functions, whose errors are texts.
-macro_rules! convert_to_text {
-    ($($error:ty),*) => {$(
-        impl From<$error> for String {
-            fn from(error: $error) -> String {
-                error.to_string()
-            }
-        }
-    )*};
-}
-
-convert_to_text!(
-    HostError,
-    InputError,
-    DiscoveryError,
-    ContainersError,
-    EngineError,
-    CheckOptionError,
-    ProgramError,
-    UnreadFile,
-    InvalidNamespace
-);

@@ -8,13 +8,7 @@ use std::sync::OnceLock;
 ///
 /// # Errors
 /// Returns the reason as a message for the user.
-pub fn check_host() -> Result<(), String> {
-    Ok(validate_host()?)
-}
-
-/// Does the same with a typed error. Only the first call of a process examines the machine.
-#[doc(hidden)]
-pub fn validate_host() -> Result<(), HostError> {
+pub fn check_host() -> Result<(), HostError> {
     static HOST: OnceLock<Result<(), firedrill_binary::Error>> = OnceLock::new();
     let check = || {
         // The check starts a process, which an interrupt must wait for.

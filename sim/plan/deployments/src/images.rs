@@ -21,7 +21,6 @@ pub fn listen(listener: Progress) {
 }
 
 /// The store with the chosen paths, followed by those that a drill remembers. Its work unwinds if runs are stopped.
-#[doc(hidden)]
 pub fn store(more_paths: &[PathBuf]) -> Store {
     let (mut paths, pulls) = CHOICE.lock().unwrap_or_else(PoisonError::into_inner).clone();
     // A drill may have moved to a machine that gets its images in another way.

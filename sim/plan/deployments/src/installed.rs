@@ -15,7 +15,6 @@ const FIXED_PLACE: &str = "/opt/installed";
 
 /// A program's file.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Installed {
     /// The name by which it was asked for. Some programs, such as Debian's `redis-server`, decide by it what they are.
     name: String,
@@ -45,7 +44,6 @@ impl Installed {
     }
 
     /// The variable `PATH` under which a node finds these programs.
-    #[doc(hidden)]
     pub fn search_path(programs: &[Installed]) -> BTreeMap<String, String> {
         let mut folders: Vec<String> = Vec::new();
         let own = programs.iter().map(|program| program.folder_on_nodes().to_string_lossy().into_owned());
@@ -60,16 +58,10 @@ impl Installed {
     }
 
     /// What a command prints in a simulated machine that has these programs.
-    pub fn output_of(programs: &[Installed], command: Command) -> Result<String, String> {
-        Installed::result_of(programs, command).map_err(|why| why.to_string())
-    }
-
-    /// Does the same as [`output_of`](Self::output_of), with a typed error.
-    #[doc(hidden)]
-    pub fn result_of(programs: &[Installed], command: Command) -> Result<String, LoneFailure> {
+    pub fn output_of(programs: &[Installed], command: Command) -> Result<String, LoneFailure> {
         let mut program = Program::new(command);
         programs.iter().for_each(|installed| installed.show_to(&mut program));
-        firedrill_binary::result_of(&program)
+        firedrill_binary::output_of(&program)
     }
 
     /// Whether it is no script, as the wrappers of version managers are.

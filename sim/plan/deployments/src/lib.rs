@@ -8,7 +8,6 @@ pub mod compose;
 mod containers;
 pub mod derived_times;
 mod discovery;
-#[doc(hidden)]
 pub mod error;
 mod first_start;
 pub mod host;
@@ -20,31 +19,19 @@ pub mod passwords;
 pub mod programs;
 mod quoted;
 mod real_programs;
-#[doc(hidden)]
 pub mod recovery_check;
 pub mod redis_text;
-#[doc(hidden)]
 pub mod runtime;
-#[doc(hidden)]
 pub mod settings_file;
 mod settings_hints;
-#[doc(hidden)]
 pub mod size;
 mod slots;
-#[doc(hidden)]
 pub mod topology;
 
-#[doc(hidden)]
 pub use containers::Containers;
 pub use quoted::read_unquoted;
 pub use real_programs::{Findings, RealPrograms};
-pub use runtime::{keeping_discovery, keeping_discovery as keeping_survey};
-
-/// Turns the field `whole` of the server profiles into the questions of a recovery check.
-pub mod roll_call {
-    #[doc(hidden)]
-    pub use crate::recovery_check::{consoles_for_programs, questions_for_programs, takes_connections};
-}
+pub use runtime::keeping_discovery;
 
 use firedrill_checkers::measure::Voters;
 use firedrill_contract::units::Span;
@@ -56,12 +43,6 @@ use firedrill_simulator::world::Layout;
 pub trait RealSystem {
     /// Returns its machines and processes, with one process for each client.
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel>;
-
-    /// Returns the programs of a layout's processes.
-    ///
-    /// # Errors
-    /// A program, a file or an image is missing or invalid.
-    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String>;
 
     /// Returns the reasons for which its settings cannot run.
     fn mistakes(&self) -> Vec<String>;

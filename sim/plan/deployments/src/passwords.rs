@@ -8,7 +8,6 @@ use serde_json::Value;
 const PROSE: [&str; 8] = ["name", "story", "note", "source", "tags", "affects", "expect", "not_simulated"];
 
 /// Returns the paths of the fields of a scenario that hold a password, which is told by a field's name or by its text.
-#[doc(hidden)]
 pub fn fields_with_passwords(scenario: &Value) -> Vec<String> {
     let mut found = Vec::new();
     for (key, value) in scenario.as_object().into_iter().flatten() {

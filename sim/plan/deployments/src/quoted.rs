@@ -8,7 +8,6 @@ use serde_path_to_error::{Error, Segment};
 ///
 /// # Errors
 /// The value has another form than `T`.
-#[doc(hidden)]
 pub fn read_unquoted<T: DeserializeOwned>(mut value: Value) -> Result<T, Error<serde_json::Error>> {
     loop {
         match serde_path_to_error::deserialize(&value) {

@@ -9,16 +9,13 @@ use std::rc::Rc;
 
 /// The facts that a run learns only while its containers start.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Findings {
     pub software: String,
     pub digests: BTreeMap<String, String>,
     /// The name of the Compose project, which is a part of its containers' names.
-    #[doc(hidden)]
     pub project: String,
     pub passwords: BTreeSet<String>,
     /// The facts that the causes of a run can state.
-    #[doc(hidden)]
     pub setup: Option<firedrill_checkers::record::setup::Setup>,
     /// The processes of each container at the end of the discovery.
     pub(crate) processes: Vec<Vec<firedrill_binary::Running>>,
@@ -49,8 +46,6 @@ impl Findings {
 }
 
 /// What runs on the backend `binary`.
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct RealPrograms {
     /// The software and its release, for results.
     pub software: String,

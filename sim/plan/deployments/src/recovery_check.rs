@@ -196,7 +196,6 @@ fn only_connects(port: u16) -> Query {
 }
 
 /// Returns a question that shows only whether a member has opened its port. A server that is still starting often has not.
-#[doc(hidden)]
 pub fn takes_connections(node: usize, port: u16) -> Question {
     Question::new(node, QuestionRoute::Ask(only_connects(port)), "takes no connections", |_| {
         Answer::Counted(0)
@@ -272,7 +271,6 @@ pub(crate) fn console(member: &Member) -> Console {
 }
 
 /// Returns those ways for programs outside containers.
-#[doc(hidden)]
 pub fn consoles_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -> u16) -> Vec<Console> {
     let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
     servers
@@ -310,7 +308,6 @@ impl InstalledServer {
 }
 
 /// Returns the questions for programs outside containers. Their commands show which of the built-in servers they run.
-#[doc(hidden)]
 pub fn questions_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -> u16) -> Vec<Question> {
     let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
     servers.flat_map(|(node, program)| questions_for_program(*node, port_of(*node), program)).collect()

@@ -39,7 +39,7 @@ impl ContainerRuntime for Simulation {
     }
 
     fn check_host(&self) -> Result<(), HostError> {
-        crate::host::validate_host()
+        crate::host::check_host()
     }
 
     fn start(
@@ -63,7 +63,6 @@ impl ContainerRuntime for Simulation {
 }
 
 /// Does some work, and also returns the world of its last discovery, from which a run on this thread can continue.
-#[doc(hidden)]
 pub fn keeping_discovery<T>(work: impl FnOnce() -> T) -> (T, Snapshots) {
     struct Forget;
     impl Drop for Forget {

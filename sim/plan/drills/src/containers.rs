@@ -19,7 +19,6 @@ impl Draft {
     /// # Errors
     /// The servers' timeouts do not fit the drills, or the hint `drills` is invalid. `hints` is its place in the deployment's own
     /// files, and `settings` may have it too.
-    #[doc(hidden)]
     pub fn of_containers(
         ledger: &Ledger,
         start: FirstStart,
@@ -74,7 +73,6 @@ pub(crate) fn failed_discovery(error: &DiscoveryError, message: String) -> Error
 ///
 /// # Errors
 /// One of them is invalid. The error begins with `place`.
-#[doc(hidden)]
 pub fn check_hints(hints: &Value, place: &str) -> Result<(), Error> {
     let mut fields = hints["drills"].as_object().cloned().unwrap_or_default();
     fields.extend(hints.get("accept").map(|risks| ("accept".to_owned(), risks.clone())));

@@ -19,7 +19,6 @@ use std::path::Path;
 
 /// A deployment as the `system` of a scenario, with an account of how it was read.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Draft {
     /// The value of `system` in a scenario.
     pub system: Value,
@@ -76,13 +75,11 @@ impl Draft {
     }
 
     /// Whether a run of these containers can tell which data node is the primary.
-    #[doc(hidden)]
     pub fn has_primary(&self) -> bool {
         self.topology.has_primary
     }
 
     /// Lets the drills run on a model, and returns that for the rest of its description.
-    #[doc(hidden)]
     pub fn use_model(&mut self, facts: ModelFacts) -> &mut Model {
         self.notes.extend(catalog::notes_on_model(&facts));
         self.model.insert(Model {

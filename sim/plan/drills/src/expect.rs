@@ -32,18 +32,11 @@ pub(crate) const RPO_METRICS: [&str; 5] =
 
 /// One expectation of a drill. The numbers are the assumed targets, which an objective replaces.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Expect {
     /// No outage is longer than a failover may take.
     Recovery,
     /// No outage is longer than this many ms.
     RecoveryWithin(u64),
-    /// The older name of `Recovery`.
-    WriteGap,
-    /// The older name of `RecoveryWithin`.
-    WriteGapWithin(u64),
-    /// The older name of `RecoveryAfterLag`.
-    WriteGapAfter(u64),
     /// At most this many acknowledged writes are lost.
     LostWrites(u64),
     NoFailover,
@@ -71,40 +64,28 @@ pub enum Expect {
     RestoreLoss(u64),
     RestoreTime,
     /// No more is lost than asynchronous replication may lose in this kind of fault.
-    #[doc(hidden)]
     Loses(Loss),
     /// The writes of at most this many ms are lost.
-    #[doc(hidden)]
     LossWithin(u64),
     /// No write is lost to split-brain.
-    #[doc(hidden)]
     NoDivergence,
-    #[doc(hidden)]
     Linearizable,
     /// Another node has become the primary.
-    #[doc(hidden)]
     Handover,
-    #[doc(hidden)]
     SizeFits,
-    #[doc(hidden)]
     InvariantsHold,
     /// No outage is longer than a failover may take after replication has stalled for this many ms. An RTO is not extended by that time.
     RecoveryAfterLag(u64),
     /// A restore of the drill's own little data does not take longer than the RTO.
-    #[doc(hidden)]
     LeastRestoreTime,
     /// Only the last loss of a machine may lose writes.
-    #[doc(hidden)]
     NoLossBeforeHostCrash,
     /// No other container has changed for good.
-    #[doc(hidden)]
     SteadyState,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub enum Loss {
     None,
     /// Failures take the writes that were not yet on a disk or a replica. The longest loss counts, so their number does not matter.
@@ -117,7 +98,6 @@ pub enum Loss {
 
 /// The limits for recovery time and data loss, in ms.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Objectives {
     pub rto_ms: Option<u64>,
     pub rpo_ms: Option<u64>,
@@ -155,11 +135,9 @@ impl Objectives {
         match (expect, self.rpo_ms) {
             (Expect::OneHolder, _) => "split_brain.ms <= 100ms".to_owned(),
             (Expect::OneHolderDuringFailover, _) => "split_brain.address <= 100ms".to_owned(),
-            (Expect::Recovery | Expect::WriteGap, _) => within(OUTAGE, self.assumed_recovery_ms),
-            (Expect::RecoveryWithin(limit) | Expect::WriteGapWithin(limit), _) => within(OUTAGE, limit),
-            (Expect::RecoveryAfterLag(lag) | Expect::WriteGapAfter(lag), _) => {
-                within(OUTAGE, self.assumed_recovery_ms + lag)
-            }
+            (Expect::Recovery, _) => within(OUTAGE, self.assumed_recovery_ms),
+            (Expect::RecoveryWithin(limit), _) => within(OUTAGE, limit),
+            (Expect::RecoveryAfterLag(lag), _) => within(OUTAGE, self.assumed_recovery_ms + lag),
             (Expect::LostWrites(_), Some(0)) | (Expect::LostWrites(0), None) => format!("{LOST_WRITES} == 0"),
             (Expect::LostWrites(_), Some(rpo)) => format!("{LOSS} <= {}", ms(rpo)),
             (Expect::LostWrites(limit), None) => format!("{LOST_WRITES} <= {limit}"),

@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 
 /// An experiment, a schedule or a workflow of Chaos Mesh, in the words of a scenario.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Experiment {
     /// The name of its scenario.
     pub name: String,

@@ -31,7 +31,6 @@ mod read_profile;
 mod report;
 mod request;
 mod servers;
-#[doc(hidden)]
 pub mod settings;
 mod size;
 mod sources;
@@ -40,24 +39,18 @@ mod steady_state;
 mod steps;
 mod upgrade;
 
-#[doc(hidden)]
 pub use catalog::{SAMPLE_DRILL, failure_rank, is_short_race, manual_page, title_of};
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;
-#[doc(hidden)]
 pub use firedrill_deployments::size::ByteRate;
-#[doc(hidden)]
 pub use fit::model_on_programs;
 pub use folder::{COPIES, Files, open_folder};
-#[doc(hidden)]
 pub use model::{HookFailover, ModelFacts, ModelKind, NEW_POD_MS, NO_HOOK, Pods};
 pub use model::{Model, NodeConfig};
-#[doc(hidden)]
 pub use platform::kubernetes::DELETE;
 pub use profile::Profile;
 pub use quorum::tolerates_no_loss;
-#[doc(hidden)]
 pub use read_profile::InvalidProfile;
 pub use report::{Report, entry_for};
 pub use request::Request;
@@ -85,7 +78,6 @@ pub fn write(request: &Request, read: Reader) -> Result<Report, Error> {
 }
 
 /// Returns the detection time of the deployment, if a command has written this folder for its own run.
-#[doc(hidden)]
 pub fn detection_of_run(folder: &std::path::Path) -> Option<u64> {
     Record::read(folder).ok()??.detection_of_run_ms
 }

@@ -17,7 +17,6 @@ use std::time::Duration;
 const TIME_MAX: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, thiserror::Error)]
-#[doc(hidden)]
 pub enum InvalidProfile {
     /// A field is unknown or has the wrong form. The text is that of the parser.
     #[error("{0}")]
@@ -94,11 +93,6 @@ impl Profile {
     ///
     /// # Errors
     /// A field is invalid.
-    pub fn of_value(value: Value) -> Result<Profile, String> {
-        Profile::of_fields(value).map_err(|why| why.to_string())
-    }
-
-    #[doc(hidden)]
     pub fn of_fields(fields: Value) -> Result<Profile, InvalidProfile> {
         let profile: Profile = firedrill_deployments::read_unquoted(fields)
             .map_err(|error| InvalidProfile::Field(error.inner().to_string()))?;

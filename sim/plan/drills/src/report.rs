@@ -172,13 +172,11 @@ impl Report {
     }
 
     /// Returns the reason why the deployment does not get a standard drill.
-    #[doc(hidden)]
     pub fn reason_to_omit(&self, drill: &str) -> Option<&str> {
         self.content.omitted.iter().find(|omission| omission.drill == drill).map(|omission| &*omission.reason)
     }
 
     /// Returns the names of the drills' files whose seeds a hint or a server profile has set.
-    #[doc(hidden)]
     pub fn files_with_given_seeds(&self) -> &[String] {
         &self.with_given_seeds
     }
@@ -200,13 +198,11 @@ impl Report {
     }
 
     /// Returns the labelled findings that every run shows: what was read, the gaps, the warnings, and the parts that are not simulated.
-    #[doc(hidden)]
     pub fn essentials(&self) -> Vec<(&'static str, String)> {
         self.content.lines(FOR_RUNS, self.is_minor).into_iter().filter(is_essential).collect()
     }
 
     /// Returns the other labelled findings, such as the roles, the assumptions and the drills that do not apply.
-    #[doc(hidden)]
     pub fn details(&self) -> Vec<(&'static str, String)> {
         self.content.lines(FOR_RUNS, self.is_minor).into_iter().filter(|line| !is_essential(line)).collect()
     }

@@ -6,7 +6,7 @@ use crate::folder::record::{RECORD, Record, SettingsRecord, WrittenBy, seen_from
 use crate::servers;
 use crate::settings::{CheckedSettings, RTO_RANGE, Renderer, dot_if_empty};
 use firedrill_deployments::compose::TestedApplication;
-use firedrill_deployments::kubernetes::validate_namespace;
+use firedrill_deployments::kubernetes::check_namespace;
 use firedrill_deployments::size::{ByteRate, Size};
 use firedrill_deployments::topology::Topology;
 use firedrill_input::Error;
@@ -33,7 +33,6 @@ const NEEDS_APPLICATION: &str = "--check and --test need containers or a descrip
 
 /// The input files, the objectives and the folder of the drills. `firedrill_import::Options` explains the fields.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Request {
     pub from: Vec<PathBuf>,
     pub system: Option<String>,
@@ -57,12 +56,9 @@ pub struct Request {
     pub upgrade_to: Option<String>,
     pub data_size: Option<u64>,
     pub write_rate: Option<u64>,
-    #[doc(hidden)]
     pub helm: HelmOptions,
     /// Only a command that writes drills for its own run sets this, to the detection time of its baseline or else to 0.
-    #[doc(hidden)]
     pub least_detection_ms: Option<u64>,
-    #[doc(hidden)]
     pub is_for_test: bool,
     /// The `firedrill.yaml` among the files, and the options that were taken from it. Completing the request sets them.
     settings: Option<(CheckedSettings, SettingsRecord)>,
@@ -80,14 +76,12 @@ impl Request {
     ///
     /// # Errors
     /// The folder has no valid record, or an input came through a pipe.
-    #[doc(hidden)]
     pub fn remembered(out: &Path) -> Result<Request, Error> {
         Request { out: out.to_owned(), real: true, ..Request::default() }
             .completed(Record::read(out)?.as_ref())
     }
 
     /// Returns the input files without `firedrill.yaml`.
-    #[doc(hidden)]
     pub fn deployment_files(&self) -> impl Iterator<Item = &PathBuf> {
         self.from.iter().filter(|path| Some(*path) != self.settings_file())
     }
@@ -280,7 +274,7 @@ impl Request {
                 "--namespace needs manifests and --real\n  help: leave it out".to_owned(),
             ));
         }
-        validate_namespace(name).map_err(|why| Error::Usage(format!("--namespace: {why}")))
+        check_namespace(name).map_err(|why| Error::Usage(format!("--namespace: {why}")))
     }
 
     /// Returns a record of these options, without the generated files.

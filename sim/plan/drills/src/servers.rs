@@ -17,7 +17,6 @@ use serde_json::{Map, Value};
 use std::path::Path;
 
 /// The folder of one server.
-#[non_exhaustive]
 pub struct Server {
     /// The value of `system` in a scenario. It names included files by the paths at which they can be read.
     pub system: Value,

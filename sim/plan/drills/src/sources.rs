@@ -36,7 +36,6 @@ pub(crate) fn digests(ledger: &Ledger, folder: &Path) -> BTreeMap<String, String
 ///
 /// # Errors
 /// A file has changed.
-#[doc(hidden)]
 pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Error> {
     let folder = &given.out;
     let ledger = Ledger::default();

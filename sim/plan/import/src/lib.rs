@@ -11,18 +11,13 @@ mod rendering;
 mod sorted;
 mod translation;
 
-#[doc(hidden)]
 pub use find::{command_for_working_folder, find_deployment};
-#[doc(hidden)]
 pub use firedrill_drills::kubernetes::HelmOptions;
-#[doc(hidden)]
 pub use firedrill_drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
-#[doc(hidden)]
 pub use firedrill_drills::{ByteRate, SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
 pub use firedrill_input::{Error, withheld};
 pub use options::{ChartVersion, Options, ServerVersion};
-#[doc(hidden)]
 pub use rendering::{Origin, Untraced};
 
 use firedrill_drills::kubernetes::Derived;
@@ -35,12 +30,6 @@ use std::path::Path;
 /// # Errors
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn import(options: &Options) -> Result<Report, Error> {
-    import_in_detail(options).map_err(Error::documented)
-}
-
-/// Does the same as [`import`], but the error of a failed start has the folder of its logs.
-#[doc(hidden)]
-pub fn import_in_detail(options: &Options) -> Result<Report, Error> {
     firedrill_drills::write(&options.request(), draft_deployment)
 }
 
@@ -48,10 +37,8 @@ pub fn import_in_detail(options: &Options) -> Result<Report, Error> {
 ///
 /// # Errors
 /// A file has changed.
-#[doc(hidden)]
 pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
-    let warning =
-        firedrill_drills::check_sources(&options.request(), draft_deployment).map_err(Error::documented)?;
+    let warning = firedrill_drills::check_sources(&options.request(), draft_deployment)?;
     Ok(rendering::check(&options.out)?.or(warning))
 }
 

@@ -38,7 +38,6 @@ impl FromStr for ChartVersion {
 
 /// What to read, and where to write the scenarios.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The files of one deployment. `-` is the standard input. A `firedrill.yaml` among them gives the options that are not set.
     pub from: Vec<PathBuf>,
@@ -87,14 +86,11 @@ pub struct Options {
     pub write_rate: Option<u64>,
     /// A command that writes drills for its own run sets this, to the detection time of its baseline or else to 0. The short faults then
     /// keep their length, so that a detection which has become too eager fails.
-    #[doc(hidden)]
     pub least_detection_ms: Option<u64>,
     /// `firedrill test` sets this. An application with a single database then gets a check of its own, and no container
     /// sees the results.
-    #[doc(hidden)]
     pub is_for_test: bool,
     /// With `real`: the options for a chart among the files.
-    #[doc(hidden)]
     pub helm: HelmOptions,
 }
 

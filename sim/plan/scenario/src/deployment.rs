@@ -115,19 +115,16 @@ pub(super) fn without_reservations(text: &str) -> Cow<'_, str> {
 
 impl Loaded {
     /// The ways in which the scenario differs from the deployment that it was generated from, if they were recorded.
-    #[doc(hidden)]
     pub fn reservations(&self) -> Option<Reservations> {
         reservations_in(&self.text).map(|(_, reservations)| reservations)
     }
 
     /// Writes the text anew after the scenario was changed. It takes one line, because its places are those of no file.
-    #[doc(hidden)]
     pub fn renew_text(&mut self) {
         self.write_text(self.reservations());
     }
 
     /// Replaces the reservations that it has. Everything else in its text keeps its line.
-    #[doc(hidden)]
     pub fn replace_reservations(&mut self, reservations: &Reservations) {
         if let Some((from, to, _)) = value_of(&self.text, RESERVATIONS) {
             let line_ends = "\n".repeat(self.text[from..to].matches('\n').count());
@@ -136,7 +133,6 @@ impl Loaded {
     }
 
     /// Adds an accepted risk to its reservations.
-    #[doc(hidden)]
     pub fn accept(&mut self, risk: crate::risks::Risk) {
         let mut reservations = self.reservations().unwrap_or_default();
         reservations.accepted.insert(self.scenario.name.clone(), risk);
@@ -144,7 +140,6 @@ impl Loaded {
     }
 
     /// Adds accepted risks that name a cause to its reservations. They replace the entries of the same names.
-    #[doc(hidden)]
     pub fn accept_causes(&mut self, risks: &crate::risks::Risks) {
         if !risks.is_empty() {
             let mut reservations = self.reservations().unwrap_or_default();

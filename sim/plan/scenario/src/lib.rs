@@ -13,19 +13,15 @@ pub mod form;
 mod included;
 mod load;
 mod locate;
-#[doc(hidden)]
 pub mod logs;
 mod places;
 mod plain;
 pub mod references;
 mod refine;
-#[doc(hidden)]
 pub mod reservations;
 mod reword;
-#[doc(hidden)]
 pub mod risks;
 mod seeds;
-#[doc(hidden)]
 pub mod shortened;
 pub mod units;
 
@@ -325,12 +321,10 @@ pub struct Targets {
 }
 
 /// The tag of a scenario that lets a real certificate expire before its first fault, and renews it with its second one.
-#[doc(hidden)]
 pub const CERTIFICATE_EXPIRES: &str = "certificate-expires";
 
 impl Scenario {
     /// Whether it has the tag [`CERTIFICATE_EXPIRES`].
-    #[doc(hidden)]
     pub fn lets_certificate_expire(&self) -> bool {
         self.tags.iter().any(|tag| tag == CERTIFICATE_EXPIRES)
     }

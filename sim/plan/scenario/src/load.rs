@@ -94,7 +94,6 @@ pub fn load(path: &Path) -> Result<Loaded, LoadError> {
 ///
 /// # Errors
 /// The text is not JSON, does not have the form, or makes no sense.
-#[doc(hidden)]
 pub fn load_at(written: &str, path: &Path) -> Result<Loaded, LoadError> {
     let shown = path.display().to_string();
     let unreadable = |why| LoadError::Missing { path: shown.clone(), source: std::io::Error::other(why) };

@@ -12,7 +12,6 @@ pub const RESERVATIONS: &str = "reservations";
 /// What a reader must know before applying the results to the real deployment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Reservations {
     /// The parts that no drill tests and that the user has not excluded, each with the way to test or exclude it. With any of
     /// them, a test run is at best inconclusive.

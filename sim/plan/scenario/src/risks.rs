@@ -202,7 +202,6 @@ pub fn read(path: &Path) -> Result<Risks, Error> {
 }
 
 /// The contents of a file of settings, such as `firedrill.yaml`.
-#[doc(hidden)]
 #[derive(Debug, Default, PartialEq)]
 pub struct Settings {
     /// The entries under `accept`.

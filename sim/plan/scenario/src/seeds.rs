@@ -63,7 +63,6 @@ impl Seeds {
     }
 
     /// Returns the seeds of [`Seeds::list`] one by one. Ascending ranges take no memory, however long they are.
-    #[doc(hidden)]
     pub fn iter(&self, entropy: u64) -> Result<impl Iterator<Item = u64> + use<>, SeedsError> {
         let mut ranges = self.ranges(Some(entropy))?;
         if !ranges.is_sorted_by(|one, next| one.end() < next.start()) {

@@ -56,7 +56,6 @@ fn limit(scenario: &Scenario, fault: &Fault) -> Span {
 }
 
 /// The sentence for a fault that lasts less long than it is written.
-#[doc(hidden)]
 pub fn in_length(scenario: &Scenario, at: usize, lasted: Span, length: Span) -> String {
     let why = match scenario.faults[at].lasts() {
         Some(_) => healing(scenario),
@@ -71,7 +70,6 @@ pub fn in_length(scenario: &Scenario, at: usize, lasted: Span, length: Span) -> 
 }
 
 /// The sentence for a repeated fault that begins less often than it is written.
-#[doc(hidden)]
 pub fn in_number(scenario: &Scenario, at: usize, begun: u32) -> String {
     let (times, _) = scenario.faults[at].repeats();
     format!(
@@ -82,7 +80,6 @@ pub fn in_number(scenario: &Scenario, at: usize, begun: u32) -> String {
 }
 
 /// What a user can do about faults that are cut short.
-#[doc(hidden)]
 pub fn help(faults: usize) -> String {
     format!(
         "Choose a longer `duration` or a later `heal_at`, or allow it with the expectation `{SHORTENED} <= {faults}`"

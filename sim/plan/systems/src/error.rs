@@ -7,7 +7,6 @@ use firedrill_protocols::redis::version::Version;
 
 /// The real programs of a system cannot be prepared. Each variant is displayed as a complete message for the user.
 #[derive(Debug, thiserror::Error)]
-#[doc(hidden)]
 pub enum ProgramsError {
     #[error("no real program can run the system `{0}`: run its model")]
     OnlyModel(&'static str),

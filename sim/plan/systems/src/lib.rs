@@ -11,17 +11,13 @@ mod real;
 mod redis_server;
 pub mod release;
 mod sentinel;
-#[doc(hidden)]
 pub mod servers;
 
-#[doc(hidden)]
 pub use error::ProgramsError;
-#[doc(hidden)]
 pub use firedrill_deployments::{Containers, topology};
 pub use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
 pub use firedrill_worlds::compiled::Worlds;
 pub use own::OwnCode;
-#[doc(hidden)]
 pub use redis_server::written_for;
 
 pub use firedrill_simulator::layout::{Builder, Client, Network, SIMULATED};
@@ -77,14 +73,7 @@ pub trait SystemUnderTest {
     ///
     /// # Errors
     /// A program is missing, or a setting exists in the model only.
-    #[doc(hidden)]
-    fn programs(&self, layout: &Layout<Self::System>) -> Result<RealPrograms, String> {
-        self.try_programs(layout).map_err(|error| error.to_string())
-    }
-
-    /// Does the same as [`programs`](Self::programs), with a typed error. A system implements this one, which the engine calls.
-    #[doc(hidden)]
-    fn try_programs(&self, layout: &Layout<Self::System>) -> Result<RealPrograms, ProgramsError> {
+    fn programs(&self, layout: &Layout<Self::System>) -> Result<RealPrograms, ProgramsError> {
         let _ = layout;
         Err(ProgramsError::OnlyModel(Self::System::NAME))
     }
@@ -92,12 +81,6 @@ pub trait SystemUnderTest {
     /// What is wrong with its settings, before anything is built from them.
     fn problems(&self) -> Vec<Problem> {
         Vec::new()
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `problems`"]
-    fn oddities(&self) -> Vec<Problem> {
-        self.problems()
     }
 
     /// Says that the model runs in the place of a release that it does not describe, if it does. Such a scenario never passes.
@@ -123,14 +106,12 @@ pub trait SystemUnderTest {
     }
 
     /// The exit code with which a real server ends because an operator's command asks it to, if it does.
-    #[doc(hidden)]
     fn exit_code_on_command(&self, words: &str) -> Option<u8> {
         let _ = words;
         None
     }
 
     /// The kind of node that votes on failovers, if the checks can explain a missing failover from their steps.
-    #[doc(hidden)]
     fn voters(&self) -> Option<Voters> {
         None
     }
@@ -183,10 +164,6 @@ pub struct Mention {
     /// The names that may stand there.
     pub known: Vec<String>,
 }
-
-/// Its older name.
-#[doc(hidden)]
-pub use Problem as Oddity;
 
 /// What is wrong with a system's settings, in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -275,7 +252,6 @@ impl SystemConfig {
         self.containers().is_some()
     }
 
-    #[doc(hidden)]
     pub fn containers(&self) -> Option<&dyn Containers> {
         match self {
             SystemConfig::Compose(config) => Some(&**config),
@@ -285,7 +261,6 @@ impl SystemConfig {
     }
 
     /// Returns the members, their roles and their places, if it consists of real programs.
-    #[doc(hidden)]
     pub fn topology(&self) -> Option<topology::Topology> {
         match self {
             SystemConfig::Compose(config) => Some(config.as_ref().into()),
@@ -298,12 +273,6 @@ impl SystemConfig {
     /// What is wrong with its settings.
     pub fn problems(&self) -> Vec<Problem> {
         whichever!(self, system => system.problems())
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `problems`"]
-    pub fn oddities(&self) -> Vec<Problem> {
-        self.problems()
     }
 
     /// Says that the model runs in the place of a release that it does not describe, if it does.
@@ -327,7 +296,6 @@ impl SystemConfig {
     }
 
     /// The exit code with which a real server ends because an operator's command asks it to, if it does.
-    #[doc(hidden)]
     pub fn exit_code_on_command(&self, words: &str) -> Option<u8> {
         whichever!(self, system => system.exit_code_on_command(words))
     }
@@ -364,7 +332,6 @@ impl SystemConfig {
     }
 
     /// The kind of node that votes on failovers, if that is known.
-    #[doc(hidden)]
     pub fn voters(&self) -> Option<Voters> {
         whichever!(self, system => system.voters())
     }

@@ -14,16 +14,15 @@ use firedrill_simulator::world::{Layout, Process};
 macro_rules! systems_under_test {
     ($($config:ty),*) => {$(
         impl SystemUnderTest for $config {
-            // The released interface names this type. These systems use nothing of it.
             type System = OwnCode;
 
             fn layout(&self, network: Network, clients: &[Client]) -> Layout<OwnCode> {
                 with_other_type(&RealSystem::layout(self, network, clients))
             }
 
-            fn try_programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, ProgramsError> {
+            fn programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, ProgramsError> {
                 // This is the method that each of these types has of its own.
-                Ok(<$config>::try_programs(self, &with_other_type(layout))?)
+                Ok(<$config>::programs(self, &with_other_type(layout))?)
             }
 
             fn problems(&self) -> Vec<Problem> {

@@ -5,7 +5,6 @@
 //! command and gives the verdict, and [`explore`] varies scenarios. [`scenario`], [`faults`], [`systems`], [`world`] and the other
 //! modules come from the crates below.
 
-#[doc(hidden)]
 #[macro_use]
 pub mod stderr;
 
@@ -14,19 +13,15 @@ pub mod campaign;
 pub mod explore;
 pub mod files;
 pub mod own;
-#[doc(hidden)]
 pub mod passwords;
 pub mod run;
 pub mod testing;
 
-#[doc(hidden)]
 pub use firedrill_checkers::CompactSort;
-#[doc(hidden)]
 pub use firedrill_deployments::images;
 pub use firedrill_gallery as gallery;
 pub use firedrill_input::nearest;
-#[doc(hidden)]
 pub use firedrill_scenario::reservations;
 pub use firedrill_scenario::{self as scenario, faults, units};
 pub use firedrill_systems as systems;
-pub use firedrill_worlds::{certificates, kernel, papers, trace, view, world};
+pub use firedrill_worlds::{certificates, kernel, trace, view, world};

@@ -36,8 +36,6 @@
 //!
 //! A fault that cannot reach your code has no effect. [`Drill::hold`] then fails as inconclusive and gives the reason.
 
-#![warn(missing_docs)]
-
 pub use firedrill_protocols::contract::{Failure, Key, Observation, Op, Outcome, Role, Value};
 pub use firedrill_worlds::own::{Asker, Client, Env, Files, fs, net, signal};
 
@@ -180,7 +178,7 @@ impl Drill {
     pub fn story(&self, seed: u64) -> String {
         let run = self.one(seed, false);
         let measured = measure(&self.loaded.scenario, &run.records);
-        firedrill_reports::story::story(&run.records, Some(&measured), &[], false).to_text()
+        firedrill_reports::timeline::timeline(&run.records, Some(&measured), &[], false).to_text()
     }
 
     /// Describes where two runs of a seed diverge, and how to fix that.

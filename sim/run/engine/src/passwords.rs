@@ -16,7 +16,6 @@ const MARK: char = '\u{1}';
 
 /// The passwords of a scenario.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Passwords(pub(crate) firedrill_secrets::Passwords);
 
 impl Passwords {

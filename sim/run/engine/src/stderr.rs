@@ -17,7 +17,6 @@ pub fn write(words: std::fmt::Arguments<'_>) {
 }
 
 /// Like the standard macro, but through [`write_line`].
-#[doc(hidden)]
 #[macro_export]
 macro_rules! eprintln {
     ($($words:tt)*) => {{
@@ -26,7 +25,6 @@ macro_rules! eprintln {
 }
 
 /// Like the standard macro, but through [`write()`].
-#[doc(hidden)]
 #[macro_export]
 macro_rules! eprint {
     ($($words:tt)*) => {{

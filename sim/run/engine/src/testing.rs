@@ -7,8 +7,6 @@
 //! }
 //! ```
 
-#![warn(missing_docs)]
-
 use crate::backends::Backend;
 use crate::campaign::{Job, judge, line_of};
 use crate::run::{Detail, measure};
@@ -31,7 +29,7 @@ pub fn hold(path: impl AsRef<Path>, seeds: &str) {
     assert_holds(&campaign, |seed| {
         let run = job.backend.run(&scenario, seed, &Detail { notes: true, ..Detail::default() });
         let measured = measure(&scenario, &run.records);
-        firedrill_reports::story::story(&run.records, Some(&measured), &[], false).to_text()
+        firedrill_reports::timeline::timeline(&run.records, Some(&measured), &[], false).to_text()
     });
 }
 

@@ -319,7 +319,7 @@ fn of_profile(profile: &Value) -> Fields {
 /// Starts containers once, because only their servers can tell their timeouts.
 fn of_containers(system: &SystemConfig) -> Result<Fields, String> {
     let Some(containers) = system.containers() else { return Ok(Fields::new()) };
-    let FirstStart { profile, topology, .. } = containers.first_start()?;
+    let FirstStart { profile, topology, .. } = containers.first_start().map_err(|error| error.to_string())?;
     let mut all = Value::from(of_profile(&profile));
     all["durable"] = (topology.measures_loss() && all["durable"] == true).into();
     all["converges"] = topology.compares_copies().into();

@@ -131,7 +131,7 @@ impl Folder {
         let loaded = Loaded { scenario: scenario.clone(), path: String::new(), text: String::new() };
         let job = Job { loaded, seeds: vec![plan.seed], own_seeds: true, backend };
         let line = line_from(&job, plan.seed, &ran.outcome, ran.measurement.clone());
-        let capsule = Capsule::of(&scenario, plan.seed, &ran.outcome, &line).to_json_with(&ran.outcome);
+        let capsule = Capsule::of(&scenario, plan.seed, &ran.outcome, &line).to_json();
         let [page, watched] =
             page::of(finding, &scenario, ran, &replay(self.0.path(), at, finding), &timeline(at));
         self.0.write_all(&[

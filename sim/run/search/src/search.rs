@@ -25,7 +25,6 @@ const FINDINGS_PER_SYMPTOM: usize = 3;
 
 /// The way in which plans are drawn. The benchmark compares the default with the others.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Strategy {
     #[default]
     Guided,

@@ -100,13 +100,14 @@ impl Files<'_> {
         let after = stopped::replayed(lab, scenario, *seed);
         let [file, capsule, page] = names_of(stem);
         let violations = violations(scenario, &after.records, &after.measurement);
-        let story = firedrill_reports::story::story_within(
+        let story = firedrill_reports::timeline::story_within(
             TIMELINE_MAX,
             &after.records,
             Some(&after.measurement),
             &violations,
         );
-        let moment = |line: firedrill_reports::story::Line| Moment { ms: line.at.as_ms(), text: line.text };
+        let moment =
+            |line: firedrill_reports::timeline::Line| Moment { ms: line.at.as_ms(), text: line.text };
         let faults = spans(&loaded.scenario, &ran.records, smallest, &after.records);
         let labels = |needed| {
             let which = faults.iter().filter(move |fault| fault.needed_ms.is_some() == needed);

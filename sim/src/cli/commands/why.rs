@@ -14,8 +14,8 @@ use crate::scenario::{Scenario, Seeds};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
 use firedrill_reports::result::Seed;
-use firedrill_reports::story::{Line, Weight, story};
 use firedrill_reports::text::printable;
+use firedrill_reports::timeline::{Line, Weight, story};
 use firedrill_reports::why::{Differs, Share, TurningPoint, Why};
 use std::path::PathBuf;
 

@@ -95,7 +95,7 @@ pub(crate) fn replayed(backend: Backend, scenario: &Scenario, seed: u64) -> Repl
     let outcome = backend.run(scenario, seed, &Detail { notes: true, ..Detail::default() });
     let measurement = crate::run::measure(scenario, &outcome.records);
     let line = line_from(&job, seed, &outcome, measurement.clone());
-    let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json_with(&outcome);
+    let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json();
     Replayed { records: outcome.records, measurement, capsule }
 }
 

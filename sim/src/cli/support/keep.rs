@@ -268,7 +268,7 @@ impl RunArchive<'_> {
                 continue;
             }
             let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
-            let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json_with(&outcome);
+            let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json();
             self.store.write(&name, Content::Exact(capsule.as_bytes()))?;
             failure.capsule = Some(name);
             failure.replay = checked_replay(job, &line);

@@ -122,7 +122,7 @@ fn keep(folder: &Path, job: &Job, seed: Seed, now: &str, made: &MadeRuns) -> Res
     let outcome = whole_run(job, seed.0, &Detail::default(), made)?;
     let line = line_from(job, seed.0, &outcome, measure(scenario, &outcome.records));
     let capsule = Capsule::of(scenario, seed.0, &outcome, &line);
-    let text = Capsule { first_seen: Some(now.to_owned()), ..capsule }.to_json_with(&outcome);
+    let text = Capsule { first_seen: Some(now.to_owned()), ..capsule }.to_json();
     let usual = folder.join(format!("{}-{seed}.json", file_name(&scenario.name)));
     let mut names = std::iter::once(usual.clone()).chain((1..).map(|number| numbered(&usual, number)));
     let path = names.find(|path| path.symlink_metadata().is_err()).unwrap_or_default();

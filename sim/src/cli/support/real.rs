@@ -273,7 +273,7 @@ impl BackendArgs {
 
 /// Fails if this machine cannot run real programs.
 pub(crate) fn check_host() -> Result<(), Failure> {
-    installation::validate_host().map_err(|why| Failure::Node(std::io::Error::other(why)))
+    installation::check_host().map_err(|why| Failure::Node(std::io::Error::other(why)))
 }
 
 /// Many scenarios of a campaign have the same warning.

@@ -19,7 +19,7 @@ pub(crate) fn replayed(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Replaye
         let job = Job { loaded, seeds: vec![seed], own_seeds: true, backend: lab.backend() };
         let measurement = crate::run::measure(scenario, &outcome.records);
         let line = line_from(&job, seed, &outcome, measurement.clone());
-        let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json_with(&outcome);
+        let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json();
         Replayed { records: outcome.records, measurement, capsule }
     })
 }

@@ -24,10 +24,10 @@ use firedrill_protocols::memgraph::message::{Answer, Bolt, Message as Graph, Que
 use firedrill_protocols::memgraph::state::Address;
 use firedrill_protocols::memgraph::{Kind, Memgraph};
 use firedrill_protocols::raft::service::Service;
-use firedrill_protocols::redis::message::{
+use firedrill_protocols::redis::wire::message::{
     Command, Entry as Kept, Message as Redis, Reply, Snapshot, Stored,
 };
-use firedrill_protocols::redis::values::{Datum, Hex, Key, Offset, ReplId};
+use firedrill_protocols::redis::wire::values::{Datum, Hex, Key, Offset, ReplId};
 use firedrill_protocols::sentinel::SentinelSystem;
 use std::path::Path;
 use std::sync::Arc;
@@ -160,7 +160,7 @@ fn eat_scenario(bytes: &[u8]) -> bool {
 }
 
 fn eat_capsule(bytes: &[u8]) -> bool {
-    Capsule::parse(&String::from_utf8_lossy(bytes), "fuzz.json").is_ok()
+    firedrill_engine::scenario::parse::<Capsule>(&String::from_utf8_lossy(bytes), "fuzz.json").is_ok()
 }
 
 fn eat_history(bytes: &[u8]) -> bool {

@@ -79,13 +79,7 @@ const FAULTS: [(&str, Fault); 18] = [
 ];
 
 /// The scenario that the set describes, or what is not understood.
-pub fn scenario(set: &Set, noise: &Noise) -> Result<Loaded, String> {
-    try_scenario(set, noise).map_err(|why| why.to_string())
-}
-
-/// Does the same as [`scenario`], with a typed error.
-#[doc(hidden)]
-pub fn try_scenario(set: &Set, noise: &Noise) -> Result<Loaded, UnusableSet> {
+pub fn scenario(set: &Set, noise: &Noise) -> Result<Loaded, UnusableSet> {
     if let Some(whole) = &set.scenario {
         let mut whole = whole.clone();
         whole["timer_lateness"] = noise.lateness();
@@ -629,8 +623,9 @@ mod tests {
 
     #[test]
     fn what_is_not_understood_is_named() {
-        let refused =
-            |id, description| scenario(&set(id, description), &Noise::default()).expect_err("no guess");
+        let refused = |id, description| {
+            scenario(&set(id, description), &Noise::default()).expect_err("no guess").to_string()
+        };
         let directive = refused("x", "fault kill, cluster-node-timeout 1000; extra config: 'io-threads 4'");
         assert!(directive.contains("io-threads"), "{directive}");
         assert!(refused("x", "something happens").contains("fault"));

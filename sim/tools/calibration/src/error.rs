@@ -4,7 +4,6 @@ use firedrill_engine::scenario::LoadError;
 
 /// A measured set gives no scenario. Each variant is displayed as the reason for leaving the set out.
 #[derive(Debug, thiserror::Error)]
-#[doc(hidden)]
 pub enum UnusableSet {
     #[error("it does not say which fault")]
     NoFault,

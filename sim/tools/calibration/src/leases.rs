@@ -26,13 +26,7 @@ pub fn names() -> impl Iterator<Item = String> {
 }
 
 /// The scenario of a set of leases; `None` if it is a set of something else.
-pub fn scenario(set: &Set) -> Option<Result<Loaded, String>> {
-    Some(try_scenario(set)?.map_err(|why| why.to_string()))
-}
-
-/// Does the same as [`scenario`], with a typed error.
-#[doc(hidden)]
-pub fn try_scenario(set: &Set) -> Option<Result<Loaded, UnusableSet>> {
+pub fn scenario(set: &Set) -> Option<Result<Loaded, UnusableSet>> {
     let service = set.text("service")?;
     let fault = set.text("fault")?;
     Some(stated(set, service, fault))

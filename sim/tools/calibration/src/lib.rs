@@ -6,7 +6,6 @@
 
 #![forbid(unsafe_code)]
 
-#[doc(hidden)]
 pub mod agreement;
 pub mod described;
 mod error;
@@ -16,7 +15,6 @@ pub mod leases;
 pub mod measured;
 pub mod runs;
 
-#[doc(hidden)]
 pub use error::UnusableSet;
 
 /// The page with the results for the project's own measurements.

@@ -31,10 +31,3 @@ pub use message::{Parent, SourceMessage, StoreAnswer, StoreAsk, StoreMessage, St
 
 #[cfg(test)]
 mod tests;
-
-// These paths were released, and keep working.
-#[doc(hidden)]
-pub use self::{
-    logic::schedule,
-    processes::{agent, link, object_store, restorer},
-};

@@ -19,8 +19,6 @@ mod state;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use forward::Forwards;
-#[doc(hidden)]
-pub use link::LinkTimeouts as Patience;
 pub use link::{Link, LinkEvent, LinkTimeouts};
 use renewal::Renewals;
 pub use state::{

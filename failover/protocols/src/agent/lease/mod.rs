@@ -106,24 +106,6 @@ impl Lease {
         Duration::from_micros(u64::try_from(span.saturating_sub(used)).unwrap_or(0))
     }
 
-    /// Whether the gate of acknowledgements asks for the lease.
-    #[deprecated(note = "compare the `check` setting with `LeaseCheck::Ack`")]
-    pub fn gates_ack(&self) -> bool {
-        match self.settings.check {
-            LeaseCheck::Ack => true,
-            LeaseCheck::Start | LeaseCheck::Timer | LeaseCheck::Off => false,
-        }
-    }
-
-    /// Whether an operation that begins asks for the lease.
-    #[deprecated(note = "compare the `check` setting with `LeaseCheck::Ack` and `LeaseCheck::Start`")]
-    pub fn gates_start(&self) -> bool {
-        match self.settings.check {
-            LeaseCheck::Ack | LeaseCheck::Start => true,
-            LeaseCheck::Timer | LeaseCheck::Off => false,
-        }
-    }
-
     /// Whether a lease that ran out takes the role away at all.
     pub fn used(&self) -> bool {
         self.settings.check != LeaseCheck::Off

@@ -33,9 +33,6 @@ pub struct PeerCommand {
     pub order: Command,
 }
 
-#[doc(hidden)]
-pub use self::PeerCommand as Errand;
-
 /// An ending under way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Ending {

@@ -49,9 +49,6 @@ pub enum RestartStep {
     AskReady(u16),
 }
 
-#[doc(hidden)]
-pub use self::RestartStep as Step;
-
 /// A readiness probe under way: what the process has said so far.
 #[derive(Clone, Copy, Debug)]
 struct ReadinessProbe {

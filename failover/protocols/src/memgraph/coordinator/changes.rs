@@ -1,6 +1,7 @@
 //! This module turns each query that changes the cluster into a Raft entry, or into the reason for refusing it.
 
-use super::super::state::{Address, Mode, Settings, Status as InstanceStatus};
+use super::super::settings::ClusterSettings;
+use super::super::state::{Address, Mode, Status as InstanceStatus};
 use super::*;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -189,7 +190,7 @@ fn host_and_port(text: &str) -> Result<Address, String> {
     Ok(Address::new(host, port))
 }
 
-fn setting(mut settings: Settings, key: &str, value: &str) -> Result<Settings, String> {
+fn setting(mut settings: ClusterSettings, key: &str, value: &str) -> Result<ClusterSettings, String> {
     let flag = || match value {
         "TRUE" => Ok(true),
         "FALSE" => Ok(false),

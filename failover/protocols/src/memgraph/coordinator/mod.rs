@@ -293,7 +293,6 @@ impl Coordinator {
     }
 
     /// Sets the Raft server and the management server of a coordinator that the configuration lacks.
-    #[doc(hidden)]
     pub fn set_servers(&mut self, member: Member, raft: Endpoint, management: Endpoint) {
         self.raft.set_address(member, raft.clone());
         self.config.raft_servers.insert(member, raft);

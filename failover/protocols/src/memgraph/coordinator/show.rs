@@ -1,7 +1,8 @@
 //! This module answers SHOW queries with the same columns as Memgraph.
 
 use super::super::rows::{Cell, Rows};
-use super::super::state::{Address, Settings};
+use super::super::settings::ClusterSettings;
+use super::super::state::Address;
 use super::super::storage::name_of;
 use super::*;
 use alloc::format;
@@ -121,7 +122,7 @@ impl Coordinator {
     }
 }
 
-fn show_settings(settings: &Settings) -> Rows {
+fn show_settings(settings: &ClusterSettings) -> Rows {
     let values = [
         ("enabled_reads_on_main", settings.enabled_reads_on_main.to_string()),
         ("sync_failover_only", settings.sync_failover_only.to_string()),

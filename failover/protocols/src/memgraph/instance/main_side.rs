@@ -468,13 +468,4 @@ impl Instance {
         };
         Rows::new(&columns, main.replicas.iter().zip(self.lags()).map(row).collect())
     }
-
-    /// Whether any replica is fed by two phases.
-    #[deprecated(note = "read the modes that SHOW REPLICAS reports")]
-    pub fn is_strict(&self) -> bool {
-        match &self.state {
-            State::Main(main) => main.replicas.iter().any(|replica| replica.config.mode == Mode::StrictSync),
-            State::Replica { .. } => false,
-        }
-    }
 }

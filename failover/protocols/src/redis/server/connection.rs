@@ -10,7 +10,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::net::Ipv4Addr;
 
-#[doc(hidden)]
 pub use crate::redis::wire::patterns::matches_pattern;
 
 /// One connection that a peer dialled.

@@ -164,7 +164,6 @@ impl Sides {
     }
 
     /// The same for a comparison that was made with this gate. Only a gated figure can make the verdict `unsure`.
-    #[doc(hidden)]
     pub fn gated(
         names: (String, String),
         comparison: &Comparison,

@@ -10,13 +10,11 @@ const BYTES: [u64; 2] = [16 << 20, 1 << 30];
 /// The thresholds for processes and for open files.
 const COUNTS: [u64; 2] = [64, 1_024];
 
-#[non_exhaustive]
 pub struct Check {
     pub subject: &'static str,
     pub findings: Vec<Finding>,
 }
 
-#[non_exhaustive]
 pub struct Finding {
     pub trouble: Trouble,
     /// Otherwise only some deployments will meet it.

@@ -25,7 +25,6 @@ const ALLOW_CALLS: &str =
 
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{cause}\n  help: {cure}")]
-#[non_exhaustive]
 pub struct Trouble {
     pub cause: String,
     pub cure: String,

@@ -2,7 +2,6 @@
 
 mod api;
 mod link;
-#[doc(hidden)]
 pub mod script;
 pub mod wire;
 

@@ -4,11 +4,9 @@ use crate::failure::{Cause, Result};
 use serde_json::{Map, Value, json};
 
 /// The names of the options, in small letters. MongoDB ignores their letter case.
-#[doc(hidden)]
 pub const MONGODB_OPTIONS: [&str; 4] = ["w", "journal", "wtimeoutms", "retrywrites"];
 
 /// The names of the options for reads, in small letters.
-#[doc(hidden)]
 pub const MONGODB_READ_OPTIONS: &[&str] = &["readconcernlevel"];
 
 /// The level of a read concern.

@@ -31,7 +31,6 @@ impl Channel {
     }
 
     /// As [`Channel::new`], with the cause of an error.
-    #[doc(hidden)]
     pub fn open(tls: &Tls, host: &str, now: Duration) -> Result<Channel, Failure> {
         let builder = ClientConfig::builder_with_details(provider(), Arc::new(Clock(now)))
             .with_safe_default_protocol_versions()
@@ -78,7 +77,6 @@ impl Channel {
     }
 
     /// As [`Channel::decrypt`], with the cause of an error.
-    #[doc(hidden)]
     pub fn receive(&mut self, mut bytes: &[u8], plain: &mut Vec<u8>) -> Result<(), Failure> {
         let unreadable = |why: std::io::Error| Cause::Denied.because(why.to_string());
         while !bytes.is_empty() && self.0.read_tls(&mut bytes).map_err(unreadable)? > 0 {

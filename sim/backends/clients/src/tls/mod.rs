@@ -19,7 +19,6 @@ use std::sync::Arc;
 /// The certificates that a client trusts and shows. It does not check host names, because it may know a server by another name than
 /// the application does.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct Tls {
     /// Without any, the client checks only the dates of the server's certificate.
     pub authorities: Arc<[Certificate]>,
@@ -29,7 +28,6 @@ pub struct Tls {
 }
 
 /// A client's certificate with those of its issuers, and its key.
-#[non_exhaustive]
 pub struct Identity {
     pub chain: Vec<Certificate>,
     #[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "only a build with TLS signs"))]

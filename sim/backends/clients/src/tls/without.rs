@@ -11,7 +11,6 @@ impl Channel {
         Channel::open(tls, host, now).map_err(|failure| failure.reason)
     }
 
-    #[doc(hidden)]
     pub fn open(_: &Tls, _: &str, _: Duration) -> Result<Channel, Failure> {
         Err(Cause::Tls(TlsProblem::NotBuilt)
             .because("this build has no TLS: build Firedrill with the feature `tls`"))
@@ -25,7 +24,6 @@ impl Channel {
         match *self {}
     }
 
-    #[doc(hidden)]
     pub fn receive(&mut self, _: &[u8], _: &mut Vec<u8>) -> Result<(), Failure> {
         match *self {}
     }

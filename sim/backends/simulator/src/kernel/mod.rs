@@ -24,7 +24,6 @@ mod disk;
 mod faults;
 mod handshake;
 mod pending;
-#[doc(hidden)]
 pub mod process;
 mod queue;
 mod session;
@@ -33,7 +32,6 @@ mod steps;
 mod tests;
 
 pub use crate::shared::settings::Settings;
-#[doc(hidden)]
 pub use crate::shared::{clock, lateness, network};
 pub use lateness::Lateness;
 pub use network::Latency;

@@ -14,14 +14,12 @@ pub mod net;
 mod panics;
 mod process;
 pub mod signal;
-#[doc(hidden)]
 pub mod system;
 mod whole_files;
 mod world;
 
 pub use client::{Asker, Client};
 pub use env::{Env, Files};
-#[doc(hidden)]
 pub use {
     client::{Begin, operations},
     env::ended,
@@ -33,7 +31,6 @@ use std::future::Future;
 use std::pin::Pin;
 
 /// The main future of a process.
-#[doc(hidden)]
 pub type Program = Pin<Box<dyn Future<Output = ()>>>;
 
 /// What such servers say to each other is bytes on streams of their own: no messages, timers or records of ours.

@@ -49,7 +49,6 @@ impl Latency {
     }
 
     #[inline(always)]
-    #[doc(hidden)]
     pub fn draw(&self, random: &mut ChaCha8Rng) -> u64 {
         use rand_core::Rng;
         u64::from(match &self.quantiles {

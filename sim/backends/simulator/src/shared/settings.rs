@@ -35,19 +35,14 @@ pub struct Settings {
 }
 
 /// The usual medians and 99th percentiles of the latency between hosts, of that inside a host, and of a sync.
-#[doc(hidden)]
 pub const USUAL_LATENCY: [Duration; 2] = [Duration::from_millis(1), Duration::from_millis(4)];
-#[doc(hidden)]
 pub const USUAL_LOOPBACK: [Duration; 2] = [Duration::from_micros(30), Duration::from_micros(90)];
-#[doc(hidden)]
 pub const USUAL_SYNC: [Duration; 2] = [Duration::from_millis(1), Duration::from_millis(5)];
 /// Linux's default for `tcp_syn_linear_timeouts`.
-#[doc(hidden)]
 pub const USUAL_SYN_LINEAR_TIMEOUTS: u8 = 4;
 
 impl Settings {
     /// Returns the environment of a scenario that sets none of this.
-    #[doc(hidden)]
     pub fn usual(seed: u64) -> Settings {
         let latency = |[p50, p99]: [Duration; 2]| Latency::new(p50, p99);
         Settings {

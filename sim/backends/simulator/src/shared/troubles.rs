@@ -75,10 +75,6 @@ impl DiskFaults {
     }
 }
 
-#[doc(hidden)]
-#[deprecated = "use `CertificateFaults`"]
-pub type PapersFaults = CertificateFaults;
-
 /// Changes of the certificates of one machine, with the handshakes before them: each handshake since has shown or judged
 /// what was changed.
 #[derive(Debug, Default)]

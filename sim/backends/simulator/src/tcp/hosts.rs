@@ -26,7 +26,6 @@ pub(super) fn with_hosts(file: &Path, command: &[String]) -> Vec<String> {
 }
 
 /// The reason why a server cannot get a private `/etc/hosts`.
-#[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 pub enum PrivateHostsError {
     /// `unshare` has failed with this message.
@@ -36,13 +35,7 @@ pub enum PrivateHostsError {
     CannotStart(io::Error),
 }
 
-/// Checks that this machine lets a server have a private `/etc/hosts`. The error quotes its refusal.
-pub fn are_possible() -> Result<(), String> {
-    check_private_hosts().map_err(|error| error.to_string())
-}
-
 /// Checks that this machine lets a server have a private `/etc/hosts`.
-#[doc(hidden)]
 pub fn check_private_hosts() -> Result<(), PrivateHostsError> {
     let words = with_hosts(Path::new("/etc/hosts"), &["true".to_owned()]);
     let output = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output();

@@ -18,8 +18,6 @@ mod servers;
 mod wire;
 mod world;
 
-pub use hosts::are_possible as private_hosts_are_possible;
-#[doc(hidden)]
 pub use hosts::{PrivateHostsError, check_private_hosts};
 pub use process::{read_assignment, run_node};
 pub use wire::Assignment;

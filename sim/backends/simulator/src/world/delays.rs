@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// A kind of place at which a thread can be held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum DelayPoint {
     /// Any system call, except those that only change the caller's own memory.
     Syscall,
@@ -19,7 +18,6 @@ pub enum DelayPoint {
 }
 
 /// The delays of the threads of one node. Shares are in parts per million.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ThreadDelays {
     /// The records name the fault and the node by these two.
@@ -35,13 +33,11 @@ pub struct ThreadDelays {
     pub only: Option<Vec<PlannedHold>>,
 }
 
-#[doc(hidden)]
 impl ThreadDelays {
     pub const SHORTEST_MICROS: u64 = 100;
 }
 
 /// A hold that a scenario names. Its fields are those of a recorded one.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedHold {
     pub point: String,

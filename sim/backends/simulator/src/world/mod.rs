@@ -10,11 +10,9 @@ mod server;
 mod transactions;
 
 pub use self::delays::DelayPoint;
-#[doc(hidden)]
 pub use self::delays::{PlannedHold, ThreadDelays};
 pub use self::names::{LookUpTrouble, Names, Resolution};
 pub use self::server::{HOSTS, Log, Look, MEANS, Server};
-#[doc(hidden)]
 pub use self::transactions::{TransactionAnswer, TransactionClient, TransactionRequest};
 
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
@@ -243,13 +241,11 @@ pub enum Action {
     /// Chooses what the disks of real programs keep in the following power losses.
     Keep(Survivors),
     /// Holds single threads of a real program back, until the fault heals.
-    #[doc(hidden)]
     DelayThreads(NodeIndex, Box<ThreadDelays>),
 }
 
 /// The unsynced changes that a power loss keeps. Each choice is one that the disk's mode allows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Survivors {
     #[default]
     Random,
@@ -257,14 +253,12 @@ pub enum Survivors {
     /// All changes of names survive, and as little data as possible.
     Names,
     /// All changes survive, except for a part of the last write.
-    #[doc(hidden)]
     Torn(Tear),
     /// All changes survive, except for a part of the last write to each file. A write that can tear in several ways draws one.
     EachTorn,
 }
 
 /// The damage that a power loss does to the last write.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Tear {
     /// The file grows, but the new bytes are zeros.
@@ -286,7 +280,6 @@ impl Tear {
 /// The way in which a file is damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FileHarm {
     /// One bit changes.
     FlippedBit,
@@ -295,10 +288,6 @@ pub enum FileHarm {
     /// The end of the file is cut off.
     Truncated,
 }
-
-/// An alias that keeps the released name working.
-#[doc(hidden)]
-pub use CertificateChange as PapersChange;
 
 /// What happens to a host's certificates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -435,14 +424,11 @@ pub enum Happening {
     /// Tells whether every check of the application has passed since it last failed. If so, none of those passes began earlier than this.
     Checked { passed_at: Option<SimTime> },
     /// The client for transactions with this number has answered.
-    #[doc(hidden)]
     Transacted { client: u16, answer: Box<TransactionAnswer> },
 }
 
 /// A series of starts of one member that have all failed in the same way.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RepeatedFailure {
     /// The end of the first of these starts, which tells one series from the next.
     pub since: SimTime,
@@ -454,12 +440,10 @@ pub struct RepeatedFailure {
 }
 
 /// Begins the words of a command that a real server gets in the Redis protocol.
-#[doc(hidden)]
 pub const REDIS_WORDS: &str = "redis:";
 
 /// A point at which a world can stop a real program, so that a fault strikes before the program does anything else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Point {
     /// The program has written to its log. The lines arrive as notes.
     Logged,
@@ -469,7 +453,6 @@ pub enum Point {
 
 /// A family of system calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Syscall {
     Sync,
     Rename,
@@ -541,7 +524,6 @@ pub trait World {
     }
 
     /// Gives a request to a client for transactions. Returns false if the world has no such clients.
-    #[doc(hidden)]
     fn transact(&mut self, client: TransactionClient, request: TransactionRequest) -> bool {
         let _ = (client, request);
         false
@@ -581,22 +563,18 @@ pub trait World {
     }
 
     /// Tells a world that adds a load of its own to start no further work.
-    #[doc(hidden)]
     fn end_load(&mut self) {}
 
     /// Lets the later roll calls also compare the user's own data with its state before the first fault.
-    #[doc(hidden)]
     fn take_inventories(&mut self) {}
 
     /// Returns the failure that a member has repeated without progress since the last fault began or ended.
-    #[doc(hidden)]
     fn repeated_failure(&mut self, node: NodeIndex) -> Option<RepeatedFailure> {
         let _ = node;
         None
     }
 
     /// Records from now on what these containers do, in ticks of this length.
-    #[doc(hidden)]
     fn watch_containers(&mut self, containers: &[NodeIndex], tick: Duration) {
         let _ = (containers, tick);
     }

@@ -205,7 +205,6 @@ impl Names {
     }
 
     /// Whether a machine's lookups get no answer at all, and whether they get an error in place of one.
-    #[doc(hidden)]
     pub fn outage_of(&self, host: HostIndex) -> (bool, bool) {
         let has = |kind| {
             self.troubles.iter().any(|(_, troubled, trouble, _)| *troubled == host && *trouble == kind)
@@ -224,13 +223,11 @@ impl Names {
     }
 
     /// Whether a machine cannot resolve its own names now.
-    #[doc(hidden)]
     pub fn misses_own_name(&self, host: HostIndex) -> bool {
         self.hiding_own_name(host).next().is_some()
     }
 
     /// Counts a lookup that failed because the machine's own names are missing.
-    #[doc(hidden)]
     pub fn count_missed_own_name(&self, host: HostIndex) {
         self.hiding_own_name(host).for_each(|fault| self.count(fault));
     }

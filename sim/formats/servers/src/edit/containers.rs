@@ -12,7 +12,6 @@ const EXTENDS_MAX: usize = 8;
 
 /// A container of the running deployment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Container {
     /// The service of a Compose file, or the name of a pod, which begins with that of its workload.
     pub service: String,

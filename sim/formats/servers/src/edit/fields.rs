@@ -5,7 +5,6 @@ use super::outline::{Node, documents};
 use serde_json::{Value, json};
 
 /// Returns the text of a YAML file in whose first document the field at `path` has this value.
-#[doc(hidden)]
 pub fn with_field(text: &str, path: &[&str], value: &Value) -> Option<String> {
     let mut draft = Draft::new(&[text]);
     let texts = draft.texts();

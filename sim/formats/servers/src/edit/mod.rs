@@ -19,7 +19,6 @@ mod values;
 mod volumes;
 
 pub use containers::Container;
-#[doc(hidden)]
 pub use fields::with_field;
 pub(crate) use objects::ObjectEdit;
 
@@ -38,7 +37,6 @@ const STATEFUL_SET: &str = "{statefulset}";
 
 /// One step of a change. The manual's page `folders` explains the fields.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Edit {
     /// The name of an option. An ending ` *` stands for one more word before the value, such as the name of a group.
     pub(crate) option: String,
@@ -76,7 +74,6 @@ pub struct Edit {
 
 /// One changed line. A new line has no text before, and stands below the line with this index.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Changed {
     pub file: usize,
     pub index: usize,
@@ -86,7 +83,6 @@ pub struct Changed {
 
 impl Changed {
     /// Returns a changed line of the first file.
-    #[doc(hidden)]
     pub fn new(index: usize, before: &str, after: &str) -> Changed {
         Changed { file: 0, index, before: before.to_owned(), after: after.to_owned() }
     }
@@ -94,7 +90,6 @@ impl Changed {
 
 /// The result of all steps of a change.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Located {
     Lines(Vec<Changed>),
     /// The files have these values already, or lack what the change would remove.
@@ -104,7 +99,6 @@ pub enum Located {
 }
 
 /// The facts that the steps need beside the texts of the files.
-#[doc(hidden)]
 pub struct Surroundings<'a> {
     /// The absolute path of each text.
     pub paths: &'a [&'a Path],
@@ -141,7 +135,6 @@ pub fn locate(edits: &[Edit], texts: &[&str], context: &Context<'_>) -> Located 
 }
 
 /// Works as [`locate`], but changes only what the containers concerned read.
-#[doc(hidden)]
 pub fn locate_in(edits: &[Edit], texts: &[&str], context: &Surroundings<'_>) -> Located {
     let mut draft = Draft::new(texts);
     for edit in edits {

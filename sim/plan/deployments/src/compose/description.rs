@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 settings! {
     /// Settings of the system `compose`, which `firedrill new --real` writes. Paths are relative to the file that has them.
-    #[non_exhaustive]
     #[schemars(rename = "ComposeConfig")]
     pub struct Config {
         /// The Compose files, in the order of `docker compose -f`, and then any `firedrill.yaml`.
@@ -31,7 +30,6 @@ settings! {
         #[serde(skip_serializing_if = "Option::is_none")]
         upgrade_to: Option<String> = None,
         /// The changed project whose containers the fault `upgrade` starts in a rehearsal. It is never stored.
-        #[doc(hidden)]
         #[serde(skip)]
         successor: Option<Box<Config>> = None,
         /// The containers, as their first start has shown them. Change them with `x-firedrill` and `new --update`.
@@ -54,7 +52,6 @@ settings! {
         #[serde(skip_serializing_if = "Option::is_none")]
         managed: Option<ManagedDatabase> = None,
         /// Whether a container that mounts the project's folder sees `firedrill-results` in it as empty.
-        #[doc(hidden)]
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         hides_results: bool = false,
         /// Whether a run may begin although the cluster is incomplete, for example because a replica does not replicate.

@@ -13,18 +13,11 @@ impl Config {
     ///
     /// # Errors
     /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<DiscoveredProject, String> {
-        Ok(self.discover()?)
-    }
-
-    /// Does the same as [`surveyed`](Self::surveyed), with a typed error.
-    #[doc(hidden)]
     pub fn discover(&self) -> Result<DiscoveredProject, DiscoveryError> {
         self.discover_on(&Simulation)
     }
 
     /// Does the same with the images and containers of this runtime.
-    #[doc(hidden)]
     pub fn discover_on(&self, runtime: &dyn ContainerRuntime) -> Result<DiscoveredProject, DiscoveryError> {
         if let Some(result) = self.discover_with_standby(runtime) {
             return result;
@@ -42,13 +35,6 @@ impl Config {
     ///
     /// # Errors
     /// Fails as [`surveyed`](Self::surveyed) does.
-    #[doc(hidden)]
-    pub fn processes(&self) -> Result<Vec<Vec<Running>>, String> {
-        Ok(self.discover_processes()?)
-    }
-
-    /// Does the same as [`processes`](Self::processes), with a typed error.
-    #[doc(hidden)]
     pub fn discover_processes(&self) -> Result<Vec<Vec<Running>>, DiscoveryError> {
         let (report, findings) = self.start_once(&Simulation)?;
         unless_failed(report, findings.discovered_project)?;

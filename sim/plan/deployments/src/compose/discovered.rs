@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 
 /// The result of a project's first start. It holds no password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DiscoveredProject {
     /// The system, with its containers and digests.
     pub config: Config,
@@ -54,11 +53,9 @@ pub struct DiscoveredProject {
     /// Whether runs measure `sentinels.primaries`.
     pub asks_sentinels: bool,
     /// Whether the clients of the workload are built in, and speak the protocol of a database.
-    #[doc(hidden)]
     #[serde(default)]
     pub has_built_in_client: bool,
     /// The containers on the path of the clients and the application.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<Dependency>,
 }

@@ -13,15 +13,12 @@ mod real_time;
 mod start;
 
 pub use super::discovery::application::ManagedDatabase;
-#[doc(hidden)]
-pub use super::discovery::hints::{check_hints, validate_hints};
+pub use super::discovery::hints::validate_hints;
 pub use super::discovery::nodes::{Node, NodeRole};
-#[doc(hidden)]
 pub use crate::programs::application::OwnCheck;
 pub use crate::programs::application::TestedApplication;
 pub use description::Config;
-pub use discovered::{DiscoveredProject, DiscoveredProject as Survey};
-#[doc(hidden)]
+pub use discovered::DiscoveredProject;
 pub use plan::successor::{ContainerChange, ProjectChange};
 
 use crate::error::{ContainersError, InputError};
@@ -38,20 +35,17 @@ use plan::Plan;
 use std::collections::BTreeMap;
 
 /// The key of the digest that covers the variables of the shell.
-#[doc(hidden)]
 pub const SHELL: &str = "a variable of the shell";
 
 /// Begins the keys of those digests that are the mode of a mounted file or folder.
-#[doc(hidden)]
 pub const MODE: &str = "the mode of ";
 
 /// Each is at least one real process of this machine.
 const CONTAINERS_MAX: usize = 100;
 
 impl Config {
-    /// Does the same as [`RealSystem::programs`], with a typed error.
-    #[doc(hidden)]
-    pub fn try_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
+    /// Returns the programs of a layout's processes.
+    pub fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
         self.programs_on(&Simulation, layout)
     }
 
@@ -75,7 +69,6 @@ impl Config {
     }
 
     /// Returns the files for `docker compose`, which cannot read `firedrill.yaml`.
-    #[doc(hidden)]
     pub fn compose_files(&self) -> Vec<String> {
         let is_settings =
             |file: &str| firedrill_compose::settings::is_settings_file(std::path::Path::new(file));
@@ -95,34 +88,26 @@ impl Config {
     ///
     /// # Errors
     /// A file or an image is missing or invalid.
-    pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
-        Ok(self.digests_of_files()?)
-    }
-
-    pub(crate) fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
+    pub fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
         Ok(Plan::read(self)?.digests())
     }
 
     /// The variables that the project takes from the shell now, in the form of `shell`.
-    #[doc(hidden)]
     pub fn current_shell(&self) -> BTreeMap<String, String> {
         Plan::read(self).map(|plan| plan.shell()).unwrap_or_default()
     }
 
     /// Each variable that the files use, with the value that a file of variables gives it. Secrets are not masked.
-    #[doc(hidden)]
     pub fn used_variables(&self) -> BTreeMap<String, Option<String>> {
         Plan::read(self).map(Plan::used_variables).unwrap_or_default()
     }
 
     /// The files and folders of the host that the project reads or mounts. There are none if it cannot be read.
-    #[doc(hidden)]
     pub fn host_paths(&self) -> Vec<std::path::PathBuf> {
         Plan::read(self).map(|plan| plan.host_paths()).unwrap_or_default()
     }
 
     /// The names of the containers on each machine that hints have defined.
-    #[doc(hidden)]
     pub fn machines(&self) -> Vec<Vec<String>> {
         let mut machines = BTreeMap::<&String, Vec<String>>::new();
         for node in &self.containers {
@@ -134,7 +119,6 @@ impl Config {
     }
 
     /// The time after which Docker begins to restart a container whose process was killed, if its policy asks for that.
-    #[doc(hidden)]
     pub fn restart_time(&self, node: NodeIndex) -> Option<Span> {
         let service = &self.containers.get(usize::from(node.0))?.service;
         let restarts = plan::load(self).ok()?.service(service)?.restart != firedrill_compose::Restart::No;
@@ -178,10 +162,6 @@ impl RealSystem for Config {
 
     fn shard_of(&self, key: Key) -> Shard {
         crate::slots::shard_of_key(&self.shards, key)
-    }
-
-    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        Ok(self.try_programs(layout)?)
     }
 
     fn mistakes(&self) -> Vec<String> {

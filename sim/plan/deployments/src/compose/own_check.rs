@@ -37,7 +37,6 @@ impl Config {
     ///
     /// # Errors
     /// Fails as [`discover`](Self::discover) does. A check that does not pass is only a warning.
-    #[doc(hidden)]
     pub fn discover_for_test(&self, may_choose_check: bool) -> Result<DiscoveredProject, DiscoveryError> {
         let plan = Plan::read(self)?;
         let config = Config { hides_results: plan.mounts_project(), ..self.clone() };

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 
 impl Config {
     /// Returns the project without the standby of a managed database, which is no service that an engine could start.
-    #[doc(hidden)]
     pub fn without_standby(&self) -> Config {
         let mut config = self.clone();
         let standby = config.managed.as_mut().and_then(|it| it.standby.take());
@@ -23,13 +22,6 @@ impl Config {
     ///
     /// # Errors
     /// The files no longer fit the drills, or the containers reach each other through the host.
-    #[doc(hidden)]
-    pub fn containers_for_engine(&self) -> Result<Vec<Node>, String> {
-        Ok(self.engine_containers()?)
-    }
-
-    /// Does the same as [`containers_for_engine`](Self::containers_for_engine), with a typed error.
-    #[doc(hidden)]
     pub fn engine_containers(&self) -> Result<Vec<Node>, EngineError> {
         let plan = Plan::read(self)?;
         plan.check_against(self)?;
@@ -40,13 +32,11 @@ impl Config {
     }
 
     /// Whether a process moves a floating address, as keepalived does.
-    #[doc(hidden)]
     pub fn moves_addresses(process: &Running) -> bool {
         Catalog::built_in().with_purpose(Purpose::FloatingAddress).any(|it| it.has_program(&process.program))
     }
 
     /// Returns the project with the addresses that its containers have got. One that never showed any gets one that nothing uses.
-    #[doc(hidden)]
     pub fn at_addresses(&self, addresses: &[Option<Ipv4Addr>]) -> Config {
         let mut config = self.clone();
         for ((node, address), number) in config.containers.iter_mut().zip(addresses).zip(1..) {
@@ -59,13 +49,6 @@ impl Config {
     ///
     /// # Errors
     /// A file or an image is missing or invalid.
-    #[doc(hidden)]
-    pub fn programs_for_engine(&self, processes: usize) -> Result<RealPrograms, String> {
-        Ok(self.engine_programs(processes)?)
-    }
-
-    /// Does the same as [`programs_for_engine`](Self::programs_for_engine), with a typed error.
-    #[doc(hidden)]
     pub fn engine_programs(&self, processes: usize) -> Result<RealPrograms, EngineError> {
         let mut plan = Plan::read(self)?;
         let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());

@@ -14,7 +14,6 @@ use std::path::{Path, PathBuf};
 
 settings! {
     /// A single database that stands for a managed one.
-    #[non_exhaustive]
     pub struct ManagedDatabase {
         /// Its container, whose names are the endpoint.
         primary: String = String::new(),
@@ -55,21 +54,11 @@ impl Line<'_> {
 }
 
 impl TestedApplication {
-    /// Returns the application that these options of the command line test, if there are any.
-    ///
-    /// # Errors
-    /// A value has the wrong form.
-    #[doc(hidden)]
-    pub fn of_options(check: &[String], test: &[String]) -> Result<Option<TestedApplication>, String> {
-        Ok(TestedApplication::from_options([check, test, &[]], &|_| None)?)
-    }
-
     /// Takes the values of `--invariant` too. `stored` returns the path of a file as it is seen from the deployment's first file.
     /// Without such a path, the content of the file is stored.
     ///
     /// # Errors
     /// A value has the wrong form, or holds a secret.
-    #[doc(hidden)]
     pub fn from_options(
         options: [&[String]; 3],
         stored: &dyn Fn(&Path) -> Option<PathBuf>,
@@ -105,7 +94,6 @@ impl TestedApplication {
     }
 
     /// Whether a value of `--check` or `--invariant` is a path.
-    #[doc(hidden)]
     pub fn names_file(check: &str) -> bool {
         is_file(check)
     }

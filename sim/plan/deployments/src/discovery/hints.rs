@@ -166,11 +166,6 @@ fn read<T: DeserializeOwned + Default>(value: &Value, prefix: &str) -> Result<T,
 ///
 /// # Errors
 /// A hint is invalid. The message gives its file and line.
-pub fn check_hints(project: &Project) -> Result<(), String> {
-    Ok(validate_hints(project)?)
-}
-
-/// Does the same as [`check_hints`], with a typed error.
 pub fn validate_hints(project: &Project) -> Result<(), InputError> {
     let files = Vec::from_iter(project.files.iter().map(|path| path.display().to_string()));
     let invalid = |why: String| InputError::Hints(project.passwords.hide(&why));

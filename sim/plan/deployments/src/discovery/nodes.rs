@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 
 settings! {
     /// A container.
-    #[non_exhaustive]
     #[schemars(rename = "ComposeContainer")]
     pub struct Node {
         /// The name by which faults and results know the container.
@@ -56,7 +55,6 @@ impl Node {
 /// How faults and checks treat a container.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum NodeRole {
     /// The container holds the clients' data, and is read at the end of a run.
     Data,

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 /// A container on the path of the clients or the application, or the replicas of such a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Dependency {
     /// The name of the container, or that of its workload or of a service with replicas.
     pub name: String,

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 
 settings! {
     /// Settings of the system `kubernetes`, which `firedrill new --real` writes. Paths are relative to the file that has them.
-    #[non_exhaustive]
     #[schemars(rename = "KubernetesConfig")]
     pub struct Config {
         /// The manifests, in the order of `kubectl apply -f`.
@@ -104,7 +103,6 @@ settings! {
     }
 
     /// A container of a pod, and of the pods that replace it.
-    #[non_exhaustive]
     #[schemars(rename = "KubernetesContainer")]
     pub struct Container {
         /// The name by which faults and results know the container. The first container of a pod has the name of that pod.
@@ -147,7 +145,6 @@ settings! {
 )]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "KubernetesPlacement")]
-#[non_exhaustive]
 pub enum Placement {
     /// The scheduler has its default configuration, which spreads the pods.
     #[default]
@@ -184,7 +181,6 @@ impl Container {
     }
 
     /// Returns the same facts in the form that Compose projects have.
-    #[doc(hidden)]
     pub fn as_node(&self) -> Node {
         let Container { name, pod, group, image, product, role, port, shard, profiles, settings, .. } =
             self.clone();

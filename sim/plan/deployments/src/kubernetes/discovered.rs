@@ -17,7 +17,6 @@ use std::time::Duration;
 
 /// The result of the first start of manifests. It holds no password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DiscoveredCluster {
     /// The system, with its containers and digests.
     pub config: Config,
@@ -52,11 +51,9 @@ pub struct DiscoveredCluster {
     /// Whether runs measure `sentinels.primaries`.
     pub asks_sentinels: bool,
     /// Whether the clients of the workload are built in, and speak the protocol of a database.
-    #[doc(hidden)]
     #[serde(default)]
     pub has_built_in_client: bool,
     /// The containers on the path of the clients and the application.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<Dependency>,
     /// The system in which its single database has a standby.
@@ -66,7 +63,6 @@ pub struct DiscoveredCluster {
 
 /// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PodFacts {
     pub count: usize,
     pub grace_period: Span,
@@ -77,7 +73,6 @@ pub struct PodFacts {
     /// The workloads that `kubectl rollout restart` would roll.
     pub rolling_workloads: BTreeSet<String>,
     /// The StatefulSets of the manifests that replace a pod only when it is deleted.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub on_delete_workloads: BTreeSet<String>,
     /// Whether any pod has used the DNS.
@@ -89,14 +84,12 @@ pub struct PodFacts {
     /// All running pods, including those without data.
     pub seen: Vec<SeenPod>,
     /// The placements that make the loss of a node worse, and those for a zone.
-    #[doc(hidden)]
     #[serde(default)]
     pub crowding: [Crowding; 2],
 }
 
 /// A pod as the first start has shown it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SeenPod {
     /// The name by which faults know it.
     pub name: String,

@@ -86,7 +86,6 @@ impl Config {
     ///
     /// # Errors
     /// A file is missing or invalid, or a hint is.
-    #[doc(hidden)]
     pub fn validated_hints(&self) -> Result<(String, Value), InputError> {
         let manifests = super::Manifests::read(self)?;
         let config = manifests.hints.applied_to(self).map_err(InputError::Hints)?;

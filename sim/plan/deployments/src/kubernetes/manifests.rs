@@ -116,11 +116,6 @@ fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Docume
 ///
 /// # Errors
 /// The text is no YAML.
-pub fn separate_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], String> {
-    Ok(split_off_secrets(ledger, text)?)
-}
-
-/// Does the same as [`separate_secrets`], with a typed error.
 pub fn split_off_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], InputError> {
     let documents = documents_in(ledger, text, &Place::of(Path::new("-"))).map_err(InputError::Files)?;
     Ok([false, true]
@@ -131,12 +126,7 @@ pub fn split_off_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], Inp
 ///
 /// # Errors
 /// Its hints are invalid.
-pub fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
-    Ok(try_reason_to_skip(object)?)
-}
-
-/// Does the same as [`reason_to_skip`], with a typed error.
-pub fn try_reason_to_skip(object: &Value) -> Result<Option<&'static str>, InputError> {
+pub fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, InputError> {
     Ok(match object["apiVersion"].text().split('/').next() {
         _ if hints::is_ignored(object).map_err(InputError::Hints)? => Some("it has the setting `ignore`"),
         _ if helm::is_hook(object) && !helm::runs_at(object, &helm::INSTALL) => {
@@ -254,7 +244,7 @@ impl Manifests {
             };
             let document = Document { file, ..document };
             let object = &document.object;
-            let skipped = try_reason_to_skip(object)?;
+            let skipped = reason_to_skip(object).map_err(|error| error.to_string())?;
             if skipped.is_some() && helm::runs_at(object, later) && !hints::is_ignored(object)? {
                 self.later_hooks.push(document);
                 continue;
@@ -513,7 +503,7 @@ mod tests {
 
     #[test]
     fn documents_keep_their_text_and_secrets_are_set_apart() {
-        let [public, secret] = separate_secrets(&Ledger::default(), TEXT).unwrap();
+        let [public, secret] = split_off_secrets(&Ledger::default(), TEXT).unwrap();
         assert_eq!(secret, "---\nkind: Secret\ndata: {key: aHVudGVyLTI=}\n");
         assert!(
             public.starts_with("---\n# A comment\n") && public.contains("    ---\n    0.5\n---\nkind: Pod\n"),

@@ -28,14 +28,10 @@ mod stored;
 mod successor;
 
 pub use description::{Config, Container, Placement};
-pub use discovered::{DiscoveredCluster, DiscoveredCluster as Survey, PodFacts, SeenPod};
-#[doc(hidden)]
+pub use discovered::{DiscoveredCluster, PodFacts, SeenPod};
 pub use firedrill_kubelet::release::{Direction, HOOK_TIMEOUT, OPERATOR_QUIET};
-#[doc(hidden)]
-pub use manifests::{reason_to_skip, separate_secrets, split_off_secrets, try_reason_to_skip};
-#[doc(hidden)]
-pub use namespace::{check_namespace, validate_namespace};
-#[doc(hidden)]
+pub use manifests::{reason_to_skip, split_off_secrets};
+pub use namespace::check_namespace;
 pub use placement::Crowding;
 pub use successor::ChangedObject;
 
@@ -69,22 +65,14 @@ impl Config {
     ///
     /// # Errors
     /// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<DiscoveredCluster, String> {
-        Ok(self.discover()?)
-    }
-
-    /// Does the same as [`surveyed`](Self::surveyed), with a typed error.
-    #[doc(hidden)]
     pub fn discover(&self) -> Result<DiscoveredCluster, DiscoveryError> {
         let config = self.before_discovery()?;
-        let (report, findings) =
-            first_start::start(&Simulation, &config, &|layout| config.try_programs(layout))?;
+        let (report, findings) = first_start::start(&Simulation, &config, &|layout| config.programs(layout))?;
         first_start::unless_failed(report, findings.discovered_pods)
     }
 
-    /// Does the same as [`RealSystem::programs`], with a typed error.
-    #[doc(hidden)]
-    pub fn try_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
+    /// Returns the programs of a layout's processes.
+    pub fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, ContainersError> {
         let mut manifests = Manifests::read(self)?;
         programs::check_images(self, &manifests).map_err(|why| InputError::Images(vec![why]))?;
         manifests.services_of_pair =
@@ -125,16 +113,11 @@ impl Config {
     ///
     /// # Errors
     /// A file or an image is missing or invalid.
-    pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
-        Ok(self.digests_of_files()?)
-    }
-
-    pub(crate) fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
+    pub fn digests_of_files(&self) -> Result<BTreeMap<String, String>, InputError> {
         programs::digests(self, &Manifests::read(self)?).map_err(|why| InputError::Images(vec![why]))
     }
 
     /// The time after which a fault leaves a killed container to the kubelet, which needs longer than that to restart it.
-    #[doc(hidden)]
     pub fn release_time(&self, node: NodeIndex) -> Option<Span> {
         self.containers.get(usize::from(node.0)).map(|_| Span::millis(200))
     }
@@ -226,10 +209,6 @@ impl RealSystem for Config {
         shard_of_key(&self.shards, key)
     }
 
-    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        Ok(self.try_programs(layout)?)
-    }
-
     fn mistakes(&self) -> Vec<String> {
         let lacks_shard = |it: &Container| usize::from(it.shard.unwrap_or(0)) >= self.shards.len().max(1);
         let is_wrong = self.files.is_empty()
@@ -237,12 +216,12 @@ impl RealSystem for Config {
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";
-        let of_namespace = self.namespace.as_deref().and_then(|name| validate_namespace(name).err());
+        let of_namespace = self.namespace.as_deref().and_then(|name| check_namespace(name).err());
         is_wrong
             .then(|| what.to_owned())
             .into_iter()
             .chain(self.check_size().err())
-            .chain(of_namespace.map(String::from))
+            .chain(of_namespace.map(|error| error.to_string()))
             .collect()
     }
 

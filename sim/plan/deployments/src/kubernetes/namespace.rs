@@ -10,12 +10,7 @@ use regex_lite::Regex;
 ///
 /// # Errors
 /// Kubernetes would refuse the name.
-pub fn check_namespace(name: &str) -> Result<(), String> {
-    Ok(validate_namespace(name)?)
-}
-
-/// Does the same as [`check_namespace`], with a typed error.
-pub fn validate_namespace(name: &str) -> Result<(), InvalidNamespace> {
+pub fn check_namespace(name: &str) -> Result<(), InvalidNamespace> {
     if Regex::new("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$").expect("it is valid").is_match(name) {
         return Ok(());
     }

@@ -28,8 +28,8 @@ impl Config {
     /// # Errors
     /// The manifests cannot be read.
     pub fn changed_objects(&self, successor: &Config) -> Result<Vec<ChangedObject>, String> {
-        let old = Manifests::read(self)?;
-        let new = Manifests::read(successor)?;
+        let old = Manifests::read(self).map_err(|error| error.to_string())?;
+        let new = Manifests::read(successor).map_err(|error| error.to_string())?;
         let mut changed = Vec::new();
         // Helm creates a hook anew for each release, and never changes one.
         for object in new.objects().filter(|object| !helm::is_hook(object)) {

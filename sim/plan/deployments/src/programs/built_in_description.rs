@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "ClientProtocol")]
-#[non_exhaustive]
 pub enum Protocol {
     /// Redis or Valkey at fixed addresses.
     Redis,
@@ -44,7 +43,6 @@ pub enum Protocol {
 /// A client that is built into Firedrill, and so needs nothing installed. Its texts are templates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct BuiltInClient {
     /// The protocol of the servers.
     pub protocol: Protocol,
@@ -113,7 +111,6 @@ pub struct BuiltInClient {
 /// The places from which clients read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "write `primary`, `replicas` or a list such as `[proxy:5001]` in `reads_from`")]
-#[non_exhaustive]
 pub enum ReadSource {
     /// `primary` or `replicas`.
     Named(String),
@@ -124,7 +121,6 @@ pub enum ReadSource {
 /// The members of MongoDB that must have a write before it is acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "write `majority` or a number of members in `write_concern`")]
-#[non_exhaustive]
 pub enum WriteConcern {
     /// A number of members.
     Members(u8),
@@ -155,7 +151,6 @@ pub(super) fn check_kind(client: &serde_json::Value) -> Result<(), String> {
 /// An operation that a client carries out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ClientOperation {
     /// Adds `value` to the end of the key's list.
     Append,
@@ -173,7 +168,6 @@ pub enum ClientOperation {
 
 settings! {
     /// An HTTP request, and what its responses mean. Its templates can use `key`, `value`, `expected` and `node`.
-    #[non_exhaustive]
     pub struct HttpRequest {
         /// The method. The default is `GET` for reads, `DELETE` for `remove`, and `POST` for other writes.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -207,7 +201,6 @@ settings! {
     }
 
     /// The certificates of a client, each as the text of a PEM file.
-    #[non_exhaustive]
     pub struct ClientTls {
         /// The authorities that it trusts. Without any, it checks only the dates of the server's certificate.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -218,7 +211,6 @@ settings! {
     }
 
     /// The HTTP responses that have this status and such a body.
-    #[non_exhaustive]
     pub struct HttpPattern {
         /// The status. By default any status matches.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -232,7 +224,6 @@ settings! {
 /// A kind of HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "a status such as 404, or {\"status\": 404, \"matches\": \"REGEX\"}")]
-#[non_exhaustive]
 pub enum HttpResponse {
     /// All responses with this status.
     Status(u16),

@@ -98,7 +98,7 @@ impl ShippedClient {
         let mut is_installed = false;
         let mut other_failure = None;
         let has_library = |interpreter: &Installed| {
-            let Err(failure) = firedrill_binary::result_of(&with_libraries(interpreter, &check)) else {
+            let Err(failure) = firedrill_binary::output_of(&with_libraries(interpreter, &check)) else {
                 return true;
             };
             is_installed = true;
@@ -145,21 +145,7 @@ fn library_paths() -> BTreeMap<String, String> {
 impl ClientProgram {
     /// Runs this client on the `nodes` of a system that has no description. `more` are further variables, and `place` begins an
     /// error in the client's own settings.
-    #[doc(hidden)]
     pub fn add_beside_servers(
-        &self,
-        deployment: &mut Deployment,
-        nodes: Vec<usize>,
-        servers: Vec<String>,
-        more: Vec<(&'static str, String)>,
-        place: &str,
-    ) -> Result<(), String> {
-        Ok(self.try_add_beside_servers(deployment, nodes, servers, more, place)?)
-    }
-
-    /// Does the same as [`add_beside_servers`](Self::add_beside_servers), with a typed error.
-    #[doc(hidden)]
-    pub fn try_add_beside_servers(
         &self,
         deployment: &mut Deployment,
         nodes: Vec<usize>,

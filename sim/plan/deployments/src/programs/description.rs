@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 
 settings! {
     /// Settings of the system `programs`. Commands, variables and files are Jinja templates.
-    #[non_exhaustive]
     pub struct Config {
         /// The name of the software, for results.
         software: String = String::new(),
@@ -60,7 +59,6 @@ settings! {
     }
 
     /// Machines that run the same processes.
-    #[non_exhaustive]
     pub struct Machines {
         /// The number of machines. Each has its own zone: `zone-1`, `zone-2` and so on.
         count: u16 = 1,
@@ -70,7 +68,6 @@ settings! {
     }
 
     /// A program, with the processes that it starts.
-    #[non_exhaustive]
     pub struct Process {
         /// How faults and checks treat the process.
         role: ProcessRole = ProcessRole::Data,
@@ -130,7 +127,6 @@ settings! {
     }
 
     /// A check that a process is ready.
-    #[non_exhaustive]
     pub struct Ready {
         #[serde(flatten)]
         question: Question = Question::default(),
@@ -141,7 +137,6 @@ settings! {
     }
 
     /// A query whose reply shows the state of a process.
-    #[non_exhaustive]
     pub struct Status {
         #[serde(flatten)]
         question: Question = Question::default(),
@@ -150,7 +145,6 @@ settings! {
     }
 
     /// A query to a process, sent from the process's own machine. It has one of `command`, `http`, `send` and `protocol`.
-    #[non_exhaustive]
     pub struct Question {
         /// A command, which must succeed. Its output is the reply.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -183,7 +177,6 @@ settings! {
     }
 
     /// Your own client program.
-    #[non_exhaustive]
     pub struct OwnClient {
         /// The command that starts the client. The client reads operations from its input and prints the results.
         command: Command = Command::Shell(String::new()),
@@ -202,7 +195,6 @@ settings! {
 /// How faults and checks treat a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ProcessRole {
     /// The process holds the clients' data, and is read at the end of a run.
     Data,
@@ -215,7 +207,6 @@ pub enum ProcessRole {
 /// A privilege of a process, by the name that Docker and Kubernetes use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[non_exhaustive]
 pub enum Capability {
     /// The process may add and remove addresses.
     NetAdmin,
@@ -226,7 +217,6 @@ pub enum Capability {
 /// A command line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "a command, as a text for the shell or as a list of words")]
-#[non_exhaustive]
 pub enum Command {
     /// A text for `sh -c`.
     Shell(String),
@@ -237,7 +227,6 @@ pub enum Command {
 /// The content of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "a text, a list of lines, or {\"from\": \"FILE\"}")]
-#[non_exhaustive]
 pub enum Text {
     /// The whole content as one string.
     Whole(String),
@@ -253,7 +242,6 @@ pub enum Text {
 /// The program of the clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(untagged)]
-#[non_exhaustive]
 pub enum ClientProgram {
     /// A client that comes with Firedrill.
     Shipped(ShippedClient),
@@ -266,7 +254,6 @@ pub enum ClientProgram {
 /// A client that comes with Firedrill, by the library that it uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum ShippedClient {
     /// Python's `redis`, for Sentinel, clusters and single addresses.
     RedisPy,
@@ -284,7 +271,6 @@ pub enum ShippedClient {
 /// the epoch or term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Event {
     /// The process suspects that the primary has failed.
     Suspected,
@@ -338,14 +324,7 @@ impl<'de> Deserialize<'de> for ClientProgram {
 
 impl Text {
     /// The content, unless it is in a file that was not read.
-    #[doc(hidden)]
-    pub fn content(&self) -> Result<String, String> {
-        Ok(self.try_content()?)
-    }
-
-    /// Does the same as [`content`](Self::content), with a typed error.
-    #[doc(hidden)]
-    pub fn try_content(&self) -> Result<String, UnreadFile> {
+    pub fn content(&self) -> Result<String, UnreadFile> {
         match self {
             Text::Whole(text) => Ok(text.clone()),
             Text::Lines(lines) => Ok(lines.iter().flat_map(|line| [line, "\n"]).collect()),

@@ -4,7 +4,6 @@ use std::fmt;
 
 /// What is wrong with a description, and where.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Mistake {
     /// The path below the description, such as `.client.files["client.py"]`.
     pub place: String,

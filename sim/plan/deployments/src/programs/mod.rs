@@ -25,7 +25,6 @@ mod upgrade;
 pub use description::Config;
 pub(crate) use mistake::{Mistake, path_step};
 pub(crate) use observations::{Patterns, facts_of_role, role_among};
-#[doc(hidden)]
 pub use set_up_error::SetUpError;
 pub(crate) use templates::Variables;
 
@@ -108,10 +107,6 @@ impl RealSystem for Config {
 
     fn shard_of(&self, key: Key) -> Shard {
         crate::slots::shard_of_key(&self.shards(), key)
-    }
-
-    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        Ok(self.try_programs(layout)?)
     }
 
     fn mistakes(&self) -> Vec<String> {

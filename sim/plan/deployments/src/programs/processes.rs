@@ -31,7 +31,6 @@ type Servers = (BTreeMap<usize, Program>, BTreeMap<usize, Additions>);
 
 impl Config {
     /// The first mistake in the description, with its place.
-    #[doc(hidden)]
     pub fn mistake(&self) -> Option<Mistake> {
         self.check_names()
             .and_then(|()| self.check_roles())
@@ -148,7 +147,6 @@ impl Config {
     }
 
     /// Whether some process can say that it is the primary.
-    #[doc(hidden)]
     pub fn recognises_primary(&self) -> bool {
         let has = |events: &BTreeMap<Event, String>| events.contains_key(&Event::Primary);
         self.instances().iter().any(|it| {
@@ -213,9 +211,8 @@ impl Config {
         self.variables_of_all(layout).enumerate().map(program).collect()
     }
 
-    /// Does the same as [`RealSystem::programs`], with a typed error.
-    #[doc(hidden)]
-    pub fn try_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, SetUpError> {
+    /// Returns the programs of a layout's processes.
+    pub fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, SetUpError> {
         self.mistake().map_or(Ok(()), Err)?;
         let installed = self.find_installed()?;
         let environment = Installed::search_path(&installed);
@@ -258,7 +255,7 @@ impl Config {
         let name = if self.software.is_empty() { self.instances()[0].kind } else { &self.software };
         let Some(command) = &self.version_command else { return Ok(name.to_owned()) };
         let output =
-            Installed::result_of(installed, variables.command(command, &Installed::search_path(installed))?);
+            Installed::output_of(installed, variables.command(command, &Installed::search_path(installed))?);
         let output = output.map_err(SetUpError::VersionCommand)?;
         Ok(release_in(&output).map_or_else(|| name.to_owned(), |release| format!("{name} {release}")))
     }

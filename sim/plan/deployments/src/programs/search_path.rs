@@ -7,13 +7,6 @@ use std::path::{Path, PathBuf};
 
 impl Config {
     /// The programs of `needs`, the one that `run` names first.
-    #[doc(hidden)]
-    pub fn installed(&self) -> Result<Vec<Installed>, String> {
-        Ok(self.find_installed()?)
-    }
-
-    /// Does the same as [`installed`](Self::installed), with a typed error.
-    #[doc(hidden)]
     pub fn find_installed(&self) -> Result<Vec<Installed>, ProgramError> {
         let named = match &self.run {
             Some(run) => Some(self.find(run, None).ok_or_else(|| ProgramError::NotFound(run.clone()))?),

@@ -6,7 +6,6 @@ use firedrill_binary::LoneFailure;
 
 /// The servers or the clients of a description cannot be prepared on this machine.
 #[derive(Debug, thiserror::Error)]
-#[doc(hidden)]
 pub enum SetUpError {
     #[error(transparent)]
     Description(#[from] Mistake),

@@ -60,13 +60,15 @@ impl Variables {
             return Err(Mistake { help, ..Mistake::new(format!("`{path}` is not a plain path of a file")) });
         }
         let path = if path.starts_with('/') { path } else { format!("{HOME}/{path}") };
-        let content = self.fill(&text.try_content().map_err(Mistake::new)?).map_err(|mistake| {
-            let (Text::Lines(items), Some(line)) = (text, mistake.line) else { return mistake };
-            // One item can hold several lines.
-            let mut item_of_line =
-                items.iter().enumerate().flat_map(|(at, item)| item.split('\n').map(move |_| at));
-            Mistake { line: None, ..mistake }.in_item(item_of_line.nth(line - 1).unwrap_or_default())
-        })?;
+        let content = self.fill(&text.content().map_err(|error| Mistake::new(error.to_string()))?).map_err(
+            |mistake| {
+                let (Text::Lines(items), Some(line)) = (text, mistake.line) else { return mistake };
+                // One item can hold several lines.
+                let mut item_of_line =
+                    items.iter().enumerate().flat_map(|(at, item)| item.split('\n').map(move |_| at));
+                Mistake { line: None, ..mistake }.in_item(item_of_line.nth(line - 1).unwrap_or_default())
+            },
+        )?;
         Ok((path, content.into_bytes()))
     }
 

@@ -10,7 +10,6 @@ use std::path::Path;
 
 impl Config {
     /// The processes that `upgrade_to` replaces. Their commands name that program, or else they are the data nodes.
-    #[doc(hidden)]
     pub fn upgraded(&self) -> Vec<String> {
         let Some(name) = self.upgrade_to.as_ref().and_then(|it| it.rsplit('/').next()) else {
             return Vec::new();

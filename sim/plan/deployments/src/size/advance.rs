@@ -9,7 +9,6 @@ const ABSENCE_SECONDS: u64 = 180;
 
 settings! {
     /// The growth of a primary's log while a replica is away.
-    #[non_exhaustive]
     pub struct LogAdvance {
         /// The time for which the replica is away.
         absence: Span = Span::secs(ABSENCE_SECONDS),

@@ -7,7 +7,6 @@ mod folder;
 mod growth;
 mod words;
 
-#[doc(hidden)]
 pub use advance::LogAdvance;
 pub(crate) use estimate::{Estimate, NodeSettings};
 pub(crate) use folder::Folder;
@@ -80,7 +79,6 @@ impl From<ByteRate> for String {
 
 settings! {
     /// The data of a deployment in production. `firedrill manual data-size` explains it.
-    #[non_exhaustive]
     pub struct Size {
         /// The data that each data node holds. `--data-size` sets this.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -97,7 +95,6 @@ settings! {
         #[serde(skip_serializing_if = "Option::is_none")]
         rebuild: Option<Span> = None,
         /// The way in which the drill `replica-away` advances the primary's log.
-        #[doc(hidden)]
         #[serde(skip_serializing_if = "Option::is_none")]
         advance: Option<LogAdvance> = None,
         /// A digest of the settings from which these figures follow. If it changes, the drills must be updated.
@@ -106,7 +103,6 @@ settings! {
     }
 
     /// The rates at which data moves.
-    #[non_exhaustive]
     pub struct Rates {
         /// The rate at which a disk reads or writes for one thread. The default is 500MB/s.
         #[serde(skip_serializing_if = "Option::is_none")]

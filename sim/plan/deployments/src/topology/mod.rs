@@ -6,7 +6,6 @@ mod compose;
 mod kubernetes;
 mod programs;
 
-#[doc(hidden)]
 pub use crate::discovery::path::Dependency;
 
 use crate::compose::{ManagedDatabase, NodeRole, TestedApplication};
@@ -15,7 +14,6 @@ use firedrill_contract::units::Span;
 
 /// The members of a deployment, their places, and the way of the clients to them.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Topology {
     pub platform: PlatformKind,
     pub members: Vec<Member>,
@@ -40,10 +38,8 @@ pub struct Topology {
     pub asks_sentinels: bool,
     /// Whether the clients of the workload are built in, and speak the protocol of a database. For containers, only a first start
     /// shows that.
-    #[doc(hidden)]
     pub has_built_in_client: bool,
     /// The containers on the path of the clients and the application.
-    #[doc(hidden)]
     pub dependencies: Vec<Dependency>,
 }
 
@@ -61,7 +57,6 @@ pub enum PlatformKind {
 
 /// A container, or a process of a description.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Member {
     /// The name by which faults and results know it.
     pub name: String,
@@ -97,7 +92,6 @@ pub enum Route {
 
 /// The facts from the first start of containers. They hold no password.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FirstStart {
     pub topology: Topology,
     /// The value of `system` in a scenario.

@@ -19,7 +19,7 @@ fn has_unlike_copies(process: &Process) -> bool {
         Command::Shell(line) => std::slice::from_ref(line),
         Command::Words(words) => words,
     };
-    let files: Vec<String> = process.files.values().filter_map(|text| text.try_content().ok()).collect();
+    let files: Vec<String> = process.files.values().filter_map(|text| text.content().ok()).collect();
     let mut templates =
         words.iter().chain(process.environment.values()).chain(process.files.keys()).chain(&files);
     templates.any(|template| CHOICE.is_match(template))

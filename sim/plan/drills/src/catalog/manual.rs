@@ -83,7 +83,6 @@ fn fact(evidence: &Evidence) -> &'static str {
         Evidence::OtherRelease => "The other release ran.",
         Evidence::Contention => "Operations were concurrent.",
         Evidence::Inventory => "[Your own data](recovery.md#your-own-data) is compared.",
-        other => unreachable!("the manual does not explain {other:?}"),
     }
 }
 

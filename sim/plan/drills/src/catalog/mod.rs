@@ -60,7 +60,6 @@ const GROUPS: [Group; 16] = [
 ];
 
 /// The name of a drill that every kind of deployment gets, for a quick check that one can run at all.
-#[doc(hidden)]
 pub const SAMPLE_DRILL: &str = primary::FROZEN.name;
 
 /// The drills that share a section of the manual.
@@ -163,7 +162,6 @@ fn find(name: &str) -> Option<Entry> {
 
 /// Returns the failure of a standard drill in a few plain words, and its topic. A variant follows the title in
 /// brackets, so no two drills of a deployment have the same title.
-#[doc(hidden)]
 pub fn title_of(name: &str) -> Option<(String, Topic)> {
     let drill = all_entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?.drill;
     let title = match name.strip_prefix(drill.name)?.strip_prefix('-') {
@@ -174,13 +172,11 @@ pub fn title_of(name: &str) -> Option<(String, Topic)> {
 }
 
 /// Returns the place of a standard drill among those that fail most often, from 0. Its variants and all other drills have none.
-#[doc(hidden)]
 pub fn failure_rank(drill: &str) -> Option<usize> {
     all_entries().find(|entry| entry.drill.name == drill)?.drill.failure_rank
 }
 
 /// Whether a standard drill, or one of its variants, is a race that one seed can miss.
-#[doc(hidden)]
 pub fn is_short_race(drill: &str) -> bool {
     find(drill).is_some_and(|entry| entry.drill.pitfalls.contains(&Pitfall::ShortRace))
 }

@@ -130,6 +130,8 @@ pub(crate) fn clock_drift(target: &Target, drift_ppm: i64, lasts: u64) -> Clock 
 
 pub(crate) fn disk(target: &Target, harm: DiskHarm, lasts: u64) -> Disk {
     Disk {
+        path: None,
+        free: None,
         at: at::time(0),
         times: 1,
         every: None,

@@ -12,7 +12,6 @@ const MASKED: &str = "=***";
 /// The options that `helm install` has under the same names.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct HelmOptions {
     pub values: Vec<PathBuf>,
     pub set: Vec<String>,

@@ -19,14 +19,11 @@ use std::path::{Path, PathBuf};
 use stored::{MANIFESTS, Stored};
 
 pub use stored::{restore, stored_manifests, stored_secret_digests, stored_upgrade};
-#[doc(hidden)]
 pub use {crate::folder::helm::HelmOptions, firedrill_deployments::installed::Installed};
 
 /// The inputs whose manifests differ from their files, as those of a chart or an export do. The drills keep those
 /// manifests, as they keep what came through a pipe.
 #[derive(Default)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct Derived {
     pub inputs: Vec<PathBuf>,
     /// The comments with which the stored manifests begin.
@@ -49,7 +46,6 @@ impl Derived {
     }
 }
 
-#[doc(hidden)]
 pub fn digest_of(bytes: &[u8]) -> String {
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(bytes))
 }
@@ -63,7 +59,6 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
 }
 
 /// Does the same as [`draft`] for files of which some are derived.
-#[doc(hidden)]
 pub fn draft_with(
     ledger: &Ledger,
     files: &[(PathBuf, String)],

@@ -15,12 +15,10 @@ use serde::{Deserialize, Serialize};
 type MakeDrills = Box<dyn Fn(Objectives, &str) -> Files>;
 
 /// The part of a draft that only a model has.
-#[non_exhaustive]
 pub struct Model {
     /// Makes the drills of a model without `facts`.
     pub drills: MakeDrills,
     /// With these, the model gets its drills from the catalogue.
-    #[doc(hidden)]
     pub facts: Option<ModelFacts>,
     /// The time in ms that a healthy failover needs.
     pub usual_recovery_ms: u64,
@@ -59,7 +57,6 @@ impl Default for Model {
 /// Each password becomes `password-N` and each new name of a command `renamed-N`, so values that were equal stay equal. Addresses are
 /// those of the input. If the input has fewer files than nodes, the last file also stands for the remaining nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct NodeConfig {
     /// The names of the nodes in scenarios, such as `data-1` or `sentinel-2`.
     pub nodes: Vec<String>,
@@ -68,7 +65,6 @@ pub struct NodeConfig {
 }
 
 impl NodeConfig {
-    #[doc(hidden)]
     pub fn new(nodes: Vec<String>, lines: Vec<String>) -> NodeConfig {
         NodeConfig { nodes, lines }
     }

@@ -16,7 +16,6 @@ pub(crate) const HELP: &str = firedrill_servers::HELP;
 /// The content of a `server.yaml`. Drills are named as in `firedrill manual drills`.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Profile {
     /// The deployment in a few words.
     pub about: String,
@@ -36,10 +35,8 @@ pub struct Profile {
     /// Whether the server acknowledges writes that no replica has yet. The default objectives then allow a small loss.
     pub asynchronous: bool,
     /// The default limit on the loss in a failure, if replication is asynchronous.
-    #[doc(hidden)]
     pub unsynced: Span,
     /// The same limit for an isolated primary.
-    #[doc(hidden)]
     pub fencing: Span,
     /// Whether the server promises linearizability to the clients of the drills.
     pub(crate) linearizable: bool,

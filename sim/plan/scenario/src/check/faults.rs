@@ -66,7 +66,7 @@ fn check_targets(place: &str, at: usize, fault: &Fault, view: &View) -> Checked 
                     )
                     .help("name another target, or write `at` as {\"on\": \"log\", \"matches\": \"...\"}")
                 })?;
-            } else if let Err(why) = view.validate_target(part) {
+            } else if let Err(why) = view.check_target(part) {
                 let within = if part == text { String::new() } else { format!(" (in `{text}`)") };
                 return Err(unknown(&place, format!("{why}{within}"), part, &view.known_words()));
             }

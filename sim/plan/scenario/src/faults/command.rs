@@ -4,7 +4,7 @@ use super::{Injectable, Plan, named};
 use crate::units::Span;
 use firedrill_checkers::record::Sentence;
 use firedrill_protocols::contract::{Duration, Failure};
-use firedrill_protocols::redis::operator;
+use firedrill_protocols::redis::commands::operator;
 use firedrill_secrets::without_passwords;
 use firedrill_simulator::view::View;
 use rand_chacha::ChaCha8Rng;
@@ -46,11 +46,9 @@ const MESSAGING: [&str; 9] = [
 
 impl Command {
     /// How long the operator waits for an answer.
-    #[doc(hidden)]
     pub const PATIENCE: Duration = Duration::from_secs(30);
 
     /// Whether the words go to a real server in the Redis protocol, whatever the system's own syntax is.
-    #[doc(hidden)]
     pub fn is_for_real_redis(&self) -> bool {
         self.words.starts_with(firedrill_simulator::world::REDIS_WORDS)
     }
@@ -60,13 +58,11 @@ impl Command {
     }
 
     /// Whether the server's answer says that the command found nothing to act on.
-    #[doc(hidden)]
     pub fn matched_nothing(&self, answer: &str) -> bool {
         operator::matched_nothing(&self.words, answer)
     }
 
     /// Whether the lack of an answer is what the command does: it ends the server, or blocks it for longer than the operator waits.
-    #[doc(hidden)]
     pub fn explains(&self, unanswered: Failure) -> bool {
         match unanswered {
             Failure::Disconnected => operator::ends_the_server(&self.words),

@@ -8,35 +8,30 @@ fn beginning() -> At {
 }
 
 impl Failover {
-    #[doc(hidden)]
     pub fn new(target: String, to: String, old_primary: OldPrimary, takes: Span) -> Failover {
         Failover { at: beginning(), times: 1, every: None, target, to, old_primary, takes }
     }
 }
 
 impl Hang {
-    #[doc(hidden)]
     pub fn new(target: String, program: String, span: Length) -> Hang {
         Hang { at: beginning(), times: 1, every: None, span: Some(span), target, program }
     }
 }
 
 impl Idle {
-    #[doc(hidden)]
     pub fn new(target: String, from: String, after: Span, span: Length) -> Idle {
         Idle { at: beginning(), times: 1, every: None, span: Some(span), target, from, after }
     }
 }
 
 impl Reset {
-    #[doc(hidden)]
     pub fn new(target: String) -> Reset {
         Reset { at: beginning(), times: 1, every: None, target, from: None }
     }
 }
 
 impl Restore {
-    #[doc(hidden)]
     pub fn new(commands: Vec<String>, cycle: Span) -> Restore {
         Restore {
             at: beginning(),
@@ -54,14 +49,12 @@ impl Restore {
 }
 
 impl Runbook {
-    #[doc(hidden)]
     pub fn new(commands: Vec<String>) -> Runbook {
         Runbook { at: beginning(), times: 1, every: None, commands, operator: None }
     }
 }
 
 impl Upgrade {
-    #[doc(hidden)]
     pub fn new(target: String, grace: Span, back: bool) -> Upgrade {
         Upgrade { at: beginning(), times: 1, every: None, target, back, grace }
     }

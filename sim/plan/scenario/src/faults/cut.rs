@@ -61,7 +61,6 @@ pub enum Shape {
 
 impl Cut {
     /// Whether it lets one link flap. Its repetitions then strike the same two nodes, also if their roles change.
-    #[doc(hidden)]
     pub fn flaps(&self) -> bool {
         let ends = [&*self.target, self.from.as_deref().unwrap_or_default()]
             .map(|end| end.trim_start_matches("pod:"));

@@ -13,7 +13,6 @@ const DOWN_FOR: Span = Span::secs(1);
 
 fault! {
     /// The process is killed, one of its files is damaged, and it starts again after a second. It needs real programs.
-    #[non_exhaustive]
     pub struct Damage {
         /// The processes whose files are damaged.
         pub target: String,

@@ -19,7 +19,6 @@ const ALL: Chance = Chance { ppm: 1_000_000 };
 fault! {
     /// Single threads of the target are held for a moment at system calls and locks, while all other threads, packets and
     /// disks go on. This exposes races. It needs real programs.
-    #[non_exhaustive]
     pub struct DelayThreads for {
         /// The processes whose threads are held.
         pub target: String,
@@ -51,7 +50,6 @@ fault! {
 /// One hold. It applies to the first thread that reaches a point after a given time, while the fault lasts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NamedHold {
     /// The name of the node.
     pub on: String,
@@ -96,7 +94,6 @@ fn is_zero(number: &u32) -> bool {
 
 impl NamedHold {
     /// Names a hold that a run has recorded on the node `on`.
-    #[doc(hidden)]
     pub fn of(hold: &Hold, on: &str) -> NamedHold {
         NamedHold {
             on: on.to_owned(),
@@ -121,7 +118,6 @@ impl NamedHold {
 
 impl DelayThreads {
     /// The value of [`Hold::fault`] in the holds of this fault.
-    #[doc(hidden)]
     pub fn digest(&self) -> u32 {
         StableHasher::digest(&serde_json::to_string(self).expect("a fault is plain data")) as u32
     }

@@ -1,6 +1,6 @@
 //! Defines disk faults, which make a disk slow, stuck, failing or full.
 
-use super::{Fault, Injectable, Plan, Timing, named};
+use super::{Injectable, Plan, Timing, named};
 use crate::units::{Bytes, Span};
 use firedrill_checkers::record::{NodeIndex, Sentence};
 use firedrill_simulator::view::View;
@@ -10,21 +10,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 fault! {
-    /// The fault `disk` without `path` and `free`. [`DiskSpace`] has all its fields.
-    pub struct Disk for {
-        /// The processes whose disks are affected.
-        pub target: String,
-        /// How the disk malfunctions.
-        pub harm: DiskHarm,
-    }
-}
-
-fault! {
     /// The target's disk malfunctions. Processes that exit because of it are restarted once the disk works again, as a
     /// supervisor would do.
-    #[serde(rename = "Disk")]
-    #[non_exhaustive]
-    pub struct DiskSpace for {
+    pub struct Disk for {
         /// The processes whose disks are affected.
         pub target: String,
         /// How the disk malfunctions.
@@ -57,18 +45,37 @@ pub enum DiskHarm {
     Full,
 }
 
+impl Disk {
+    /// Whether it names the mount that fills, or the space that is left.
+    pub fn fills_in_part(&self) -> bool {
+        self.path.is_some() || self.free.is_some()
+    }
+}
+
 impl Injectable for Disk {
     fn names(&self) -> Vec<(&'static str, &str)> {
         vec![("target", &self.target)]
     }
     fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
+        if self.fills_in_part() && self.harm != DiskHarm::Full {
+            return Some((
+                "`path` and `free` apply only to a full disk",
+                "leave them out, or set `harm` to `full`",
+            ));
+        }
+        if self.path.as_ref().is_some_and(|path| !path.starts_with('/')) {
+            return Some((
+                "`path` is not absolute",
+                "write it as the target sees it, such as `/var/lib/postgresql`",
+            ));
+        }
         let slower = DiskHarm::Slow(Span::default()) != self.harm;
         (!slower).then_some(("this fault makes no sync slower", "say how much longer a sync takes"))
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
         let targets = view.resolve(&self.target, random);
         let names = named(view, &targets);
-        let (harm, label) = match self.harm {
+        let (harm, mut label) = match self.harm {
             DiskHarm::Slow(span) => (DiskFault::Slow(span.0), Sentence::DiskSlow.with(&[&names, &span])),
             DiskHarm::Stuck => (DiskFault::Stuck, Sentence::DiskHangs.with(&[&names])),
             DiskHarm::Failing => {
@@ -79,6 +86,16 @@ impl Injectable for Disk {
             }
             DiskHarm::Full => (DiskFault::Full, format!("disk of {names} is full")),
         };
+        label.extend(self.path.as_ref().map(|path| format!(" at {path}")));
+        label.extend(self.free.map(|free| format!(", with {free} left")));
+        let action = |node: &NodeIndex| {
+            if self.fills_in_part() {
+                let free = self.free.map_or(0, |free| free.0);
+                Action::Fill { node: *node, path: self.path.clone(), free }
+            } else {
+                Action::Disk(*node, harm)
+            }
+        };
         let heal_after = self.lasts().map(|span| span.draw(random));
         let well = heal_after.unwrap_or_else(|| view.until_heal());
         let start = |node: &NodeIndex| (well, Action::Start { node: *node, data: Data::Kept });
@@ -86,7 +103,7 @@ impl Injectable for Disk {
         Plan {
             later: if ends_processes { targets.iter().map(start).collect() } else { Vec::new() },
             label,
-            actions: targets.iter().map(|node| Action::Disk(*node, harm)).collect(),
+            actions: targets.iter().map(action).collect(),
             targets,
             heal_after,
             ..Plan::default()
@@ -94,53 +111,10 @@ impl Injectable for Disk {
     }
 }
 
-impl DiskSpace {
-    fn without_space(&self) -> Disk {
-        let DiskSpace { at, times, every, span, target, harm, .. } = self.clone();
-        Disk { at, times, every, span, target, harm }
-    }
-}
-
-impl From<DiskSpace> for Fault {
-    fn from(fault: DiskSpace) -> Fault {
-        match fault {
-            DiskSpace { path: None, free: None, .. } => Fault::Disk(fault.without_space()),
-            _ => Fault::DiskSpace(fault),
-        }
-    }
-}
-
-impl Injectable for DiskSpace {
-    fn names(&self) -> Vec<(&'static str, &str)> {
-        vec![("target", &self.target)]
-    }
-    fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
-        if self.harm != DiskHarm::Full {
-            return Some((
-                "`path` and `free` apply only to a full disk",
-                "leave them out, or set `harm` to `full`",
-            ));
-        }
-        let is_relative = self.path.as_ref().is_some_and(|path| !path.starts_with('/'));
-        is_relative.then_some((
-            "`path` is not absolute",
-            "write it as the target sees it, such as `/var/lib/postgresql`",
-        ))
-    }
-    fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
-        let mut plan = self.without_space().plan(view, random);
-        let free = self.free.map_or(0, |free| free.0);
-        let fill = |node: &NodeIndex| Action::Fill { node: *node, path: self.path.clone(), free };
-        plan.actions = plan.targets.iter().map(fill).collect();
-        plan.label.extend(self.path.as_ref().map(|path| format!(" at {path}")));
-        plan.label.extend(self.free.map(|free| format!(", with {free} left")));
-        plan
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::Fault;
     use firedrill_systems::{SystemConfig, view_of_system};
     use serde_json::{Value, json};
 
@@ -152,7 +126,6 @@ mod tests {
 
     #[test]
     fn a_path_and_the_free_space_reach_the_action_and_survive_a_stored_scenario() {
-        assert!(matches!(disk(json!({"harm": "full"})), Fault::Disk(_)));
         let fault = disk(json!({"harm": "full", "path": "/wal", "free": "64KiB"}));
         assert_eq!(serde_json::from_value::<Fault>(json!(fault)).expect("it is a fault"), fault);
         let view = view_of_system(&SystemConfig::Sentinel(Box::default()));

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 fault! {
     /// The primary of a managed database stops taking writes. Its standby is then promoted, and gets its host names. It needs a
     /// deployment to which `--check` or `--test` has added that standby.
-    #[non_exhaustive]
     pub struct Failover {
         /// The primary.
         pub target: String,
@@ -27,7 +26,6 @@ fault! {
 /// The state in which a failover leaves the old primary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum OldPrimary {
     /// Its machine loses power, and its address never answers again.
     Silent,

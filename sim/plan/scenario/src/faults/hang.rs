@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 fault! {
     /// One real program gets SIGSTOP, while the other processes of its node run on. The node needs `/bin/sh` and `tr`.
-    #[non_exhaustive]
     pub struct Hang for {
         /// The nodes on which the program hangs.
         pub target: String,

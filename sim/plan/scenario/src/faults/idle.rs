@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 fault! {
     /// A gateway forgets idle TCP connections without notifying either end, as a NAT gateway or a load balancer does. The checks of an
     /// application pause meanwhile, as its users do at night. It needs real programs.
-    #[non_exhaustive]
     pub struct Idle for {
         /// The nodes behind the gateway.
         pub target: String,

@@ -56,28 +56,9 @@ macro_rules! kinds {
         $(pub use $file::*;)*
 
         /// One fault of a scenario. The key names its kind.
-        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-        #[serde(from = "Written")]
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
         pub enum Fault {
             $($(#[serde(rename = $name)] $kind($kind),)*)*
-            /// The fault `disk`, if it has `path` or `free`.
-            #[serde(rename = "disk")]
-            DiskSpace(DiskSpace),
-        }
-
-        /// One fault of a scenario. The key names its kind.
-        #[derive(Deserialize, JsonSchema)]
-        #[serde(rename = "Fault")]
-        enum Written {
-            $($(#[serde(rename = $name)] $kind(written::$kind),)*)*
-        }
-
-        impl From<Written> for Fault {
-            fn from(written: Written) -> Fault {
-                match written {
-                    $($(Written::$kind(fault) => fault.into(),)*)*
-                }
-            }
         }
 
         $($(impl From<$kind> for Fault {
@@ -90,15 +71,12 @@ macro_rules! kinds {
             fn injectable(&self) -> &dyn Injectable {
                 match self {
                     $($(Fault::$kind(fault) => fault,)*)*
-                    Fault::DiskSpace(fault) => fault,
                 }
             }
 
-            #[doc(hidden)]
             pub fn set_start(&mut self, at: At) {
                 match self {
                     $($(Fault::$kind(fault) => fault.at = at,)*)*
-                    Fault::DiskSpace(fault) => fault.at = at,
                 }
             }
 
@@ -106,7 +84,6 @@ macro_rules! kinds {
             pub fn kind(&self) -> &'static str {
                 match self {
                     $($(Fault::$kind(_) => $name,)*)*
-                    Fault::DiskSpace(_) => "disk",
                 }
             }
         }
@@ -135,22 +112,6 @@ kinds! {
     delay_threads { DelayThreads = "delay_threads" }
 }
 
-/// The fields that a file may give each kind. A released struct cannot gain fields, so `disk` is read as another one.
-mod written {
-    pub(super) use super::DiskSpace as Disk;
-    pub(super) use super::*;
-}
-
-impl JsonSchema for Fault {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "Fault".into()
-    }
-
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        Written::json_schema(generator)
-    }
-}
-
 pub use operator::{Answer, Operator, OperatorSession, RunEnded, Terminal};
 
 /// What a fault does once it is injected.
@@ -176,7 +137,6 @@ pub struct Plan {
     /// An operator's commands, given through a client of the system.
     pub commands: Vec<(NodeIndex, String)>,
     /// The commands that end the fault.
-    #[doc(hidden)]
     pub healing_commands: Vec<(NodeIndex, String)>,
     /// The steps that follow one another after the actions. The fault ends with the last one.
     pub steps: Vec<RunbookStep>,
@@ -334,7 +294,6 @@ impl Keeps {
         }
     }
 
-    #[doc(hidden)]
     pub fn needs_simulated_disks(self) -> bool {
         match self {
             Keeps::FirstStart | Keeps::NewContainer => true,

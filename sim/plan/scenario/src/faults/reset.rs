@@ -15,7 +15,6 @@ const MOMENT: Span = Span(Duration::from_millis(1));
 
 fault! {
     /// Both ends of the target's TCP connections get a reset, and the bytes in flight are lost. New connections work.
-    #[non_exhaustive]
     pub struct Reset {
         /// The nodes whose machines lose their connections.
         pub target: String,

@@ -25,13 +25,9 @@ pub enum RunbookStep {
     Consult(Operator),
 }
 
-/// The older name of [`RunbookStep`].
-pub use RunbookStep as Step;
-
 fault! {
     /// An operator runs shell commands, one after another. A command that fails is repeated for a minute, and then breaks
     /// `runbook.succeeds`. It needs real programs.
-    #[non_exhaustive]
     pub struct Runbook {
         /// The commands, each after its target, as in `db-2 pg_ctl promote`.
         pub commands: Vec<String>,
@@ -44,7 +40,6 @@ fault! {
 fault! {
     /// All data nodes are killed and lose their volumes. An operator then restores a backup, and keeps the clients away until
     /// that is done. It needs real programs.
-    #[non_exhaustive]
     pub struct Restore {
         /// The commands that fill the new volumes, each after its target. They run before the data nodes start, as with `docker compose run`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -13,7 +13,6 @@ const DOWN_FOR: Span = Span::secs(1);
 
 fault! {
     /// One member is stopped, and starts with the release that `upgrade_to` of the system names. It keeps its volumes. It needs real programs.
-    #[non_exhaustive]
     pub struct Upgrade {
         /// The members among which one is chosen that still runs the other release. A primary comes last.
         pub target: String,

@@ -26,7 +26,6 @@ pub enum At {
 }
 
 impl At {
-    #[doc(hidden)]
     pub fn trigger(&self) -> Option<&Trigger> {
         if let At::Trigger(trigger) = self { Some(trigger) } else { None }
     }
@@ -42,7 +41,6 @@ pub const WHOLE: &str = "whole";
 pub const BEGAN: &str = "began";
 
 /// The event that the fault before has ended.
-#[doc(hidden)]
 pub const HEALED: &str = "healed";
 
 /// The events that faults can wait for: the marks of a failover, the healing of the fault before, and [`READY`].

@@ -4,7 +4,6 @@ mod at;
 mod length;
 mod trigger;
 
-#[doc(hidden)]
 pub use at::HEALED;
 pub use at::{At, BEGAN, EVENTS, READY, WHOLE};
 pub use firedrill_protocols::units::{Bytes, Chance, Rate, Span};

@@ -29,40 +29,32 @@ pub(super) const POINTS: [(&str, Point); 16] = [
 /// A log line or a system call at which a fault starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Trigger {
     /// The kind of event.
     #[schemars(extend("enum" = POINTS.map(|(name, _)| name)))]
     pub(crate) on: String,
     /// A regular expression for the line, the path or the address. By default every event of that kind counts.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub matches: Option<String>,
     /// The target whose events count. The default is all data nodes and arbiters.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub by: Option<String>,
     /// The number of the matching event at which the fault starts. The default is 1.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub nth: Option<NonZeroU32>,
     /// The time in which events count. The default is from the first operation until all faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub during: Option<Length>,
     /// The delay after the event.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub plus: Option<Span>,
 }
 
 impl Trigger {
-    #[doc(hidden)]
     pub fn after_send(by: String, during: Length) -> Trigger {
         Trigger { on: "after_send".to_owned(), by: Some(by), during: Some(during), ..Trigger::default() }
     }
 
-    #[doc(hidden)]
     pub fn point(&self) -> Option<Point> {
         POINTS.iter().find(|(name, _)| *name == self.on).map(|(_, point)| *point)
     }

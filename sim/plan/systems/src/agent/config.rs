@@ -1,7 +1,7 @@
 //! Defines the settings of the system `agent`, which cover the protocol and the placement of the nodes.
 
 use super::Problem;
-use firedrill_protocols::agent::lease_semantics::CONSUL_TTL_MIN;
+use firedrill_protocols::agent::lease::semantics::CONSUL_TTL_MIN;
 use firedrill_protocols::agent::quirks::Quirks;
 use firedrill_protocols::agent::settings::{
     AgentSettings, BackupSettings, Cluster, CoordinationSettings, HealthSettings, LeaseSemantics,

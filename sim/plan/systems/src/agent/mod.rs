@@ -21,8 +21,9 @@ use firedrill_protocols::agent::settings::{
 };
 use firedrill_protocols::agent::{Agent, Kind, NodeId, Settings};
 use firedrill_protocols::agent::{
-    anywhere, client, coordination, disk, fencer, intruder, keeper, monitor, node, rollout, router, slots,
-    watchdog,
+    anywhere, coordination, fencing::power_switch, fencing::shared_disk, fencing::slots, fencing::watchdog,
+    lease::keeper, node, operations::monitor, operations::rollout, routing::client, routing::router,
+    security::intruder,
 };
 use firedrill_protocols::contract::{Node, Shard};
 use firedrill_protocols::units::Span;
@@ -176,7 +177,7 @@ impl Config {
         }
         if let Some(host) = machines.fencer {
             let ports = [(FENCE_PORT, Kind::Fence)];
-            service(build, "fencer", host, &ports, settings, fencer::Fencer::new);
+            service(build, "fencer", host, &ports, settings, power_switch::Fencer::new);
         }
     }
 
@@ -184,7 +185,7 @@ impl Config {
     fn shared_disk(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<Settings>) {
         let Some(host) = machines.disk else { return };
         let ports = [(DISK_PORT, Kind::Disk)];
-        service(build, "shared-disk", host, &ports, settings, disk::SharedDisk::new);
+        service(build, "shared-disk", host, &ports, settings, shared_disk::SharedDisk::new);
         if self.options.slots.is_none() {
             return;
         }

@@ -4,7 +4,7 @@ use super::{Config, Reshard};
 use crate::{Mention, Problem};
 use firedrill_protocols::cluster::settings::{EndpointType, HandOver};
 use firedrill_protocols::cluster::slots::{SLOTS, Slot};
-use firedrill_protocols::redis::library::Library;
+use firedrill_protocols::redis::client::library::Library;
 use firedrill_protocols::redis::version::Version;
 use firedrill_protocols::units::Span;
 
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
     use crate::release::Release;
     use firedrill_protocols::cluster::settings::Options;
-    use firedrill_protocols::redis::settings::Replication;
+    use firedrill_protocols::redis::config::settings::Replication;
     use firedrill_protocols::redis::version::Version;
     use firedrill_protocols::units::Span;
 

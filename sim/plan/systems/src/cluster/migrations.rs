@@ -16,12 +16,10 @@ pub(super) fn follows(primary: usize) -> Observation {
 
 /// The present shards of the nodes that have moved.
 #[derive(Clone, Default)]
-#[doc(hidden)]
 pub struct Migrations(BTreeMap<NodeIndex, Shard>);
 
 impl Migrations {
     /// Moves an observation to its node's present shard. `created` has the first shard of each data node.
-    #[doc(hidden)]
     pub fn place(
         &mut self,
         node: NodeIndex,

@@ -14,26 +14,26 @@ use firedrill_checkers::record::NodeClass;
 use firedrill_node::cluster_bus::ClusterWire;
 use firedrill_node::driver::Wire;
 use firedrill_protocols::cluster::bus::{NodeId, ShardId};
+use firedrill_protocols::cluster::client::retries::{Pause, Retries};
 use firedrill_protocols::cluster::client::{ClientSettings, ClusterClient, Round};
 use firedrill_protocols::cluster::node::ClusterNode;
-use firedrill_protocols::cluster::orchestrator::{Orchestrator, OrchestratorSettings};
+use firedrill_protocols::cluster::operator::orchestrator::{Orchestrator, OrchestratorSettings};
+use firedrill_protocols::cluster::operator::resharder::{Resharder, ResharderSettings};
 use firedrill_protocols::cluster::quirks::Quirks;
-use firedrill_protocols::cluster::resharder::{Resharder, ResharderSettings};
-use firedrill_protocols::cluster::retries::{Pause, Retries};
 use firedrill_protocols::cluster::settings::{NodeSpec, Options, Rules, RulesPatch, Settings};
 use firedrill_protocols::cluster::slots::{SLOTS, SlotSet, even_split, slot_of_number};
 use firedrill_protocols::cluster::state::Owners;
-use firedrill_protocols::cluster::{Cluster, Kind, operator_words};
+use firedrill_protocols::cluster::{Cluster, Kind, operator};
 use firedrill_protocols::contract::{Ipv4Addr, Key, Shard, SocketAddrV4};
-use firedrill_protocols::redis::access::Access;
-use firedrill_protocols::redis::hosts::Hosts;
-use firedrill_protocols::redis::library::Library;
-use firedrill_protocols::redis::passwords::Login;
-use firedrill_protocols::redis::settings::{
+use firedrill_protocols::redis::auth::login::Login;
+use firedrill_protocols::redis::client::library::Library;
+use firedrill_protocols::redis::config::access::Access;
+use firedrill_protocols::redis::config::hosts::Hosts;
+use firedrill_protocols::redis::config::settings::{
     Accounts, Durability, Memory, Replication, Settings as DataSettings,
 };
 use firedrill_protocols::redis::version::Version;
-use firedrill_protocols::sentinel::pool::PoolSettings;
+use firedrill_protocols::sentinel::client::pool::PoolSettings;
 use firedrill_protocols::settings;
 use firedrill_protocols::units::Millis;
 use firedrill_protocols::units::Span;
@@ -47,7 +47,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 mod checks;
-#[doc(hidden)]
 pub mod migrations;
 mod programs;
 mod servers;
@@ -375,7 +374,7 @@ impl SystemUnderTest for Config {
         self.real_servers()
     }
 
-    fn try_programs(&self, layout: &Layout<Cluster>) -> Result<RealPrograms, ProgramsError> {
+    fn programs(&self, layout: &Layout<Cluster>) -> Result<RealPrograms, ProgramsError> {
         self.real_programs(layout, self.run.as_deref().unwrap_or_default())
     }
 
@@ -388,7 +387,7 @@ impl SystemUnderTest for Config {
     }
 
     fn refuses_command(&self, words: &str) -> Option<(String, String)> {
-        operator_words::refusal(words, *self.version)
+        operator::commands::refusal(words, *self.version)
     }
 
     fn shard_of(&self, key: Key) -> Shard {

@@ -9,7 +9,7 @@ use firedrill_protocols::cluster::bus::NodeId;
 use firedrill_protocols::cluster::quirks::Quirks;
 use firedrill_protocols::cluster::settings::{EndpointType, HandOver, NodeSpec, Options, RulesPatch};
 use firedrill_protocols::contract::{Mark, Observation, Role, Shard, SocketAddrV4};
-use firedrill_protocols::redis::access::Access;
+use firedrill_protocols::redis::config::access::Access;
 use firedrill_simulator::world::{Log, Server};
 use std::fmt::Write;
 use std::sync::Arc;

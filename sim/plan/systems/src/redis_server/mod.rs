@@ -2,8 +2,8 @@
 //! scenario's settings, and parses their logs and INFO replies.
 
 use firedrill_protocols::contract::{Observation, Role, Shard, SocketAddrV4};
+use firedrill_protocols::redis::config::settings::{Accounts, Durability, Memory, Options, Replication};
 use firedrill_protocols::redis::persistence::{FileSystem, Persistence};
-use firedrill_protocols::redis::settings::{Accounts, Durability, Memory, Options, Replication};
 use firedrill_protocols::redis::version::Version;
 use firedrill_protocols::units::Millis;
 use firedrill_protocols::units::Span;

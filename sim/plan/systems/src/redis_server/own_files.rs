@@ -1,8 +1,8 @@
 //! Gives a real server the user's own configuration file, with as few changes as the simulation needs.
 
 use super::quoted;
-use firedrill_protocols::redis::operator::typed;
-use firedrill_protocols::redis::settings::size;
+use firedrill_protocols::redis::commands::operator::typed;
+use firedrill_protocols::redis::config::settings::size;
 use firedrill_protocols::sentinel::settings::Needed;
 use firedrill_simulator::secrets::without_passwords;
 use std::collections::{BTreeMap, BTreeSet};

@@ -8,8 +8,8 @@ use firedrill_deployments::installed::Installed;
 use firedrill_deployments::programs::description::ClientProgram;
 use firedrill_deployments::redis_text::with_notes;
 use firedrill_protocols::contract::{Observation, Shard, System};
-use firedrill_protocols::redis::access::Access;
-use firedrill_protocols::redis::settings::Durability;
+use firedrill_protocols::redis::config::access::Access;
+use firedrill_protocols::redis::config::settings::Durability;
 use firedrill_protocols::redis::version::{Product, Version};
 use firedrill_simulator::world::{Data, Layout, Log};
 use std::cell::RefCell;
@@ -56,9 +56,9 @@ impl Server {
         let files = real
             .files
             .iter()
-            .map(|(name, text)| Ok((name.clone(), text.try_content()?)))
+            .map(|(name, text)| Ok((name.clone(), text.content()?)))
             .collect::<Result<_, ProgramsError>>()?;
-        let said = Installed::result_of(std::slice::from_ref(&installed), installed.command(["--version"]));
+        let said = Installed::output_of(std::slice::from_ref(&installed), installed.command(["--version"]));
         Ok(Server {
             release: said.ok().and_then(|said| Release::read(&said)),
             installed,
@@ -165,7 +165,7 @@ pub(crate) fn add_clients<S: System>(
 ) -> Result<(), ProgramsError> {
     let Some(client) = &wanted.client else { return Ok(()) };
     let nodes = (0..layout.processes.len()).filter(|node| layout.processes[*node].class.is_client());
-    client.try_add_beside_servers(&mut real.deployment, nodes.collect(), servers, more, "real.client")?;
+    client.add_beside_servers(&mut real.deployment, nodes.collect(), servers, more, "real.client")?;
     let unnamed =
         if matches!(client, ClientProgram::BuiltIn(_)) { "the built-in client" } else { "a real client" };
     real.software += &format!(" with {}", serde_json::json!(client).as_str().unwrap_or(unnamed));
@@ -178,7 +178,7 @@ pub(crate) fn process_lines(port: u16, access: &Access) -> String {
         None => String::new(),
         Some(_) if access.is_local() => "bind 127.0.0.1\n".to_owned(),
         // Which address comes first decides from where older releases dial.
-        Some(first) if firedrill_protocols::redis::access::is_loopback(first) => {
+        Some(first) if firedrill_protocols::redis::config::access::is_loopback(first) => {
             "bind 127.0.0.1 {ip}\n".to_owned()
         }
         Some(_) => "bind 0.0.0.0\n".to_owned(),

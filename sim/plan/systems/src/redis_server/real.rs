@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 settings! {
     /// Additional input for real programs on the backend `binary`. The models ignore it.
-    #[non_exhaustive]
     pub struct Real {
         /// The configuration file of each node, by node name. Firedrill replaces the addresses, paths, passwords and
         /// process options in it, and any setting in which the scenario differs from the file.

@@ -8,7 +8,6 @@ use firedrill_protocols::redis::version::Version;
 
 impl SystemConfig {
     /// The release of Redis, Valkey or Pika that the data nodes have.
-    #[doc(hidden)]
     pub fn redis_release(&self) -> Option<Release<Version>> {
         match self {
             SystemConfig::Sentinel(it) => Some(it.data.options.version.map_or(it.version, Release::from)),
@@ -68,7 +67,6 @@ impl SystemConfig {
     }
 
     /// Whether real servers get the option that this entry of `not_simulated` is about.
-    #[doc(hidden)]
     pub fn real_servers_cover(&self, entry: &str) -> bool {
         self.real().is_some_and(|real| real.covers.iter().any(|covered| covered == entry))
     }

@@ -3,7 +3,7 @@
 use super::{Config, PORT_DATA, PORT_SENTINEL};
 use crate::Builder;
 use firedrill_protocols::contract::{Ipv4Addr, SocketAddrV4};
-use firedrill_protocols::redis::hosts::Hosts;
+use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::sentinel::SentinelSystem;
 use firedrill_simulator::world::{HostIndex, Resolution};
 use schemars::JsonSchema;

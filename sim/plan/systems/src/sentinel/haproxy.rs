@@ -39,7 +39,7 @@ impl Config {
             programs.insert(node, program);
         }
         let said =
-            Installed::result_of(std::slice::from_ref(&haproxy), haproxy.command(["-v"])).unwrap_or_default();
+            Installed::output_of(std::slice::from_ref(&haproxy), haproxy.command(["-v"])).unwrap_or_default();
         Ok(Some(format!("HAProxy {}", release_in(&said).unwrap_or_default())))
     }
 

@@ -13,14 +13,14 @@ use firedrill_node::resp::RespWire;
 use firedrill_node::resp::names::RespByName;
 use firedrill_protocols::contract::{Ipv4Addr, Key, Shard, SocketAddrV4};
 use firedrill_protocols::proxy::settings::Proxy;
-use firedrill_protocols::redis::access::Access;
-use firedrill_protocols::redis::hosts::Hosts;
-use firedrill_protocols::redis::library::Library;
-use firedrill_protocols::redis::passwords::Login;
-use firedrill_protocols::redis::settings::{self as data, Durability, Replication};
+use firedrill_protocols::redis::auth::login::Login;
+use firedrill_protocols::redis::client::library::Library;
+use firedrill_protocols::redis::config::access::Access;
+use firedrill_protocols::redis::config::hosts::Hosts;
+use firedrill_protocols::redis::config::settings::{self as data, Durability, Replication};
 use firedrill_protocols::redis::version::Version;
+use firedrill_protocols::sentinel::client::pool::{Pool, PoolSettings, Rules};
 use firedrill_protocols::sentinel::client::{Discovery, Policy};
-use firedrill_protocols::sentinel::pool::{Pool, PoolSettings, Rules};
 use firedrill_protocols::sentinel::quirks::Quirks;
 use firedrill_protocols::sentinel::settings::{Group, Needed, Options, Settings, Watched};
 use firedrill_protocols::sentinel::{self, DataNode, Kind, Router, Sentinel, SentinelSystem};
@@ -457,7 +457,7 @@ impl SystemUnderTest for Config {
     }
 
     fn refuses_command(&self, words: &str) -> Option<(String, String)> {
-        sentinel::operator_words::refusal(words, self.version())
+        sentinel::operator_commands::refusal(words, self.version())
     }
 
     fn exit_code_on_command(&self, words: &str) -> Option<u8> {
@@ -496,7 +496,7 @@ impl SystemUnderTest for Config {
         })
     }
 
-    fn try_programs(&self, layout: &Layout<SentinelSystem>) -> Result<RealPrograms, ProgramsError> {
+    fn programs(&self, layout: &Layout<SentinelSystem>) -> Result<RealPrograms, ProgramsError> {
         self.real_programs(layout, self.run.as_deref().unwrap_or_default())
     }
 

@@ -12,7 +12,7 @@ use firedrill_binary::{Command, HOME, Launch, Program, Start};
 use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_protocols::contract::{Shard, SocketAddrV4};
 use firedrill_protocols::proxy::settings::Proxy;
-use firedrill_protocols::redis::hosts::Hosts;
+use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::sentinel::SentinelSystem;
 use firedrill_protocols::sentinel::settings::Watched;
 use firedrill_simulator::world::{HostIndex, Layout};

@@ -6,7 +6,7 @@ use firedrill_checkers::record::NodeClass;
 use firedrill_protocols::contract::SocketAddrV4;
 use firedrill_protocols::proxy::settings::{Checked, Proxy};
 use firedrill_protocols::proxy::{Check, HaProxy, KubeProxy, Kubelet};
-use firedrill_protocols::redis::passwords::Login;
+use firedrill_protocols::redis::auth::login::Login;
 use firedrill_protocols::sentinel::client::Discovery;
 use firedrill_protocols::sentinel::{Kind, SentinelSystem, check, check_ping};
 use firedrill_simulator::world::{HostIndex, Resolution};

@@ -63,7 +63,7 @@ impl Pika {
     pub fn find(run: &str) -> Result<Pika, ProgramsError> {
         let [name] = &program(run)[..] else { return Err(ProgramsError::PikaWithArguments) };
         let installed = Installed::find(name).ok_or_else(|| ProgramsError::NoPika(name.clone()))?;
-        let said = Installed::result_of(std::slice::from_ref(&installed), installed.command(["-v"]));
+        let said = Installed::output_of(std::slice::from_ref(&installed), installed.command(["-v"]));
         let said =
             said.map_err(|failure| ProgramsError::UnknownReleaseOfPika { name: name.clone(), failure })?;
         let release = said.split_once("pika_version:").and_then(|(_, rest)| release_in(rest));

@@ -4,7 +4,7 @@
 use super::{Config, PORT_SENTINEL, group_name};
 use crate::Builder;
 use firedrill_protocols::contract::SocketAddrV4;
-use firedrill_protocols::redis::hosts::Hosts;
+use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::sentinel::SentinelSystem;
 use firedrill_protocols::sentinel::data_node::Question;
 use firedrill_simulator::world::{HostIndex, Resolution};

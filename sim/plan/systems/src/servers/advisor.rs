@@ -22,7 +22,6 @@ pub struct Advisor {
 }
 
 /// The containers that a change must reach, and those that it must not.
-#[non_exhaustive]
 pub struct Reach {
     pub containers: Vec<Container>,
     pub bystanders: Vec<Container>,

@@ -2,7 +2,6 @@
 
 mod advisor;
 
-#[doc(hidden)]
 pub use advisor::{Advisor, Reach};
 
 use super::SystemConfig;
@@ -49,14 +48,6 @@ pub fn read_catalog(system: &SystemConfig) -> Result<Catalog, InvalidFolder> {
     }
 }
 
-/// Does the same as [`read_catalog`], and returns the error's text.
-///
-/// # Errors
-/// One of the user's folders is invalid.
-pub fn catalog(system: &SystemConfig) -> Result<Catalog, String> {
-    read_catalog(system).map_err(|why| why.to_string())
-}
-
 /// Returns the servers of a system without a model that hold its data or decide on its failovers.
 pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Product> {
     let all = catalog.products();
@@ -68,7 +59,6 @@ pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Prod
         let line = match command {
             Command::Shell(line) => line.clone(),
             Command::Words(words) => words.join(" "),
-            _ => String::new(),
         };
         let by_argument =
             all.iter().find(|it| words_of(&line).any(|word| it.argument.as_deref() == Some(word)));
@@ -97,7 +87,6 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
 }
 
 /// Whether the data nodes decide by majority. Such servers pass a request on to their leader, so clients need not choose a node.
-#[doc(hidden)]
 pub fn has_equal_peers(system: &SystemConfig) -> bool {
     let catalog = read_catalog(system).unwrap_or_default();
     let topology = system.topology().unwrap_or_default();
@@ -107,7 +96,6 @@ pub fn has_equal_peers(system: &SystemConfig) -> bool {
 }
 
 /// Returns what the folders of the servers know about the clues of a run.
-#[doc(hidden)]
 pub fn knowledge(system: &SystemConfig) -> Knowledge {
     let catalog = read_catalog(system).unwrap_or_default();
     let mut known = Knowledge::default();
@@ -162,7 +150,6 @@ pub fn files(system: &SystemConfig) -> BTreeMap<String, String> {
 
 /// Adds the well-known servers that ran to the name of the software, as in `Patroni 3.0.2 with PostgreSQL 15.4 and
 /// etcd 3.4.23`. The other systems name all their servers already.
-#[doc(hidden)]
 pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
     let SystemConfig::Programs(config) = system else { return };
     if programs.software.is_empty() {
@@ -191,7 +178,7 @@ pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
         if is_main && release_in(&programs.software).is_some() {
             continue;
         }
-        let output = Installed::result_of(std::slice::from_ref(program), program.command([flag]));
+        let output = Installed::output_of(std::slice::from_ref(program), program.command([flag]));
         let release = output.as_deref().ok().and_then(release_in).unwrap_or("of an unknown release");
         match is_main {
             true => programs.software += &format!(" {release}"),
@@ -209,7 +196,6 @@ pub fn show_failovers(system: &SystemConfig) -> bool {
 }
 
 /// Returns the application that checks make the workload, if the system has one.
-#[doc(hidden)]
 pub fn tested_application(system: &SystemConfig) -> Option<&TestedApplication> {
     match system {
         SystemConfig::Compose(config) => config.tested_application.as_ref(),

@@ -4,7 +4,6 @@
 pub(crate) use super::snapshot_threads::drop_start;
 pub use super::snapshot_threads::{drop_snapshots, keeping_discovery, lack_of_memory};
 pub(crate) use super::starts::{deployment_of, expect_runs_of, first_fault, seed_of as seed_of_start};
-#[doc(hidden)]
 pub use firedrill_binary::{ASSERTIONS, DurableStep, Reuse, Tear};
 
 use super::masking;
@@ -32,7 +31,6 @@ use tracing::subscriber::NoSubscriber;
 
 /// What a command that ran inside a world has printed.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Inspected {
     /// Its standard output and standard error.
     pub output: String,
@@ -42,7 +40,6 @@ pub struct Inspected {
 
 /// What a run has cost beside the CPU time of the calling thread. It differs between repetitions.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Cost {
     /// The CPU time of the programs.
     pub programs_cpu: Duration,
@@ -97,7 +94,7 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
     impl Visit for Find<'_> {
         type Out = Result<RealPrograms, String>;
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            system.try_programs(&layout_of(self.0, system, SIMULATED)).map_err(|error| error.to_string())
+            system.programs(&layout_of(self.0, system, SIMULATED)).map_err(|error| error.to_string())
         }
     }
     let _masking = masking::begin(scenario);
@@ -107,7 +104,7 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
 /// Fails with the reason if real programs cannot run a scenario here: the host is unfit, a program is not found, or the
 /// scenario uses something that only models have.
 pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
-    super::installation::validate_host()?;
+    super::installation::check_host().map_err(|error| error.to_string())?;
     snapshot_threads::budget()?;
     if scenario.network.tls.is_some() {
         return Err(
@@ -138,7 +135,6 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
 }
 
 /// Makes the same run as [`run`], and also returns the faults that began.
-#[doc(hidden)]
 pub fn injected(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Injected>) {
     let FinishedRun { outcome, injected, .. } =
         run_with(scenario, seed, &Detail::default(), RunOptions::default());
@@ -159,17 +155,8 @@ pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Ou
     run_with(scenario, seed, detail, RunOptions { from_beginning: true, ..RunOptions::default() }).outcome
 }
 
-/// Makes the same run as [`run`] from a snapshot, even if no other run is likely to use that.
-///
-/// # Errors
-/// Says why there can be no snapshot.
-pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, String> {
-    try_run_from_snapshot(scenario, seed, detail).map_err(|error| error.to_string())
-}
-
 /// The reason why a run has not come from a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[doc(hidden)]
 pub enum NoSnapshot {
     #[error("{0}")]
     NotCopied(String),
@@ -179,9 +166,11 @@ pub enum NoSnapshot {
     SwitchedOff,
 }
 
-/// Works as [`run_from_snapshot`], with a typed error.
-#[doc(hidden)]
-pub fn try_run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, NoSnapshot> {
+/// Makes the same run as [`run`] from a snapshot, even if no other run is likely to use that.
+///
+/// # Errors
+/// Says why there can be no snapshot.
+pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, NoSnapshot> {
     let options = RunOptions { keeps_any_start: true, ..RunOptions::default() };
     let FinishedRun { outcome, cost, .. } = run_with(scenario, seed, detail, options);
     let has_problems =
@@ -209,20 +198,17 @@ pub(crate) fn run_timed(scenario: &Scenario, seed: u64, detail: &Detail) -> (Out
 }
 
 /// Runs one seed, and also returns its cost.
-#[doc(hidden)]
 pub fn run_with_cost(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost) {
     let FinishedRun { outcome, cost, .. } = run_with(scenario, seed, detail, RunOptions::default());
     (outcome, cost)
 }
 
 /// Runs one seed, and also returns its cost, and its durable steps if it records notes.
-#[doc(hidden)]
 pub fn run_with_steps(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost, Vec<DurableStep>) {
     run_for_search(scenario, seed, detail, Reuse::Unknown, None)
 }
 
 /// Works as [`run_with_steps`]. With `until`, the run ends at that moment.
-#[doc(hidden)]
 pub fn run_for_search(
     scenario: &Scenario,
     seed: u64,
@@ -277,7 +263,6 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
 }
 
 /// Makes the same run as [`run`], and looks into it.
-#[doc(hidden)]
 pub fn examine(
     scenario: &Scenario,
     seed: u64,
@@ -455,7 +440,7 @@ fn start_and_drive<T: SystemUnderTest>(
     let RunRequest { scenario, seed, detail } = request;
     let layout = layout_of(scenario, system, SIMULATED);
     let RealPrograms { software, changes, mut deployment, findings, .. } =
-        system.try_programs(&layout).map_err(|error| error.to_string())?;
+        system.programs(&layout).map_err(|error| error.to_string())?;
     fit_to_scenario(&mut deployment, scenario, &layout);
     options.add_to(&mut deployment, &layout)?;
 

@@ -41,23 +41,14 @@ impl Backend {
     }
 
     /// Whether it runs the user's own programs, and records their logs.
-    #[doc(hidden)]
     pub fn has_programs(self) -> bool {
         matches!(self, Backend::Binary | Backend::Docker)
-    }
-
-    /// Checks whether this backend can run a scenario.
-    ///
-    /// # Errors
-    /// Returns the reason as a message for the user. An unsupported scenario is never run in a simplified form.
-    pub fn supports(self, scenario: &Scenario) -> Result<(), String> {
-        self.check_support(scenario).map_err(|why| why.to_string())
     }
 
     /// Runs one seed. If real programs cannot be started, the records say why, and the run is inconclusive.
     ///
     /// # Panics
-    /// Panics if the backend does not [support](Backend::supports) the scenario.
+    /// Panics if the backend does not [support](Backend::check_support) the scenario.
     pub fn run(self, scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
         match self {
             Backend::Kernel => crate::run::run(scenario, seed, detail),

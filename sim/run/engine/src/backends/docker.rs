@@ -1,7 +1,6 @@
 //! Runs the drills of a Compose project on the local Docker engine, in real time. The crate `firedrill-docker` runs the containers,
 //! and the world of the backend `binary` observes them.
 
-#[doc(hidden)]
 pub use firedrill_docker::{AGENT_COMMAND, is_busy, serve_as_agent};
 
 use super::masking;
@@ -89,7 +88,12 @@ fn request_of(config: &Config) -> Result<Request, String> {
             .filter_map(|(name, value)| Some((name, value?)))
             .chain(config.variables.clone())
             .collect(),
-        containers: config.engine_containers()?.into_iter().map(container).collect(),
+        containers: config
+            .engine_containers()
+            .map_err(|error| error.to_string())?
+            .into_iter()
+            .map(container)
+            .collect(),
         clients: 0,
         program: std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?,
     })
@@ -106,7 +110,7 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
     }
     let _masking = masking::begin(scenario);
     let request = request_of(config).map_err(|why| mask(&why))?;
-    firedrill_docker::try_check(&request).map_err(|error| mask(&error.to_string()))
+    firedrill_docker::check(&request).map_err(|error| mask(&error.to_string()))
 }
 
 /// Returns the processes of each container in a simulated start, which is made once for each project.
@@ -115,7 +119,7 @@ fn processes_of(config: &Config) -> Result<Vec<Vec<Running>>, String> {
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let key = serde_json::to_string(config).expect("settings are plain data");
     if !known.contains_key(&key) {
-        known.insert(key.clone(), config.discover_processes()?);
+        known.insert(key.clone(), config.discover_processes().map_err(|error| error.to_string())?);
     }
     Ok(known[&key].clone())
 }
@@ -143,11 +147,12 @@ fn attempt(
     let mut request = request_of(planned)?;
     request.clients = layout_of(scenario, planned, SIMULATED).processes.len() - request.containers.len();
     request.containers.iter_mut().zip(processes).for_each(|(container, own)| container.processes = own);
-    let engine = firedrill_docker::try_start(&request).map_err(|error| error.to_string())?;
+    let engine = firedrill_docker::start(&request).map_err(|error| error.to_string())?;
     let config = planned.at_addresses(&engine.addresses());
     let releases = engine.releases().to_owned();
     let layout = layout_of(scenario, &config, SIMULATED);
-    let RealPrograms { mut deployment, findings, .. } = config.engine_programs(layout.processes.len())?;
+    let RealPrograms { mut deployment, findings, .. } =
+        config.engine_programs(layout.processes.len()).map_err(|error| error.to_string())?;
     let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
     let load = scenario.workload.load();
     deployment.values = Values { are_lists, bytes: load.value.0 as usize, staying_clients: load.staying };

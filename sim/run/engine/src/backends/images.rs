@@ -8,7 +8,6 @@ use std::io;
 
 /// An image, and what replaces its defaults.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct LoneContainer {
     pub image: String,
     /// An empty text removes the image's entry point.

@@ -9,7 +9,7 @@ use firedrill_deployments::installed::Installed;
 use firedrill_protocols::redis::version::Version;
 use std::io;
 
-pub use firedrill_deployments::host::{check_host, validate_host};
+pub use firedrill_deployments::host::check_host;
 
 /// Whether the system names no program, or the one that `--real` finds for its release.
 pub fn is_usual(system: &SystemConfig) -> bool {

@@ -9,9 +9,7 @@ pub mod binary;
 mod choose;
 pub mod docker;
 pub(crate) mod fingerprints;
-#[doc(hidden)]
 pub mod images;
-#[doc(hidden)]
 pub mod installation;
 mod masking;
 mod snapshot_threads;
@@ -22,9 +20,7 @@ pub mod tcp;
 pub mod turmoil;
 
 pub use choose::Backend;
-#[doc(hidden)]
 pub use firedrill_binary::{activity, examination, file_fingerprint, host, profile};
-#[doc(hidden)]
 pub use support::Unsupported;
 
 use crate::run::Outcome;

@@ -211,7 +211,6 @@ impl Pool {
 }
 
 /// Does work that may discover a deployment on a snapshot thread, so that the first run can continue from that discovery.
-#[doc(hidden)]
 pub fn keeping_discovery<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     with_start(OF_DISCOVERY, |cache| {
         let (result, snapshots) = firedrill_deployments::keeping_discovery(work);
@@ -221,7 +220,6 @@ pub fn keeping_discovery<T: Send + 'static>(work: impl FnOnce() -> T + Send + 's
 }
 
 /// Returns a warning if servers have had to start again because their snapshots did not fit into the memory.
-#[doc(hidden)]
 pub fn lack_of_memory() -> Option<String> {
     let needed = pool().bytes_needed.div_ceil(BYTES_PER_MEGABYTE);
     if needed == 0 {

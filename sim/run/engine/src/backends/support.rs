@@ -26,9 +26,8 @@ pub enum Unsupported {
 }
 
 impl Backend {
-    /// Works as [`Backend::supports`], with a typed error. For real programs, it also checks this host and looks for
+    /// Checks whether this backend can run a scenario. For real programs, it also checks this host and looks for
     /// the programs.
-    #[doc(hidden)]
     pub fn check_support(self, scenario: &Scenario) -> Result<(), Unsupported> {
         let has_no_model = scenario.system.needs_real_programs();
         if has_no_model && !self.has_programs() {
@@ -117,7 +116,7 @@ fn why_real_programs_are_needed(scenario: &Scenario) -> Option<&'static str> {
         Some(
             "`own_name_missing` needs real programs, because models never look up their own names: add --real",
         )
-    } else if has_fault(|fault| matches!(fault, Fault::DiskSpace(_))) {
+    } else if has_fault(|fault| matches!(fault, Fault::Disk(disk) if disk.fills_in_part())) {
         Some("`path` and `free` of the fault `disk` need real programs on simulated disks: add --real")
     } else if has_fault(|fault| matches!(fault, Fault::Idle(_) | Fault::Failover(_))) {
         Some("the faults `idle` and `failover` need real programs in virtual time: add --real")

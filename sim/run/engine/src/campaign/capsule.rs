@@ -14,9 +14,6 @@ use std::path::{Path, PathBuf};
 
 const VERSION: u32 = 1;
 
-/// A key of the file that is not a field of [`Capsule`], because that released struct cannot gain fields.
-const FINGERPRINTS: &str = "fingerprints";
-
 /// Stands for the working folder in the paths of the fingerprints.
 const WORKING_FOLDER: &str = "$PWD";
 
@@ -43,6 +40,9 @@ pub struct Capsule {
     /// The date on which the failure was first seen, if a repository keeps the capsule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_seen: Option<String>,
+    /// The digests of the real programs and of the files that they read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprints: Option<Fingerprints>,
 }
 
 /// Why a capsule cannot be used.
@@ -79,6 +79,7 @@ impl Capsule {
             faults: outcome.records.journal.faults.clone(),
             violations: line.failures.clone(),
             first_seen: None,
+            fingerprints: outcome.records.programs.as_ref().map(|programs| programs.fingerprints.clone()),
         }
     }
 
@@ -113,57 +114,26 @@ impl Capsule {
         super::versions::check(&text, "capsule", VERSION)
             .map_err(|why| CapsuleError::Version { path: shown.clone(), why })?;
         let text = with_references_resolved(text, resolve).map_err(CapsuleError::Passwords)?;
-        let mut capsule = Capsule::parse(&text, &shown).map_err(CapsuleError::Bad)?;
+        let mut capsule = parse::<Capsule>(&text, &shown).map_err(CapsuleError::Bad)?;
         if let Some(scenario) = with_former_defaults(&text) {
             capsule.scenario = scenario;
         }
+        let here = std::env::current_dir().unwrap_or_default();
+        let absolute = |path: &Path| Some(normalized(&here.join(path.strip_prefix(WORKING_FOLDER).ok()?)));
+        capsule.fingerprints = capsule.fingerprints.map(|stored| with_other_paths(stored, absolute));
         Ok(capsule)
     }
 
-    /// Parses a capsule.
-    ///
-    /// # Errors
-    /// Fails if the text is not a capsule.
-    pub fn parse(text: &str, path: &str) -> Result<Self, LoadError> {
-        match serde_json::from_str::<Value>(text).ok().filter(|value| value.get(FINGERPRINTS).is_some()) {
-            Some(Value::Object(mut fields)) => {
-                fields.remove(FINGERPRINTS);
-                parse(&Value::Object(fields).to_string(), path)
-            }
-            _ => parse(text, path),
-        }
-    }
-
-    /// Reads the fingerprints of the real programs from a capsule file, if it has any.
-    pub fn read_fingerprints(path: &Path) -> Option<Fingerprints> {
-        let text = decode(&std::fs::read(path).ok()?, "").ok()?;
-        let stored = serde_json::from_str::<Value>(&text).ok()?.get_mut(FINGERPRINTS)?.take();
-        let here = std::env::current_dir().unwrap_or_default();
-        let absolute = |path: &Path| Some(normalized(&here.join(path.strip_prefix(WORKING_FOLDER).ok()?)));
-        Some(with_other_paths(serde_json::from_value(stored).ok()?, absolute))
-    }
-
-    /// Returns the capsule as JSON, with the fingerprints of the real programs of its run.
-    pub fn to_json_with(&self, outcome: &crate::run::Outcome) -> String {
+    /// Returns the text of its file.
+    pub fn to_json(&self) -> String {
         // An installed program and its libraries have the same paths from any working folder.
         let is_own = |path: &Path| self.scenario.system.runs_containers() || !path.starts_with("..");
         let relative = |path: &Path| {
             let relative = path.is_absolute().then(|| references::relative(path))?;
             is_own(&relative).then(|| Path::new(WORKING_FOLDER).join(relative))
         };
-        let programs = outcome.records.programs.as_ref();
-        self.text(programs.map(|it| with_other_paths(it.fingerprints.clone(), relative)).as_ref())
-    }
-
-    fn text(&self, fingerprints: Option<&Fingerprints>) -> String {
-        #[derive(Serialize)]
-        struct File<'a> {
-            #[serde(flatten)]
-            capsule: &'a Capsule,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            fingerprints: Option<&'a Fingerprints>,
-        }
-        let file = File { capsule: self, fingerprints };
+        let mut file = self.clone();
+        file.fingerprints = file.fingerprints.map(|found| with_other_paths(found, relative));
         let original = self.scenario.to_value();
         let mut scenario = original.clone();
         refer_to_passwords(&self.scenario, &mut scenario);
@@ -192,10 +162,6 @@ impl Capsule {
     pub fn loaded(&self, path: &Path) -> Result<Loaded, LoadError> {
         let text = serde_json::to_string_pretty(&self.scenario).expect("a scenario is JSON");
         load_recorded(&text, &format!("{} (scenario)", path.display()))
-    }
-
-    pub fn to_json(&self) -> String {
-        self.text(None)
     }
 
     pub fn checkpoint_numbers(&self) -> Vec<u64> {

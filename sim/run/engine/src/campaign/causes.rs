@@ -30,7 +30,6 @@ pub(super) fn clues(scenario: &Scenario, records: &Records, measurement: &Measur
 }
 
 /// Returns the reason why a run broke an expectation.
-#[doc(hidden)]
 pub fn cause_of(
     scenario: &Scenario,
     seed: u64,

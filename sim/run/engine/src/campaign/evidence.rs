@@ -383,7 +383,6 @@ fn counts_crashes(scenario: &Scenario) -> bool {
 }
 
 /// Returns whether a run is inconclusive because of a crash that neither a fault nor an expectation accounts for.
-#[doc(hidden)]
 pub fn has_unexplained_crash(scenario: &Scenario, measurement: &Measurement) -> bool {
     unprovoked_crash(scenario, measurement).is_some() && !counts_crashes(scenario)
 }

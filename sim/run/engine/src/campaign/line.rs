@@ -95,7 +95,6 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
 }
 
 /// Whether [`line_until_broken`] can end a run of this scenario early.
-#[doc(hidden)]
 pub fn can_end_at_violation(scenario: &Scenario) -> bool {
     let checks_linearizability = scenario.linearizability_budget > 0
         && scenario.expect.iter().any(|expectation| expectation.text == "linearizable");

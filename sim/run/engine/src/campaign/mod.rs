@@ -45,9 +45,6 @@ pub use twin::{twins, unprovoked, unprovoked_on};
 pub use verdict::{judge, judge_each};
 pub use violations::violations;
 pub use warnings::warnings;
-/// The older name of [`warnings()`].
-#[doc(hidden)]
-pub use warnings::warnings as doubts;
 pub use work::{
     Interrupt, Progress, Selection, Task, beginnings, cores, execute, execute_alike, execute_by_start,
     execute_selected, remaining, spread,

@@ -40,7 +40,6 @@ struct Priority {
 
 /// Moves the first seed of each job to the front, and sorts the other runs of real programs by their start.
 /// `failure_rank` says how likely a job is to fail. Rank 0 runs first, and jobs without a rank run last.
-#[doc(hidden)]
 pub fn breadth_first(jobs: &[Job], tasks: &mut [Task], failure_rank: &dyn Fn(&Job) -> Option<usize>) {
     let job_orders = order_jobs(jobs, failure_rank);
     tasks.compact_sort_by_key(|task| {

@@ -12,8 +12,6 @@ const DIGITS: usize = 3;
 
 /// Something that a run may depend on beside its seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub enum Circumstance {
     Build,
     Scenario,
@@ -33,7 +31,6 @@ const ALL: [Circumstance; 8] = {
 
 /// The value of `--digest`: the digest of a run, and behind a hyphen a short digest of each circumstance.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct RunDigest {
     trace: String,
     circumstances: String,
@@ -97,7 +94,6 @@ impl RunDigest {
 }
 
 /// Returns the command that replays the run of a line, and checks that it is the same one.
-#[doc(hidden)]
 pub fn checked_replay(job: &Job, line: &RunLine) -> String {
     let digest = RunDigest::of(job, line).map(|digest| format!(" --digest {digest}"));
     replay_command(job, line.seed.0) + &digest.unwrap_or_default()

@@ -320,7 +320,6 @@ impl Runs {
     ///
     /// # Errors
     /// Fails if a file cannot be read or written.
-    #[doc(hidden)]
     pub fn append_all(&mut self, part: &mut Runs) -> io::Result<()> {
         let mut text = Text::of(&mut part.medium);
         self.medium.seek(SeekFrom::Start(self.end))?;

@@ -10,7 +10,6 @@ const PARTS: [&str; 4] = ["the drill", "a file of the deployment", "an image", S
 
 /// A short digest of each part, so that a refusal can name the one that differs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Setup {
     parts: [u16; PARTS.len()],
     /// The modes of the mounted files. A deployment without any, and a command of an earlier release, lack this part.

@@ -13,7 +13,6 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// The roles and machines of the members in each start that has been made so far. Threads can share it.
-#[doc(hidden)]
 pub struct StartViews {
     /// The digest of each scenario's deployment, by the scenario's name.
     deployments: BTreeMap<String, u64>,

@@ -50,7 +50,6 @@ pub trait Progress {
 }
 
 /// Decides during a campaign which of its tasks run, and runs them. No decision may depend on the order of the calls.
-#[doc(hidden)]
 pub trait Selection: Sync {
     /// Decides whether a task runs. It may wait for other runs, or start real programs.
     fn is_wanted(&self, task: Task) -> bool;
@@ -83,7 +82,6 @@ pub fn execute(
 ///
 /// # Errors
 /// Fails if `progress` cannot store a result.
-#[doc(hidden)]
 pub fn execute_by_start(
     jobs: &[Job],
     tasks: &[Task],
@@ -102,7 +100,6 @@ pub fn execute_by_start(
 ///
 /// # Errors
 /// Fails if `progress` cannot store a result.
-#[doc(hidden)]
 pub fn execute_selected(
     jobs: &[Job],
     tasks: &[Task],

@@ -15,7 +15,6 @@ const LENGTHS: [&str; 2] = ["for", "restart_after"];
 
 /// Which faults' lengths are left out, because the sentence around the changes states them.
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Stated {
     /// All lengths are named.
     Nothing,

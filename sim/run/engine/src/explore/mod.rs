@@ -1,12 +1,10 @@
 //! Provides searches that use many runs to answer one question: which settings are best, what the worst case is, what
 //! the smallest failing run is, and when a failure was decided.
 
-#[doc(hidden)]
 pub mod changes;
 mod compose;
 mod fields;
 mod fits;
-#[doc(hidden)]
 pub mod holds;
 pub mod hunt;
 pub mod lab;
@@ -15,7 +13,6 @@ mod points;
 pub mod promise;
 mod race;
 mod recorded;
-#[doc(hidden)]
 pub mod runner;
 pub mod shrink;
 mod smaller;

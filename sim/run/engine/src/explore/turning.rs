@@ -9,7 +9,7 @@ use crate::run::{Branch, Continuation};
 use crate::scenario::Scenario;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::SimTime;
-use firedrill_reports::story::{Line, Weight};
+use firedrill_reports::timeline::{Line, Weight};
 use std::ops::Range;
 
 /// Moments of the first look at the whole run.

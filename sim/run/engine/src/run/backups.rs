@@ -1,7 +1,8 @@
 //! Converts what nodes report about their backups into the types that the checkers use.
 
-use firedrill_checkers::backup::{Catalogued, Evidence, Listed, LogEntry, Piece, Restore, Shown};
+use firedrill_checkers::backup::{Evidence, LogEntry, Piece, Restore};
 use firedrill_checkers::record::Action;
+use firedrill_checkers::record::backups::{BackupRecord, CatalogEntry, RestoreRecord};
 use firedrill_protocols::contract::{BackupEvidence, CatalogEvidence, Op, RestoreEvidence};
 
 /// Adds the logs, backups and restores of one node to the evidence.
@@ -30,8 +31,8 @@ fn change_of(op: Op) -> Option<(u32, Action)> {
     }
 }
 
-fn catalogued(backup: &CatalogEvidence) -> Catalogued {
-    let listed = Listed {
+fn catalogued(backup: &CatalogEvidence) -> BackupRecord {
+    let listed = CatalogEntry {
         id: backup.id,
         parent: backup.parent,
         start: backup.start,
@@ -39,12 +40,17 @@ fn catalogued(backup: &CatalogEvidence) -> Catalogued {
         durable_at: backup.durable_at.unwrap_or(0),
         listed_at: backup.listed_at,
     };
-    Catalogued { listed, term: backup.term, bytes: backup.bytes, never_durable: backup.durable_at.is_none() }
+    BackupRecord {
+        listed,
+        term: backup.term,
+        bytes: backup.bytes,
+        never_durable: backup.durable_at.is_none(),
+    }
 }
 
-fn shown(restore: RestoreEvidence) -> Shown {
+fn shown(restore: RestoreEvidence) -> RestoreRecord {
     let state = restore.state.map(|state| state.into_iter().map(|(key, values)| (key.0, values)).collect());
-    Shown {
+    RestoreRecord {
         restore: Restore { backup: restore.backup, target: restore.target, state },
         term: restore.term,
         order: restore.order,

@@ -93,7 +93,6 @@ fn of_judge(evidence: Evidence) -> judge::Evidence {
         Evidence::OtherRelease => judge::Evidence::OtherRelease,
         Evidence::Inventory => judge::Evidence::Inventory,
         Evidence::Contention => judge::Evidence::Contention,
-        other => unreachable!("no judge checks the evidence {other:?}"),
     }
 }
 

@@ -12,8 +12,6 @@ pub(crate) mod steady_state;
 mod stoppable;
 pub(crate) mod time;
 
-/// The older name of [`Continuation`].
-pub use harness::Continuation as Way;
 pub(crate) use harness::drive_with_plans;
 pub(crate) use harness::end_at;
 pub use harness::{

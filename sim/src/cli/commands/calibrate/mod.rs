@@ -92,14 +92,14 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         let mut loaded = match scenarios.iter().find(|loaded| set_tag(loaded) == Some(&set.id)) {
             Some(loaded) => loaded.clone(),
             None => {
-                if set.scenario.is_none() && leases::try_scenario(set).is_none() {
+                if set.scenario.is_none() && leases::scenario(set).is_none() {
                     eprintln!(
                         "warning: {} names no `scenario`, so one is derived from its description; check it with --save",
                         set.id
                     );
                 }
-                match leases::try_scenario(set)
-                    .unwrap_or_else(|| described::try_scenario(set, &file.meta.timer_noise))
+                match leases::scenario(set)
+                    .unwrap_or_else(|| described::scenario(set, &file.meta.timer_noise))
                 {
                     Ok(loaded) => saved(args, loaded)?,
                     Err(why) => {

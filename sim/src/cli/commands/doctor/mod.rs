@@ -240,7 +240,7 @@ fn other_way(jobs: &[Job], args: &Args) -> Result<Digests, String> {
         let shares = binary::shares_starts(scenario);
         // The first seed shows whether the runs that were made could use snapshots at all.
         let copy = (!shares || seed == job.seeds[0])
-            .then(|| binary::try_run_from_snapshot(scenario, seed, &detail))
+            .then(|| binary::run_from_snapshot(scenario, seed, &detail))
             .transpose()
             .map_err(|why| why.to_string())?;
         let outcome = match copy {

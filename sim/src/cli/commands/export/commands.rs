@@ -3,7 +3,7 @@
 use super::pods::name;
 use crate::scenario::Scenario;
 use crate::systems::SystemConfig;
-use firedrill_protocols::redis::operator::typed;
+use firedrill_protocols::redis::commands::operator::typed;
 use serde_json::{Value, json};
 
 /// The commands that mean the same on a real server. The others name nodes of the model, or stand for work that takes a given time.

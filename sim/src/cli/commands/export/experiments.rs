@@ -47,7 +47,7 @@ pub(super) fn check(scenario: &Scenario, commands: &commands::Args) -> Result<()
         }
         Fault::Clock(clock) if clock.drift_ppm != 0 => lacks("`clock` with `drift_ppm`"),
         Fault::Disk(disk) if disk.harm == DiskHarm::FailingOnce => lacks("`disk` with `failing_once`"),
-        Fault::DiskSpace(_) => lacks("`disk` with `path` or `free`"),
+        Fault::Disk(disk) if disk.fills_in_part() => lacks("`disk` with `path` or `free`"),
         Fault::Dns(dns) if matches!(dns.harm, DnsHarm::Slow(_)) => lacks("`dns` with `slow`"),
         Fault::Dns(dns) if dns.harm == DnsHarm::Stale => lacks("`dns` with `stale`"),
         Fault::Dns(dns) if dns.harm == DnsHarm::OwnNameMissing => lacks("`dns` with `own_name_missing`"),
@@ -175,7 +175,6 @@ impl<'a> Export<'a> {
             | Fault::Suspend(_)
             | Fault::Rename(_)
             | Fault::Certificates(_)
-            | Fault::DiskSpace(_)
             | Fault::Reset(_)
             | Fault::Idle(_)
             | Fault::Failover(_)

@@ -8,12 +8,12 @@ mod reference;
 
 use crate::cli::{Exit, Failure};
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use pages::{ALIASES, FILES, INDEX, KUBERNETES_GUIDE, PAGES, Text};
+use pages::{FILES, INDEX, KUBERNETES_GUIDE, PAGES, Text};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The page to print, or the ready file for a service, such as `gitlab`. Default: a list of the pages.
-    #[arg(value_parser = PossibleValuesParser::new(choices()))]
+    #[arg(value_parser = PossibleValuesParser::new(names()))]
     page: Option<String>,
 }
 
@@ -28,16 +28,9 @@ pub fn main(args: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Holds)
 }
 
-/// Returns the page that has this name or this alias.
+/// Returns the page that has this name.
 fn page_named(name: &str) -> Option<Text> {
-    let current = ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, page)| *page);
-    PAGES.iter().find(|(page, _)| *page == current).map(|(_, text)| *text)
-}
-
-/// Returns all values that the command accepts. The help does not list the aliases.
-fn choices() -> impl Iterator<Item = PossibleValue> {
-    let aliases = ALIASES.iter().map(|(alias, _)| PossibleValue::new(*alias).hide(true));
-    names().map(PossibleValue::new).chain(aliases)
+    PAGES.iter().find(|(page, _)| *page == name).map(|(_, text)| *text)
 }
 
 fn names() -> impl Iterator<Item = &'static str> {
@@ -85,7 +78,7 @@ fn command(target: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{ALIASES, FILES, INDEX, PAGES, page_named, with_commands};
+    use super::{FILES, INDEX, PAGES, page_named, with_commands};
     use clap::Parser;
     use std::path::Path;
 
@@ -112,22 +105,6 @@ mod tests {
     fn no_template_hides_a_page() {
         assert_eq!(std::collections::BTreeSet::from_iter(super::names()).len(), PAGES.len() + FILES.len());
         assert_eq!(with_commands("[Charts](kubernetes.md#settings)"), "Charts (`firedrill manual helm`)\n");
-    }
-
-    #[test]
-    fn an_alias_hides_no_page_and_leads_to_one() {
-        for (alias, _) in ALIASES {
-            assert!(super::names().all(|name| name != *alias), "{alias} is also a name");
-            assert!(page_named(alias).is_some(), "{alias} leads to no page");
-        }
-        assert!(page_named("tls").is_some_and(|text| text().contains("\n## TLS\n")));
-    }
-
-    #[test]
-    fn every_released_name_is_still_accepted() {
-        for name in include_str!("released-names.txt").lines() {
-            assert!(crate::cli::Cli::try_parse_from(["firedrill", "manual", name]).is_ok(), "{name}");
-        }
     }
 
     #[test]

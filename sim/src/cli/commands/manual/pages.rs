@@ -88,25 +88,6 @@ pub(super) const PAGES: &[(&str, Text)] = &[
     ("evidence", text_of!("manual/evidence.md")),
 ];
 
-/// The name of each page that was renamed or merged, and the page that has its content. Scripts and stored results still use these names.
-pub(super) const ALIASES: &[(&str, &str)] = &[
-    ("container", "install"),
-    ("first-run", "models"),
-    ("floating-addresses", "descriptions"),
-    ("folders", "profiles"),
-    ("hand-over", "models"),
-    ("memgraph", "models"),
-    ("patroni", "servers"),
-    ("placement", KUBERNETES_GUIDE),
-    ("releases", "charts"),
-    ("rollout", "advice"),
-    ("speed", "real-programs"),
-    ("steady-state", "recovery"),
-    ("tls", "compose"),
-    ("upgrading", "compatibility"),
-    ("whole", "recovery"),
-];
-
 /// The other files that pages link to, such as the CI templates. Each has its name, the target of its links, and its text.
 pub(super) const FILES: &[(&str, &str, Text)] = &[
     ("github", "../../ci/github-workflow.yml", text_of!("ci/github-workflow.yml")),

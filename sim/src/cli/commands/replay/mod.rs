@@ -241,7 +241,8 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     crate::cli::support::real::tell_changes(measurement.programs.iter());
     print_lines(&scenario.story);
     let violations = violations(scenario, &outcome.records, &measurement);
-    let story = firedrill_reports::story::story(&outcome.records, Some(&measurement), &violations, args.all);
+    let story =
+        firedrill_reports::timeline::timeline(&outcome.records, Some(&measurement), &violations, args.all);
     print!("{}", story.to_text());
     for expectation in &line.expectations {
         let word = if expectation.verdict == Judgement::Broken { "BROKEN" } else { "INCONCLUSIVE" };
@@ -288,7 +289,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     stacks::print_failures(&examined.failures);
     request.write_capture(&examined)?;
     if let Some(path) = &args.capsule {
-        let capsule = Capsule::of(scenario, seed, &outcome, line).to_json_with(&outcome);
+        let capsule = Capsule::of(scenario, seed, &outcome, line).to_json();
         write(path, Content::Exact(capsule.as_bytes()))?;
     }
     let stored = StoredRun {
@@ -436,13 +437,12 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
 
 fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> {
     let capsule = Capsule::read(path)?;
-    let fingerprints = Capsule::read_fingerprints(path);
-    fingerprints.iter().try_for_each(original::check_architecture)?;
+    capsule.fingerprints.iter().try_for_each(original::check_architecture)?;
     let (mut loaded, backend) = args.real.open(&capsule, path)?;
     let seed = capsule.seed.0;
     accept::add_risks_beside(path, &mut loaded);
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend };
-    let original = Original::Capsule(&capsule, fingerprints.map(Box::new));
+    let original = Original::Capsule(&capsule);
     replay(cli, args, &job, Some(&original))
 }
 

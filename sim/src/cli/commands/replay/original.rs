@@ -22,7 +22,7 @@ const PROJECT: &str = "the name of the Compose project (COMPOSE_PROJECT_NAME, or
 pub(super) enum Original<'a> {
     /// The value of `--digest`, and the scenario as its file has it.
     Command(&'a RunDigest, &'a Scenario),
-    Capsule(&'a Capsule, Option<Box<Fingerprints>>),
+    Capsule(&'a Capsule),
 }
 
 #[derive(Default)]
@@ -61,7 +61,7 @@ impl Original<'_> {
         let now = replay.fingerprints.clone().unwrap_or_default();
         let trace = match self {
             Original::Command(digest, _) => digest.trace(),
-            Original::Capsule(capsule, _) => &capsule.trace_hash,
+            Original::Capsule(capsule) => &capsule.trace_hash,
         };
         found.traces = [trace.to_owned(), replay.trace.hex()];
         if found.is_same() {
@@ -74,10 +74,10 @@ impl Original<'_> {
                 Some(all) => all.into_iter().for_each(|it| name_circumstance(it, &now, written, &mut found)),
                 None => found.reasons.push("this digest alone cannot say why".to_owned()),
             },
-            Original::Capsule(capsule, earlier) => {
+            Original::Capsule(capsule) => {
                 found.reasons.extend(change("the build of Firedrill", &capsule.engine, ENGINE));
                 found.reasons.extend(change("the backend", &capsule.backend, job.backend.name()));
-                if let Some(earlier) = earlier.as_ref()
+                if let Some(earlier) = &capsule.fingerprints
                     && replay.fingerprints.is_some()
                 {
                     name_fingerprints(earlier, &now, &mut found);
@@ -91,11 +91,11 @@ impl Original<'_> {
     pub(super) fn check(&self, job: &Job, replay: &Replay) -> Option<Exit> {
         let found = self.compare(job, replay);
         let [then, now] = found.traces.each_ref().map(|it| printable(it));
-        let capsule = if let Original::Capsule(capsule, _) = self { Some(*capsule) } else { None };
+        let capsule = if let Original::Capsule(capsule) = self { Some(*capsule) } else { None };
         if !job.backend.repeats() {
             println!("no run in real time equals another: only the violation is compared");
         } else if found.is_same() {
-            if let Original::Capsule(_, Some(earlier)) = self
+            if let Some(earlier) = capsule.and_then(|capsule| capsule.fingerprints.as_ref())
                 && let Some(now) = &replay.fingerprints
             {
                 now.differences_in_files(earlier)

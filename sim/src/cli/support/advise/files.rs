@@ -291,8 +291,7 @@ impl Files {
             }
             options.out = moved(&self.drills);
             options.environment = environment();
-            firedrill_import::import_in_detail(&options)
-                .map_err(|error| CopyError::of_import(error, root.path()))?;
+            firedrill_import::import(&options).map_err(|error| CopyError::of_import(error, root.path()))?;
         }
         let job = |job: &Job| {
             let path = moved(&self.drills).join(Path::new(&job.loaded.path).file_name().unwrap_or_default());

@@ -76,7 +76,6 @@ fn process((name, process): (&String, &Process)) -> String {
     let product = match &process.command {
         Command::Shell(line) => servers::product_in(line),
         Command::Words(words) => servers::product_in(&words.join(" ")),
-        _ => None,
     };
     format!("{role} ({})", product.unwrap_or(name))
 }

@@ -21,7 +21,6 @@ const TARGET_PERCENT: f64 = 95.0;
 
 /// The options of the section `defects`.
 #[derive(Clone, Debug, Default, PartialEq, clap::Args)]
-#[non_exhaustive]
 pub struct DefectOptions {
     /// `defects`: the folder of the deployments. Default: sim/tools/bench/defects.
     #[arg(long, value_name = "DIR")]

@@ -18,7 +18,6 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-#[doc(hidden)]
 pub use crate::redis::wire::words::Word;
 
 impl Server {

@@ -22,7 +22,6 @@ pub struct Call {
 }
 
 /// The description of a command, as COMMAND reports it.
-#[non_exhaustive]
 pub struct Spec {
     pub name: &'static str,
     /// Number of words with the name; negative: at least so many.

@@ -46,9 +46,6 @@ pub enum MigrationStep {
     FailoverGranted,
 }
 
-#[doc(hidden)]
-pub use self::MigrationStep as Step;
-
 impl MigrationStep {
     const ALL: [(MigrationStep, &'static str); 6] = [
         (MigrationStep::Ack, "ACK"),

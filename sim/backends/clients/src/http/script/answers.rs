@@ -14,7 +14,6 @@ pub struct Query {
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum Source {
     Status,
     /// The version of HTTP, such as `1.1`.
@@ -34,7 +33,6 @@ pub enum Source {
 }
 
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub enum CookiePart {
     Value,
     /// The attribute of this name, which has a text.
@@ -47,14 +45,12 @@ pub enum CookiePart {
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum JsonStep {
     Member(String),
     Index(usize),
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum Filter {
     /// Takes the first group of the first match.
     Regex(Regex),

@@ -25,7 +25,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Script {
     /// These requests are sent before the first attempt, and again when the application has forgotten the visitor.
     pub login: Vec<ScriptedRequest>,
@@ -37,7 +36,6 @@ pub struct Script {
 
 /// One request, with the demands on its answer.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct ScriptedRequest {
     pub method: String,
     pub url: Text,
@@ -65,7 +63,6 @@ pub struct Session {
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Visitor {
     pub script: Arc<Script>,
     pub session: Session,

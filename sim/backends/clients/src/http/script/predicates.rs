@@ -19,7 +19,6 @@ pub struct Assert {
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum Predicate {
     Exists,
     IsEmpty,
@@ -35,7 +34,6 @@ pub enum Predicate {
 }
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum Operand {
     Constant(Value),
     Quoted(Text),

@@ -5,7 +5,6 @@ use crate::http::link::Message;
 
 /// The programs differ in the request that follows the statuses 301, 302 and 303.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Redirection {
     /// A `POST` becomes a `GET`, and after 303 so does every method but `HEAD`. Browsers do this, and curl without `-X`.
     #[default]

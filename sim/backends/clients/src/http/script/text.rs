@@ -13,7 +13,6 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b
 pub struct Text(pub Vec<Part>);
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum Part {
     Literal(String),
     Variable(String, Encoding),
@@ -22,7 +21,6 @@ pub enum Part {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Encoding {
     None,
     Url,

@@ -6,7 +6,6 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 const UNPRINTABLE: &AsciiSet = &CONTROLS.add(b' ');
 
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Url {
     pub is_secure: bool,
     pub server: Address,

@@ -75,7 +75,6 @@ fn refused(text: &str) -> io::Error {
 /// An address to connect or bind to. It is a socket address, or a server's name and a port.
 pub trait ToSocketAddrs {
     /// The name or address, and the port.
-    #[doc(hidden)]
     fn parts(&self) -> io::Result<(String, u16)>;
 }
 

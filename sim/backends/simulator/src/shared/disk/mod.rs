@@ -53,7 +53,6 @@ pub type Stamp = u64;
 /// The rules that decide which unsynced changes survive a power loss.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum DiskMode {
     /// The disk behaves as ext4 with its default options.
     #[default]
@@ -111,7 +110,6 @@ impl Cache for Vec<u8> {
 
 /// What a sync covers.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Scope {
     /// A range of a file with its inode, as for `fsync` and `O_SYNC`.
     File(u64, Range<u64>),
@@ -265,7 +263,6 @@ impl Volume {
     }
 
     /// Estimates the memory that holds the changes of a file until they are durable.
-    #[doc(hidden)]
     pub fn bytes_of_history(&self, file: u64) -> u64 {
         self.files.get(&file).map_or(0, History::bytes)
     }
@@ -336,19 +333,16 @@ impl Volume {
     }
 
     /// Whether a power loss could still take back the creation, rename or removal of any file.
-    #[doc(hidden)]
     pub fn has_unsynced_names(&self) -> bool {
         self.names.stamps().next().is_some()
     }
 
     /// Whether a power loss could still take back bytes or the length of this file.
-    #[doc(hidden)]
     pub fn has_unsynced_data(&self, file: u64) -> bool {
         self.files.get(&file).is_some_and(History::has_changes)
     }
 
     /// The size of the last write to this file and the ways in which it can tear, if none of it has been sent to the device.
-    #[doc(hidden)]
     pub fn tears(&self, file: u64) -> Option<(u64, [Option<Tear>; Tear::ALL.len()])> {
         let write = self.files.get(&file)?.unsent_write()?;
         let tears = Tear::ALL.map(|tear| write.damage(tear, self.mode).map(|_| tear));
@@ -427,7 +421,6 @@ impl Volume {
     }
 
     /// Works as [`Volume::lose_power`], with a choice of the changes that survive.
-    #[doc(hidden)]
     pub fn lose_power_but(
         &mut self,
         survivors: Survivors,

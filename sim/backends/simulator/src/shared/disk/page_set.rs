@@ -23,7 +23,6 @@ impl PageSet {
     }
 
     /// The ranges of the set that begin before a page, in their order.
-    #[doc(hidden)]
     pub fn ranges_before(&self, page: u64) -> impl DoubleEndedIterator<Item = Range<u64>> {
         self.ranges.range(..page).map(|(start, end)| *start..*end)
     }

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 /// Short periods of contention: one when the load has begun, one at the first fault, and one at the first promotion after that.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct Bursts {
     /// The number of operations that the clients of the workload send to one key, each as soon as its last one is answered.
     pub operations: u32,
@@ -47,7 +46,6 @@ impl Default for Bursts {
 /// A consistency model that a server promises with certain settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Promise {
     /// Each of these settings of a session must have one of its values, as in `{"isolation": ["serializable"]}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -61,7 +59,6 @@ pub struct Promise {
 /// The consistency models. Each includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ConsistencyModel {
     /// The writes of two transactions have one order.
     ReadUncommitted,

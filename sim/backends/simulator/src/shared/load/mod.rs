@@ -156,7 +156,6 @@ impl<'a> Clients<'a> {
     }
 
     /// Begins a burst and the probes on new connections if this is the first fault.
-    #[doc(hidden)]
     pub fn see_fault(&mut self, world: &mut dyn World) {
         if let Some(transactor) = &mut self.transactor {
             transactor.see_fault();
@@ -173,7 +172,6 @@ impl<'a> Clients<'a> {
     }
 
     /// Begins a burst if this is the first promotion after a fault.
-    #[doc(hidden)]
     pub fn see_promotion(&mut self, world: &mut dyn World) {
         if self.last_burst == Occasion::Fault {
             self.begin_burst(Occasion::Promotion, world);
@@ -199,7 +197,6 @@ impl<'a> Clients<'a> {
     }
 
     /// Takes the record of the transactions, if the load has any.
-    #[doc(hidden)]
     pub fn take_transactions(&mut self) -> Option<Transactions> {
         self.transactor.take().map(|transactor| transactor.into_record())
     }

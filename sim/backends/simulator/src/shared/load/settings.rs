@@ -104,7 +104,6 @@ pub struct Load {
 /// The times for which a run waits until its deployment is whole.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct UntilWhole {
     /// The load ends if the deployment has not fully recovered this long after a fault has ended.
     pub within: Span,
@@ -245,7 +244,6 @@ pub struct Probe {
 /// The containers that must behave after the recovery as they did before the first fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct SteadyState {
     /// The names of the containers.
     pub containers: Vec<String>,
@@ -258,11 +256,9 @@ pub struct SteadyState {
 
 impl SteadyState {
     /// A shorter watch has too few events, and a longer one too many operations.
-    #[doc(hidden)]
     pub const WATCHES: std::ops::RangeInclusive<Span> = Span::secs(30)..=Span::secs(6 * 3_600);
 
     /// Returns the container that a key of `accept` names.
-    #[doc(hidden)]
     pub fn container_of(key: &str) -> &str {
         key.split_once(':').map_or(key, |(container, _)| container).trim()
     }
@@ -277,7 +273,6 @@ impl Default for SteadyState {
 /// A fact which shows that the story of a scenario has really happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Evidence {
     /// Another node has become the primary.
     Failover,

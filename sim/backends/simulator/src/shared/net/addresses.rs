@@ -148,7 +148,6 @@ impl Net {
     }
 
     /// Lets a machine ask in vain for the unused addresses of its network, which ends with "No route to host".
-    #[doc(hidden)]
     pub fn join_bridge(&mut self, host: HostIndex, prefix: u8, gateway: Ipv4Addr) {
         self.host_mut(host).bridge = Some((prefix, gateway));
     }

@@ -13,7 +13,6 @@ pub type FindError = fn(&[u8]) -> Option<&'static str>;
 
 /// The traffic of all connections that one owner has opened to one port of another. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Conversation {
     pub client: u16,
     pub server: u16,
@@ -28,7 +27,6 @@ pub struct Conversation {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ErrorReply {
     pub at: u64,
     pub name: &'static str,
@@ -44,18 +42,15 @@ pub(super) struct Recorder {
 
 impl Net {
     /// Records the conversations from now on.
-    #[doc(hidden)]
     pub fn record_conversations(&mut self, find_error: FindError) {
         self.recorder = Some(Recorder { find_error, all: BTreeMap::new() });
     }
 
     /// Ends the recording, and drops what it has found.
-    #[doc(hidden)]
     pub fn forget_conversations(&mut self) {
         self.recorder = None;
     }
 
-    #[doc(hidden)]
     pub fn conversations(&self) -> impl Iterator<Item = &Conversation> {
         self.recorder.iter().flat_map(|recorder| recorder.all.values())
     }

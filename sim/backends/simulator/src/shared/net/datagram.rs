@@ -19,7 +19,6 @@ const ALL_HOSTS: [IpAddr; 2] =
 
 /// A datagram of UDP, an IP packet with its header, or an Ethernet frame with its header. Only UDP has ports.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Datagram {
     pub protocol: Protocol,
     pub from: SocketAddr,

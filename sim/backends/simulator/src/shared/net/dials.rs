@@ -13,7 +13,6 @@ const DIALS_MAX: usize = 50_000;
 
 /// One attempt to connect. Nodes are the owners of the sockets, and times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Dial {
     pub client: u16,
     /// It is known once a listener has accepted the connection.
@@ -45,7 +44,6 @@ pub(super) struct Recorder {
 
 impl Net {
     /// Records the connections of the wanted owners from now on, and those that they have open already.
-    #[doc(hidden)]
     pub fn record_dials(&mut self, is_wanted: fn(u16) -> bool) {
         self.dials = Some(Recorder { is_wanted, all: Vec::new(), left_out: 0, open: BTreeMap::new() });
         let dialled = self.sockets.iter().filter_map(|(id, socket)| match &socket.state {
@@ -67,7 +65,6 @@ impl Net {
     }
 
     /// Returns the recorded dials, and the number of those that found the record full.
-    #[doc(hidden)]
     pub fn dials(&self) -> Option<(&[Dial], u64)> {
         self.dials.as_ref().map(|recorder| (&recorder.all[..], recorder.left_out))
     }

@@ -9,7 +9,6 @@ use std::ops::RangeInclusive;
 
 /// Allows the traffic between a machine and some peers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Permit {
     pub peers: RangeInclusive<Ipv4Addr>,
     pub protocol: Protocol,
@@ -25,7 +24,6 @@ impl Permit {
 
 /// The traffic that a machine allows. A direction without a list allows all traffic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Filter {
     pub inbound: Option<Vec<Permit>>,
     pub outbound: Option<Vec<Permit>>,
@@ -45,7 +43,6 @@ impl Filter {
 
 /// Traffic that a filter has dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Dropped {
     pub from: IpAddr,
     pub to: SocketAddr,

@@ -16,7 +16,6 @@ pub(super) struct Gateway {
 
 /// The state of a connection that a program has opened. It includes facts that the program cannot see.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Connection {
     /// The address that the program has dialled.
     pub remote: SocketAddr,
@@ -31,7 +30,6 @@ pub struct Connection {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Health {
     Connecting,
     Working,

@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 
 /// The states of TCP, with Linux's numbers. Other sockets are `Established` if they have a peer, and else `Closed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum TcpState {
     Established = 1,
     SynSent = 2,
@@ -24,7 +23,6 @@ pub enum TcpState {
 
 /// One line of the list.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Listed {
     pub id: SocketId,
     pub local: SocketAddr,
@@ -53,7 +51,6 @@ fn state_of(stream: &Stream) -> Option<TcpState> {
 
 impl Net {
     /// Whether a machine accepts TCP connections at this port of any of its addresses.
-    #[doc(hidden)]
     pub fn has_listener(&self, host: HostIndex, port: u16) -> bool {
         let mut listeners = self.sockets.values().filter(|it| matches!(it.state, State::Listening { .. }));
         listeners.any(|it| it.host == host && it.local.is_some_and(|local| local.port() == port))

@@ -37,21 +37,16 @@ mod timers;
 mod translation;
 
 pub use addresses::{PREFIX, host_bits};
-#[doc(hidden)]
 pub use capture::Capture;
-#[doc(hidden)]
 pub use conversations::{Conversation, ErrorReply, FindError};
 pub use datagram::Datagram;
-#[doc(hidden)]
 pub use dials::Dial;
 pub use filter::{Dropped, Filter, Permit};
 pub use idle::{Connection, Health};
 pub use listing::{Listed, TcpState};
 pub use neighbours::NeighbourState;
 pub use sockets::{IpOptions, Keepalive, Options, Protocol, Readiness};
-#[doc(hidden)]
 pub use stream::Outlook;
-#[doc(hidden)]
 pub use tap::Tapped;
 pub use translation::Translations;
 
@@ -354,13 +349,11 @@ impl Net {
     }
 
     /// From now on, counts the arriving segments whose bytes meet a condition.
-    #[doc(hidden)]
     pub fn mark_segments(&mut self, is_marked: fn(&[u8]) -> bool) {
         self.is_marked = is_marked;
     }
 
     /// The number of such segments between the sockets of two owners.
-    #[doc(hidden)]
     pub fn marked(&self, owners: (u16, u16)) -> u64 {
         self.marked.get(&owners).copied().unwrap_or(0)
     }

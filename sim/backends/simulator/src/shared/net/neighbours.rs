@@ -28,7 +28,6 @@ const WAITING_MAX: usize = 101;
 
 /// The states that `ip neigh` shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NeighbourState {
     /// The machine asks everybody, and its packets wait.
     Incomplete = 0x01,
@@ -106,7 +105,6 @@ impl Net {
 
     /// Has the others look a machine's own address up with ARP while it is away, so that they end with "No route to host".
     /// The `peers` have just spoken with it, and so send their packets in vain for some time first.
-    #[doc(hidden)]
     pub fn leave_link(&mut self, host: HostIndex, peers: &BTreeSet<HostIndex>) {
         let ip = self.host(host).ip;
         let hardware = self.hardware_address_of(host);
@@ -119,7 +117,6 @@ impl Net {
     }
 
     /// Ends [`Net::leave_link`], and sends the packets that wait for the machine.
-    #[doc(hidden)]
     pub fn return_to_link(&mut self, host: HostIndex) {
         let ip = self.host(host).ip;
         let hardware = self.hardware_address_of(host);

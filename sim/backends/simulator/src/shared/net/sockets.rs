@@ -17,7 +17,6 @@ const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 const DATAGRAM_BUFFER: usize = 212_992;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Protocol {
     Tcp,
     Udp,
@@ -29,7 +28,6 @@ pub enum Protocol {
 
 /// The settings that decide which addresses a socket can use, and which packets it receives. Accepted sockets inherit them.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct IpOptions {
     /// The socket has the family IPv6. The network still knows its IPv4 addresses as such, and not as mapped ones.
     pub is_ipv6: bool,
@@ -62,7 +60,6 @@ pub struct Options {
     pub reuse_address: bool,
     pub reuse_port: bool,
     /// Its address is only forwarded to it, so another socket can take the same port.
-    #[doc(hidden)]
     pub is_forwarded: bool,
     /// `SO_LINGER` with a time of zero: closing the socket resets the connection.
     pub abort_on_close: bool,

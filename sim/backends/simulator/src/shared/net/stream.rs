@@ -126,7 +126,6 @@ impl Stream {
 }
 
 /// The answers of [`Net::unread`], [`Net::room`] and [`Net::has_read_closed`], from one lookup of the socket.
-#[doc(hidden)]
 pub struct Outlook<'a> {
     pub unread: &'a [u8],
     pub room: usize,
@@ -244,7 +243,6 @@ impl Net {
     }
 
     /// What reads and writes would find on a connection that is open for writing.
-    #[doc(hidden)]
     pub fn outlook(&self, id: SocketId) -> Option<Outlook<'_>> {
         let Socket { options, state: State::Stream(stream), .. } = self.sockets.get(id)? else { return None };
         if !stream.is_open() || stream.sender.has_ended {

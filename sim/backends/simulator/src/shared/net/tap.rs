@@ -7,8 +7,6 @@ const HEAD_MAX: usize = 192;
 
 /// The beginning of the bytes that one segment has delivered.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct Tapped {
     pub from: u16,
     pub to: u16,
@@ -41,13 +39,11 @@ impl Tap {
 
 impl Net {
     /// Taps the connections of these owners from now on.
-    #[doc(hidden)]
     pub fn tap(&mut self, owners: BTreeSet<u16>) {
         self.tap.owners = owners;
     }
 
     /// Returns the tapped segments since the last call.
-    #[doc(hidden)]
     pub fn take_tapped(&mut self) -> Vec<Tapped> {
         std::mem::take(&mut self.tap.segments)
     }

@@ -48,7 +48,7 @@ impl Config {
     /// # Errors
     /// One of the projects cannot be read, they have different containers, or the change reaches a service that does not run.
     pub fn change_to(&self, successor: &Config) -> Result<ProjectChange, String> {
-        let old = Plan::read(self)?;
+        let old = Plan::read(self).map_err(|error| error.to_string())?;
         let new = old.read_successor(successor)?;
         if let Some(service) = old.changed_service_outside_test(&new, self, successor) {
             return Err(format!("the change also reaches {service}, which the test does not run"));
@@ -80,7 +80,7 @@ impl Config {
 
 impl Plan {
     fn read_successor(&self, successor: &Config) -> Result<Plan, String> {
-        let new = Plan::read(successor)?;
+        let new = Plan::read(successor).map_err(|error| error.to_string())?;
         if self.instances.iter().map(|it| &it.name).ne(new.instances.iter().map(|it| &it.name)) {
             return Err("the change adds or removes a container".to_owned());
         }

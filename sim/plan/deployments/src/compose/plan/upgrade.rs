@@ -16,7 +16,6 @@ fn without_tag(image: &str) -> &str {
 
 impl Config {
     /// The members that `upgrade_to` replaces. They run another tag of that image, or else an image of the data nodes.
-    #[doc(hidden)]
     pub fn upgraded(&self) -> Vec<&Node> {
         let Some(new) = &self.upgrade_to else { return Vec::new() };
         let is_member =

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 /// The ways in which the manifests let the loss of a node, or of a zone, take more than it must.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Crowding {
     /// Whether [`Placement::Close`] is worse than an even spread.
     pub is_close_worse: bool,

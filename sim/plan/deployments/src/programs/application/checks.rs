@@ -6,7 +6,6 @@ use serde_json::json;
 
 settings! {
     /// The application that `--check` and `--test` make the workload.
-    #[non_exhaustive]
     pub struct TestedApplication {
         /// The values of `--check`. They apply in addition to the setting `check`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -32,13 +31,11 @@ settings! {
         #[serde(skip_serializing_if = "Option::is_none")]
         doubt: Option<String> = None,
         /// The check that `firedrill test` has chosen, because the user has given none.
-        #[doc(hidden)]
         #[serde(skip_serializing_if = "Option::is_none")]
         own_check: Option<OwnCheck> = None,
     }
 
     /// The health check or a published port of a container, which serves as the check of the application.
-    #[non_exhaustive]
     pub struct OwnCheck {
         /// The container.
         container: String = String::new(),

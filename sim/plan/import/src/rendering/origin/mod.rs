@@ -30,7 +30,6 @@ pub struct Origin {
 
 /// The fields for which no edit was found, as in `spec.replicas of the StatefulSet db to 3`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Untraced {
     pub fields: Vec<String>,
 }

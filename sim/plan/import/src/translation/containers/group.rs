@@ -14,7 +14,7 @@ use crate::translation::redis::line::{Line, Origin, last};
 use crate::translation::redis::options::SECRETS;
 use crate::translation::redis::release::Release;
 use crate::translation::redis::stated::Stated;
-use firedrill_protocols::redis::access::is_loopback;
+use firedrill_protocols::redis::config::access::is_loopback;
 use firedrill_protocols::redis::version::Product;
 use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;

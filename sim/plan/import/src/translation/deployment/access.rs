@@ -5,7 +5,7 @@ use crate::translation::deployment::{Deployment, Kind};
 use crate::translation::redis::line::Line;
 use crate::translation::redis::release::Release;
 use crate::translation::redis::sides::{acl_is_of_sentinels, is_acl, sentinels, servers};
-use firedrill_protocols::redis::access::{Access as Settings, is_loopback};
+use firedrill_protocols::redis::config::access::{Access as Settings, is_loopback};
 use firedrill_protocols::redis::version::Version;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -4,8 +4,8 @@
 use crate::translation::deployment::users::Users;
 use crate::translation::deployment::{Deployment, Kind};
 use firedrill_protocols::memgraph::version::Version as Memgraph;
-use firedrill_protocols::redis::message::Command;
 use firedrill_protocols::redis::version::{Product, Version};
+use firedrill_protocols::redis::wire::message::Command;
 pub(crate) use firedrill_systems::release::{Number, number};
 use firedrill_systems::release::{Simulated, add_known_bugs, name};
 use serde_json::{Value, json};

@@ -16,7 +16,7 @@ use crate::translation::redis::printed::{CONNECTED, LISTED, PRINTED};
 use crate::translation::redis::release::Release;
 use crate::translation::redis::sides::{ALL_OF_SENTINELS, ALL_OF_SERVERS, OF_SERVER, OWN};
 use crate::translation::redis::{directives, foreign, pika};
-use firedrill_protocols::redis::access::is_loopback;
+use firedrill_protocols::redis::config::access::is_loopback;
 use firedrill_protocols::redis::version::Version;
 use serde_json::json;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Finds the processes that share a machine, by the addresses and names that the files give them.
 
 use crate::translation::input::unknown;
-use firedrill_protocols::redis::access::is_loopback;
+use firedrill_protocols::redis::config::access::is_loopback;
 use std::net::IpAddr;
 
 /// The addresses and names of one machine. The list is empty if the files have none.

@@ -5,7 +5,7 @@ use crate::Error;
 use firedrill_checkers::text::{data_size, ms};
 use firedrill_drills::Request;
 use firedrill_protocols::contract::units::Bytes;
-use firedrill_protocols::redis::settings::Memory;
+use firedrill_protocols::redis::config::settings::Memory;
 use serde_json::json;
 
 /// Memgraph's model has no rate of its own, so it gets that of a usual disk.

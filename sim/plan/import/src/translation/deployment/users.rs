@@ -3,10 +3,10 @@
 
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::passwords::{Login, Logins, RIGHT};
-use firedrill_protocols::redis::data::Data;
-use firedrill_protocols::redis::message::{Channel, ClientType, Command, Payload};
-use firedrill_protocols::redis::users::User;
-use firedrill_protocols::redis::values::Key;
+use firedrill_protocols::redis::auth::users::User;
+use firedrill_protocols::redis::wire::message::{Channel, ClientType, Command, Payload};
+use firedrill_protocols::redis::wire::request::data::Data;
+use firedrill_protocols::redis::wire::values::Key;
 use serde_json::{Value, json};
 
 const DEFAULT: &str = "default";

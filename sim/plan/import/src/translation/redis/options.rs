@@ -3,7 +3,7 @@
 
 use crate::translation::input::rules::is_listed;
 use crate::translation::redis::printed::LISTED;
-pub(crate) use firedrill_protocols::redis::passwords::OPTIONS as SECRETS;
+pub(crate) use firedrill_protocols::redis::auth::login::OPTIONS as SECRETS;
 use std::net::IpAddr;
 
 /// How an option's value is written in a scenario.

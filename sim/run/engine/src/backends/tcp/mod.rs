@@ -4,9 +4,6 @@ mod standalone;
 mod support;
 
 pub use firedrill_worlds::tcp::{Assignment, Child, Network, Tcp, read_assignment, run_node};
-/// Older names.
-#[doc(hidden)]
-pub use firedrill_worlds::tcp::{Assignment as Charge, read_assignment as take_charge, run_node as be};
 pub use standalone::{be_alone, be_alone_in, processes};
 pub(super) use support::can_run;
 

@@ -33,7 +33,6 @@ pub fn be_alone(
 ///
 /// # Errors
 /// The system has no such process, or the machine lacks its address.
-#[doc(hidden)]
 pub fn be_alone_in(
     scenario: &Scenario,
     name: &str,

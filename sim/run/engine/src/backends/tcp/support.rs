@@ -84,7 +84,7 @@ fn needs_a_model(fault: &Fault, persistence: Persistence) -> Option<Refusal> {
             let why = "all processes of this machine have the same clocks";
             refuse(whole(), why, "Leave it out")
         }
-        Fault::Disk(_) | Fault::DiskSpace(_) => {
+        Fault::Disk(_) => {
             let why = "all processes of this machine have the same disk";
             refuse(whole(), why, "Leave it out")
         }

@@ -332,7 +332,7 @@ impl Harness<'_> {
         match *action {
             // A disk that works again brings back only a process that has exited by itself.
             Action::Start { node, .. } => {
-                matches!(self.scenario.faults[injection.fault], Fault::Disk(_) | Fault::DiskSpace(_))
+                matches!(self.scenario.faults[injection.fault], Fault::Disk(_))
                     && self.is_kept_down(node, now)
             }
             // The kill at the end of a grace period must not hit a process that has restarted since.

@@ -82,7 +82,6 @@ fn stops_its_targets(fault: &Fault) -> bool {
         Fault::Crash(_) | Fault::HostCrash(_) | Fault::Pause(_) | Fault::Suspend(_) => true,
         Fault::Terminate(_) | Fault::Upgrade(_) | Fault::Failover(_) => true,
         Fault::Disk(disk) => is_unusable(disk.harm),
-        Fault::DiskSpace(disk) => is_unusable(disk.harm),
         _ => false,
     }
 }

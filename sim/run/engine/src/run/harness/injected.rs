@@ -13,7 +13,6 @@ pub(super) type Plans = RefCell<Vec<(usize, Plan)>>;
 
 /// One occurrence of a fault.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Injected {
     /// The index of the fault in the scenario.
     pub fault: usize,

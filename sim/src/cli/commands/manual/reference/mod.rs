@@ -50,13 +50,11 @@ fn commands() -> String {
 
 fn one_command(command: &Command) -> String {
     let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-    let aliases = code(command.get_visible_aliases());
-    let aliases = if aliases.is_empty() { aliases } else { format!(" Its other name is {aliases}.") };
     let is_own = |one: &&Arg| !one.is_global_set() && !one.is_hide_set() && one.get_id() != "help";
     let rows: Vec<Vec<String>> = command.get_arguments().filter(is_own).map(argument).collect();
     let arguments = if rows.is_empty() { String::new() } else { table(&["Argument", "Meaning"], rows) };
     let more = command.get_after_help().map_or(String::new(), |text| format!("```text\n{text}\n```\n\n"));
-    format!("### {}\n\n{about}.{aliases}\n\n{arguments}{more}", command.get_name())
+    format!("### {}\n\n{about}.\n\n{arguments}{more}", command.get_name())
 }
 
 fn argument(argument: &Arg) -> Vec<String> {

@@ -71,7 +71,7 @@ impl Deployment {
         let restart = crate::scenario::load(&Path::new(&first.path).with_file_name("planned-restart.json"));
         let mut drill = restart.map_or_else(|_| first.scenario.clone(), |loaded| loaded.scenario);
         drill.system = first.scenario.system.clone();
-        let catalog = servers::catalog(&drill.system)?;
+        let catalog = servers::read_catalog(&drill.system).map_err(|error| error.to_string())?;
         let (mut members, platform) = match (&drill.system, &after[0].loaded.scenario.system) {
             (SystemConfig::Compose(old), SystemConfig::Compose(new)) => of_compose(old, new, &catalog)?,
             (SystemConfig::Kubernetes(old), SystemConfig::Kubernetes(new)) => {

@@ -23,7 +23,6 @@ const PAYLOAD_MAX: usize = 60 << 10;
 
 /// The packets of a run.
 #[derive(Clone)]
-#[doc(hidden)]
 pub struct Capture {
     recorded: Arc<Recorder>,
     /// The time at which the run begins.
@@ -105,13 +104,11 @@ const BEFORE_FIRST: u64 = u64::MAX;
 
 impl Net {
     /// Records all packets from now on.
-    #[doc(hidden)]
     pub fn begin_capture(&mut self) {
         self.capture = Some(Arc::default());
     }
 
     /// The packets so far, if they are recorded. `machines` has the name of each machine.
-    #[doc(hidden)]
     pub fn captured(&self, origin: u64, machines: &mut dyn Iterator<Item = &str>) -> Option<Capture> {
         Some(Capture {
             recorded: self.capture.clone()?,

@@ -112,6 +112,5 @@ pub(super) fn containers(selection: &Selection, names: Cursor<'_>, all: &[SeenPo
 
 /// Whether an object among manifests is not applied, because of its hint or its hook.
 pub(super) fn is_left_out(object: Cursor<'_>) -> bool {
-    firedrill_systems::kubernetes::try_reason_to_skip(&object.peek_json())
-        .is_ok_and(|reason| reason.is_some())
+    firedrill_systems::kubernetes::reason_to_skip(&object.peek_json()).is_ok_and(|reason| reason.is_some())
 }

@@ -4,7 +4,7 @@ use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, Machines, host_and_port, hosts_of};
 use crate::translation::formats::yaml::Cursor;
-use firedrill_protocols::redis::access::is_loopback;
+use firedrill_protocols::redis::config::access::is_loopback;
 use firedrill_terms::CompactSort;
 
 const ASSUMED_MEMBERS: usize = 3;
