@@ -15,7 +15,7 @@ use commands::{
     availability, bench, calibrate, check, compare, completions, doctor, exec, export, hunt, images,
     known_bugs, list, manual, merge, new, node, replay, report, run, schema, shrink, sweep, validate, why,
 };
-use support::{log, progress, signals, stdout};
+use support::{log, progress, project, signals, stdout};
 
 /// Tests database failover in a simulation, and measures recovery time, lost writes and split-brain.
 #[derive(Debug, Parser)]
@@ -108,6 +108,17 @@ enum Command {
 }
 
 impl Command {
+    fn choose_backend(&mut self) {
+        match self {
+            Command::Run(args) => project::choose_backend(&args.names, &mut args.real),
+            Command::Sweep(args) => project::choose_backend(&args.names, &mut args.real),
+            Command::Compare(args) => project::choose_backend(&args.names, &mut args.real),
+            Command::Hunt(args) => project::choose_backend(&args.names, &mut args.real),
+            Command::Doctor(args) => project::choose_backend(&args.names, &mut args.real),
+            _ => {}
+        }
+    }
+
     fn runs_scenarios(&self) -> bool {
         use Command::{
             Bench, Calibrate, Compare, Doctor, Hunt, KnownBugs, Merge, Replay, Run, Shrink, Sweep, Why,
@@ -127,7 +138,7 @@ impl Command {
                 | KnownBugs(_)
                 | Calibrate(_)
                 | Bench(_)
-                | Command::New(new::Args { real: true, .. })
+                | Command::New(_)
         ) || matches!(self, Command::Availability(args) if args.real.chosen().is_some())
     }
 }
@@ -140,12 +151,13 @@ fn write(path: &std::path::Path, content: Content<'_>) -> Result<(), Failure> {
 
 /// Runs the program and returns its exit code.
 pub fn main() -> std::process::ExitCode {
-    let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
+    let mut cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     log::begin(cli.verbose);
     support::trouble::listen();
     // They may hold copies of secrets. Those that stay have files of other users, of which the backend `docker` warns.
     crate::files::remove_abandoned();
     progress::name_long_computations();
+    cli.command.choose_backend();
     let work = || {
         if cli.command.runs_scenarios() {
             signals::take();

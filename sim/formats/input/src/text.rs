@@ -4,10 +4,13 @@ use super::limits::{ENTRIES, FILE_BYTES, exceeded};
 use super::{Ledger, Place};
 use crate::encoding::decode;
 use crate::error::Error;
+use std::collections::BTreeMap;
+use std::fs::File;
 use std::io::Read;
 use std::path::{Component, Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
-/// Returns the text of a file with LF at the end of each line. `-` is the standard input. Each call reads the file once, so it may be a pipe.
+/// Returns the text of a file with LF at the end of each line. `-` is the standard input.
 pub fn read(ledger: &Ledger, path: &Path) -> Result<String, Error> {
     let place = Place::of(path);
     ledger.add_file(path)?;
@@ -16,13 +19,7 @@ pub fn read(ledger: &Ledger, path: &Path) -> Result<String, Error> {
             "{place} is a folder\n  help: name the files in it, such as {place}/*.conf"
         )));
     }
-    let mut bytes = Vec::new();
-    let mut fill = |source: &mut dyn Read| source.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes);
-    let result = match path == Path::new("-") {
-        true => fill(&mut std::io::stdin()),
-        false => std::fs::File::open(path).and_then(|mut file| fill(&mut file)),
-    };
-    result.map_err(|error| Error::Missing(format!("cannot read {place}: {error}")))?;
+    let bytes = bytes_of(path).map_err(|error| Error::Missing(format!("cannot read {place}: {error}")))?;
     if bytes.len() > FILE_BYTES {
         return Err(exceeded(&place, &format!("{} MiB for one file", FILE_BYTES >> 20)));
     }
@@ -35,6 +32,30 @@ pub fn read(ledger: &Ledger, path: &Path) -> Result<String, Error> {
         return Err(exceeded(&place, &format!("{ENTRIES} lines in one file")));
     }
     Ok(with_line_feeds(&text))
+}
+
+/// What each pipe has given, because it gives that only once.
+static PIPED: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
+
+/// Returns the content of a pipe that has been read.
+pub fn piped(path: &Path) -> Option<Vec<u8>> {
+    PIPED.lock().unwrap_or_else(PoisonError::into_inner).get(path).cloned()
+}
+
+/// Reads a file or a pipe, up to one byte more than the limit.
+fn bytes_of(path: &Path) -> std::io::Result<Vec<u8>> {
+    if let Some(bytes) = piped(path) {
+        return Ok(bytes);
+    }
+    let is_stdin = path == Path::new("-");
+    let source: Box<dyn Read> =
+        if is_stdin { Box::new(std::io::stdin()) } else { Box::new(File::open(path)?) };
+    let mut bytes = Vec::new();
+    source.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    if is_stdin || !path.is_file() {
+        PIPED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned(), bytes.clone());
+    }
+    Ok(bytes)
 }
 
 /// Reads a file that another input file names.

@@ -5,7 +5,7 @@ use crate::expect::Objectives;
 use crate::experiment::Experiment;
 use crate::fit::{Fit, LOAD_OF_MODELS, Load, Plan};
 use crate::profile::{Profile, millis};
-use crate::{Files, Model, ModelFacts};
+use crate::{Files, Model};
 use firedrill_deployments::compose::{NodeRole, TestedApplication};
 use firedrill_deployments::kubernetes::SeenPod;
 use firedrill_deployments::topology::{Route, Topology};
@@ -79,15 +79,10 @@ impl Draft {
         self.topology.has_primary
     }
 
-    /// Lets the drills run on a model, and returns that for the rest of its description.
-    pub fn use_model(&mut self, facts: ModelFacts) -> &mut Model {
-        self.notes.extend(catalog::notes_on_model(&facts));
-        self.model.insert(Model {
-            is_unwatched: facts.is_unwatched,
-            load: LOAD_OF_MODELS.to_owned(),
-            facts: Some(facts),
-            ..Model::default()
-        })
+    /// Lets the drills run on a model.
+    pub fn use_model(&mut self, model: Model) {
+        self.notes.extend(catalog::notes_on_model(&model.facts));
+        self.model = Some(model);
     }
 
     /// Reads the topology of a system that is a description. A reader may have changed the system until now.
@@ -147,7 +142,7 @@ impl Draft {
 
     /// Returns the load of the drills in words, unless only the application's checks matter, or only restores, which set their own.
     pub(crate) fn describe_load(&self, objectives: Objectives) -> Option<String> {
-        let of_model = self.model.as_ref().map(|model| model.load.clone());
+        let of_model = self.model.as_ref().map(|_| LOAD_OF_MODELS.to_owned());
         of_model.or_else(|| {
             (self.topology.managed.is_none() && self.profile.only != ["restore"])
                 .then(|| self.fit(objectives).assumed_load())
@@ -241,10 +236,7 @@ impl Draft {
             shared[NOT_SIMULATED] = json!(self.not_simulated);
         }
         let drills = match &self.model {
-            Some(model @ Model { facts: Some(facts), .. }) => {
-                self.drills_of_model(model, facts, objectives, prefix)
-            }
-            Some(model) => (model.drills)(objectives, prefix),
+            Some(model) => self.drills_of_model(model, objectives, prefix),
             None => self.standard_drills(objectives, prefix),
         };
         [vec![(DEPLOYMENT.to_owned(), shared)], drills].concat()
@@ -265,13 +257,8 @@ impl Draft {
     }
 
     /// Returns the drills of the catalogue that apply to a model, followed by the user's experiments.
-    fn drills_of_model(
-        &self,
-        model: &Model,
-        facts: &ModelFacts,
-        objectives: Objectives,
-        prefix: &str,
-    ) -> Files {
+    fn drills_of_model(&self, model: &Model, objectives: Objectives, prefix: &str) -> Files {
+        let facts = &model.facts;
         // The topology has no members, because the facts take their place.
         let mut topology = Topology::default();
         topology.has_primary = true;

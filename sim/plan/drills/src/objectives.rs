@@ -60,7 +60,7 @@ impl Objectives {
     }
 
     fn warn_of_late_detection(self, deployment: &mut Draft) {
-        let is_watched = deployment.model.as_ref().is_none_or(|model| !model.is_unwatched);
+        let is_watched = deployment.model.as_ref().is_none_or(|model| !model.facts.is_unwatched);
         if is_watched && deployment.detection_ms >= self.recovery_ms() {
             deployment.warnings.push(format!(
                 "a failure is detected after {}, so no failover can meet the recovery target of {}",

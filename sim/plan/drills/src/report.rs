@@ -112,15 +112,18 @@ impl Report {
         let harmless =
             harmless.map(|item| format!("{NOT_UNDERSTOOD}, but without effect: {}", describe(item)));
         let needs_programs = deployment.model.is_none() || options.real;
-        let model = deployment.model.unwrap_or_default();
+        let (nodes, chart, closing_notes, is_minor) = match deployment.model {
+            Some(model) => (model.nodes, model.chart, model.closing_notes, Some(model.is_minor)),
+            None => Default::default(),
+        };
         let notes = harmless.chain(deployment.notes).chain(omissions_in_words(&deployment.omitted));
         let blocking = blocking_note(&changes.not_simulated, &account);
-        let notes = notes.chain(blocking).chain(model.closing_notes);
+        let notes = notes.chain(blocking).chain(closing_notes);
         let mut content = Content {
             read: options.from.iter().map(|path| file_name(path)).chain(options.system.clone()).collect(),
             notes: notes.chain(changes.notes.iter().cloned()).collect(),
-            nodes: model.nodes,
-            chart: model.chart,
+            nodes,
+            chart,
             summary: deployment.summary,
             choices: deployment.choices,
             omitted: deployment.omitted,
@@ -150,7 +153,7 @@ impl Report {
         Report {
             folder: options.out.clone(),
             needs_programs,
-            is_minor: model.is_minor,
+            is_minor: is_minor.unwrap_or(|_| false),
             with_given_seeds,
             content,
         }

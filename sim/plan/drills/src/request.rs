@@ -29,7 +29,7 @@ fn learn_expanded_variables(secrets: &Secrets, commands: &[String]) {
     }
 }
 
-const NEEDS_APPLICATION: &str = "--check and --test need containers or a description\n  help: give a Compose file or manifests with --real, or use --system";
+const NEEDS_APPLICATION: &str = "--check and --test need containers or a description\n  help: give a Compose file or manifests, or use --system";
 
 /// The input files, the objectives and the folder of the drills. `firedrill_import::Options` explains the fields.
 #[derive(Clone, Default)]
@@ -77,8 +77,17 @@ impl Request {
     /// # Errors
     /// The folder has no valid record, or an input came through a pipe.
     pub fn remembered(out: &Path) -> Result<Request, Error> {
-        Request { out: out.to_owned(), real: true, ..Request::default() }
-            .completed(Record::read(out)?.as_ref())
+        Request { out: out.to_owned(), ..Request::default() }.completed(Record::read(out)?.as_ref())
+    }
+
+    /// Returns a request with only these files, and with those that a `firedrill.yaml` among them names.
+    ///
+    /// # Errors
+    /// The `firedrill.yaml` is invalid.
+    pub fn of_files(files: &[PathBuf]) -> Result<Request, Error> {
+        let mut request = Request { from: files.to_vec(), ..Request::default() };
+        request.add_settings()?;
+        Ok(request)
     }
 
     /// Returns the input files without `firedrill.yaml`.
@@ -232,9 +241,6 @@ impl Request {
         let stored = |path: &Path| Some(seen_from(folder.as_ref()?, path));
         let given = TestedApplication::from_options([&self.check, &self.test, &self.invariant], &stored)
             .map_err(|why| Error::Usage(why.to_string()))?;
-        if given.is_some() && !self.real && self.system.is_none() {
-            return Err(Error::Usage(NEEDS_APPLICATION.to_owned()));
-        }
         Ok(given)
     }
 
@@ -270,9 +276,7 @@ impl Request {
     fn check_namespace(&self) -> Result<(), Error> {
         let Some(name) = &self.namespace else { return Ok(()) };
         if self.system.is_some() {
-            return Err(Error::Usage(
-                "--namespace needs manifests and --real\n  help: leave it out".to_owned(),
-            ));
+            return Err(Error::Usage("--namespace needs manifests\n  help: leave it out".to_owned()));
         }
         check_namespace(name).map_err(|why| Error::Usage(format!("--namespace: {why}")))
     }

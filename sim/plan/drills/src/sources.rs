@@ -36,7 +36,11 @@ pub(crate) fn digests(ledger: &Ledger, folder: &Path) -> BTreeMap<String, String
 ///
 /// # Errors
 /// A file has changed.
-pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Error> {
+pub fn check_sources(
+    given: &Request,
+    read: Reader,
+    has_model: fn(&Request) -> bool,
+) -> Result<Option<String>, Error> {
     let folder = &given.out;
     let ledger = Ledger::default();
     let unknown = |why: Error| {
@@ -49,7 +53,7 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
         Err(why) => return unknown(why),
     };
     let warning = check_settings(folder, &record)?;
-    if record.check_kind(folder, false).is_err() {
+    if record.runs_containers() {
         return Ok(warning);
     }
     // A pipe cannot be read again.
@@ -58,11 +62,32 @@ pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Er
     else {
         return Ok(warning);
     };
+    if !has_model(&request) {
+        return Ok(doubt_about_containers(folder, &record).or(warning));
+    }
     match changed_sources(&ledger, folder, &request, &record, read) {
         Ok(changed) if changed.is_empty() => Ok(warning),
         Ok(changed) => Err(outdated(folder, &changed)),
         Err(why) => unknown(why),
     }
+}
+
+/// Checks stored drills that model a Compose file or a chart. Their digests lack the passwords that the translation of that release has
+/// found, so another digest is a doubt, and no proof of a change.
+fn doubt_about_containers(folder: &Path, record: &Record) -> Option<String> {
+    let ledger = Ledger::default();
+    for path in record.sources.keys().map(|name| normalized(&folder.join(name))) {
+        let text = text::read(&ledger, &path).unwrap_or_default();
+        ledger.secrets().learn_text(&text);
+    }
+    let is_current = !record.sources.is_empty() && digests(&ledger, folder) == record.sources;
+    (!is_current).then(|| {
+        format!(
+            "the drills in {} model containers whose files may have changed. Run `firedrill test` on those files, or delete the {RECORD} \
+             of the drills to keep them as they are",
+            folder.display()
+        )
+    })
 }
 
 /// Compares the keys of `firedrill.yaml` that no run reads with those from which the drills were written. Other
@@ -74,8 +99,7 @@ fn check_settings(folder: &Path, record: &Record) -> Result<Option<String>, Erro
         return Ok(None);
     }
     let settings = CheckedSettings::read(path)?;
-    let real = if record.check_kind(folder, true).is_ok() { " --real" } else { "" };
-    let update = format!("firedrill new --update{real} --out {}", shell_word(&folder.display().to_string()));
+    let update = format!("firedrill new --update --out {}", shell_word(&folder.display().to_string()));
     let differs = |now: Option<Duration>, ms: Option<u64>| now.map(|it| it.as_millis()) != ms.map(u128::from);
     let changes = [
         ("rto", taken.gave_rto && differs(settings.rto, record.rto_ms)),

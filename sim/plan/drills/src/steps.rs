@@ -20,12 +20,6 @@ pub(crate) fn write_drills(ledger: &Ledger, given: &Request, read: Reader) -> Re
     // A command may replace the drills that it has written for its own run, but not those of the user.
     let is_disposable = |record: &Record| given.forget_options && record.written_by() == WrittenBy::Run;
     let protected = earlier.as_ref().filter(|record| !is_disposable(record));
-    // Without `--real` the new drills cannot run containers, so this error need not wait until the input is read.
-    if let Some(record) = protected
-        && !options.real
-    {
-        record.check_kind(&options.out, false)?;
-    }
     let mut deployment = read_deployment(ledger, &options, read)?;
     options.check_stored_checks(ledger.secrets(), &deployment.topology)?;
     if let Some(record) = protected {

@@ -1,16 +1,16 @@
 //! Recognises the kind of an input file or a YAML document, which decides the reader that gets it.
 
 use crate::Error;
-use crate::translation::formats::yaml::Cursor;
-use crate::translation::input::AS_PROGRAMS;
-use crate::translation::input::Place;
-use crate::translation::input::rules::is_listed;
+use crate::translation::AS_PROGRAMS;
 use crate::translation::redis::options::is_option;
 use crate::translation::redis::{foreign, pika, printed};
 use crate::translation::sources::files::TextKind;
 use crate::translation::sources::other_software::{self, Software};
 use crate::translation::sources::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
 use firedrill_compose::settings::COMPOSE_KEYS;
+use firedrill_input::Place;
+use firedrill_input::rules::is_listed;
+use firedrill_input::yaml::Cursor;
 use std::path::Path;
 
 const SUPPORTED: &str = "give a redis.conf, sentinel.conf, pika.conf or patroni.yml, what `redis-cli` prints, a Compose file, the values of a Helm chart, \

@@ -1,8 +1,8 @@
 //! Turns the files of a deployment into Firedrill's drills. This is the library behind `firedrill new`.
 //!
-//! [`import`] is the only entry point. It has the files `sorted` by their `kind`. Compose files and manifests that are to run as they
-//! are go straight to [`firedrill_drills`], which writes all drills. Charts, kustomizations and exports get there
-//! through `rendering`. Other files first go through the frozen `translation`.
+//! [`import`] is the only entry point. It has the files `sorted` by their `kind`. Compose files and manifests
+//! go straight to [`firedrill_drills`], which writes all drills. Charts, kustomizations and exports get there
+//! through `rendering`. Other files first go through `translation`.
 
 mod find;
 mod kind;
@@ -16,14 +16,17 @@ pub use firedrill_drills::kubernetes::HelmOptions;
 pub use firedrill_drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
 pub use firedrill_drills::{ByteRate, SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
-pub use firedrill_input::{Error, withheld};
+pub use firedrill_input::{Error, text::piped, withheld};
 pub use options::{ChartVersion, Options, ServerVersion};
 pub use rendering::{Origin, Untraced};
 
 use firedrill_drills::kubernetes::Derived;
 use firedrill_drills::{Draft, Request};
 use firedrill_input::{Ledger, yaml};
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use translation::sources::files::Documents;
+use translation::sources::memgraph;
 
 /// Reads the files of a deployment and writes its scenarios. No password of the input is in the report, the error or the files.
 ///
@@ -38,7 +41,7 @@ pub fn import(options: &Options) -> Result<Report, Error> {
 /// # Errors
 /// A file has changed.
 pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
-    let warning = firedrill_drills::check_sources(&options.request(), draft_deployment)?;
+    let warning = firedrill_drills::check_sources(&options.request(), draft_deployment, has_model)?;
     Ok(rendering::check(&options.out)?.or(warning))
 }
 
@@ -63,7 +66,7 @@ fn complete_manifests(
     ledger: &Ledger,
     request: &Request,
     sources: &[rendering::Source],
-    documents: &mut translation::sources::files::Documents,
+    documents: &mut Documents,
     derived: &mut Derived,
 ) -> Result<(), Error> {
     let resources = documents.resources.iter().map(yaml::Node::cursor);
@@ -71,23 +74,51 @@ fn complete_manifests(
     rendering::next_release(ledger, request, sources, &documents.manifests, derived)
 }
 
-/// Drafts the deployment of a request's files. A Compose project that is to run as it is, and manifests with `--real`,
-/// are booted once to discover their servers. All other input goes through `translation`. `--namespace` is an error
-/// except for such manifests.
+/// Whether these files describe containers: as a Compose project, a chart, a kustomization or manifests. Files that cannot be read
+/// describe none, and their import reports why.
+pub fn describe_containers(files: &[PathBuf]) -> bool {
+    let request = Request::of_files(files);
+    request.is_ok_and(|request| is_rendered(&request) || documents_of(&request).has_containers())
+}
+
+fn is_rendered(request: &Request) -> bool {
+    request.deployment_files().any(|path| Renderer::of(path).is_some())
+}
+
+fn documents_of(request: &Request) -> Documents {
+    let sorted = sorted::sort(&Ledger::default(), request, &BTreeMap::new());
+    sorted.map(|sorted| sorted.documents).unwrap_or_default()
+}
+
+/// Whether a model can be derived from the files. Stored drills may model a Compose file or a chart, from which none is derived any more.
+fn has_model(request: &Request) -> bool {
+    let documents = documents_of(request);
+    let is_of_memgraph = |values: &yaml::Node| memgraph::chart::is_one(&values.cursor().peek_json());
+    let names_memgraph =
+        request.chart.iter().chain(&request.version).any(|name| name.starts_with("memgraph"));
+    let has_other_values = !documents.values.is_empty() && !documents.values.iter().any(is_of_memgraph);
+    !documents.has_containers() && (names_memgraph || request.chart.is_none() && !has_other_values)
+}
+
+/// Drafts the deployment of a request's files. Containers are booted once to discover their servers, and all other input goes through
+/// `translation`.
 fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
     let rendering::Rendering { sources, texts, mut derived } = rendering::render(ledger, request)?;
     let mut sorted = sorted::sort(ledger, request, &texts)?;
     let documents = &mut sorted.documents;
-    let compose_files = documents.files_to_run(request)?;
-    if request.namespace.is_some()
-        && (compose_files.is_some() || !request.real || documents.resources.is_empty())
-    {
-        return Err(Error::Usage("--namespace needs manifests and --real\n  help: leave it out".to_owned()));
+    if request.namespace.is_some() && (!documents.compose.is_empty() || documents.resources.is_empty()) {
+        return Err(Error::Usage("--namespace needs manifests\n  help: leave it out".to_owned()));
     }
-    if let Some(files) = compose_files {
+    if !documents.compose.is_empty() {
+        let files = std::mem::take(&mut documents.compose);
         return firedrill_drills::compose::draft(ledger, files, sorted.env_files, request);
     }
-    if request.real && !documents.resources.is_empty() {
+    if let Some(values) = documents.values.first()
+        && (request.real || documents.has_containers())
+    {
+        return Err(translation::sources::values_without_chart(values));
+    }
+    if documents.has_containers() {
         complete_manifests(ledger, request, &sources, documents, &mut derived)?;
         let mut draft =
             firedrill_drills::kubernetes::draft_with(ledger, &documents.manifests, &derived, request)?;
@@ -95,6 +126,9 @@ fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> 
         documents.resources.iter().for_each(|document| mark_all_used(document.cursor()));
         translation::sources::add_experiments(ledger, &documents.experiments, &mut draft)?;
         return Ok(draft);
+    }
+    if !request.images.is_empty() {
+        return Err(Error::Usage("--images needs a Compose file or manifests".to_owned()));
     }
     translation::sources::draft(ledger, request, sorted)
 }

@@ -1,6 +1,6 @@
 //! The options of an import.
 
-use crate::translation::{redis::release, sources::chart};
+use crate::translation::{redis::release, sources::memgraph::chart};
 use firedrill_drills::Request;
 use firedrill_drills::kubernetes::HelmOptions;
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ impl FromStr for ServerVersion {
     }
 }
 
-/// A Helm chart as `helm list` shows it, such as `redis-22.0.6`.
+/// A Helm chart as `helm list` shows it, such as `memgraph-high-availability-1.3.3`.
 #[derive(Clone, Debug)]
 pub struct ChartVersion {
     text: String,
@@ -65,14 +65,13 @@ pub struct Options {
     pub update: bool,
     /// With `update`: the earlier import's options and targets no longer apply. The user's edits are still kept.
     pub forget_options: bool,
-    /// Whether the drills of a Compose project or of manifests run their containers. The import then starts them once, in the simulation, with
-    /// the variables of this process.
+    /// Whether real programs will run the drills of configuration files. Containers always run as they are.
     pub real: bool,
     /// The places in which those drills look for images.
     pub images: Vec<PathBuf>,
-    /// With `real`: the namespace of the objects of manifests that name none.
+    /// The namespace of the objects of manifests that name none.
     pub namespace: Option<String>,
-    /// With `real`: the URLs and the commands that make the application the workload, as `--check` and `--test` take them.
+    /// The URLs and the commands that make the application the workload, as `--check` and `--test` take them.
     pub check: Vec<String>,
     /// See `check`.
     pub test: Vec<String>,
@@ -90,7 +89,7 @@ pub struct Options {
     /// `firedrill test` sets this. An application with a single database then gets a check of its own, and no container
     /// sees the results.
     pub is_for_test: bool,
-    /// With `real`: the options for a chart among the files.
+    /// The options for a chart among the files.
     pub helm: HelmOptions,
 }
 

@@ -52,13 +52,14 @@ impl Documents {
         let earlier = self.resources.len() + self.experiments.len();
         for document in documents {
             match kind::of_document(document.cursor(), !self.compose.is_empty())? {
-                DocumentKind::Compose => self.compose.push((path.to_owned(), document)),
+                DocumentKind::Compose => self.compose.push(path.to_owned()),
                 DocumentKind::Resource => self.resources.push(document),
                 DocumentKind::Experiment => self.experiments.push(document),
                 DocumentKind::Patroni => self.patroni.push(document),
                 DocumentKind::Values => self.values.push(document),
             }
         }
+        self.compose.dedup();
         self.manifests.extend(
             (self.resources.len() + self.experiments.len() > earlier)
                 .then(|| (path.to_owned(), text.to_owned())),
@@ -66,24 +67,8 @@ impl Documents {
         Ok(())
     }
 
-    /// Returns the Compose files if their containers are to run. Configuration files need nothing more for `--real`, because
-    /// their drills can run on installed servers anyway.
-    pub fn files_to_run(&self, inputs: &Request) -> Result<Option<Vec<PathBuf>>, Error> {
-        let mut files: Vec<PathBuf> = self.compose.iter().map(|(path, _)| path.clone()).collect();
-        files.dedup();
-        if let Some(document) = self.values.first()
-            && inputs.real
-            && files.is_empty()
-        {
-            return Err(Error::Usage(format!(
-                "{}: --real runs Compose files and manifests, and these look like the values of a chart\n  help: name the chart's \
-                 folder or archive before them, as in `firedrill test CHART VALUES`",
-                document.entry.place().file
-            )));
-        }
-        if files.is_empty() && self.resources.is_empty() && !inputs.images.is_empty() {
-            return Err(Error::Usage("--images needs a Compose file or manifests".to_owned()));
-        }
-        Ok(Some(files).filter(|files| inputs.real && !files.is_empty()))
+    /// Whether they describe containers, which no model replaces.
+    pub fn has_containers(&self) -> bool {
+        !self.compose.is_empty() || !self.resources.is_empty()
     }
 }

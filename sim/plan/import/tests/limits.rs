@@ -7,11 +7,6 @@ fn growing(line: impl Fn(usize) -> String) -> String {
     (1..15).map(line).collect()
 }
 
-fn script(text: &str) -> String {
-    let command = serde_json::json!(["sh", "-c", text.replace('$', "$$")]);
-    format!("services:\n  a: {{image: redis, command: {command}}}\n")
-}
-
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn input_that_grows_without_bounds_is_refused() {
@@ -25,12 +20,7 @@ fn input_that_grows_without_bounds_is_refused() {
         "port 1\n".repeat(300_000),
         format!("bind{}", " a".repeat(600_000)),
         format!("services:\n  a: {{image: 'redis:{}7{}'}}", "${A:-".repeat(5_000), "}".repeat(5_000)),
-        "services:\n  a: {image: redis, scale: 4000000000}".to_owned(),
         "services:\n  b: {image: redis, extends: {file: other, service: b}}".to_owned(),
-        script("f() { f; }; f"),
-        script(&"$(".repeat(5_000)),
-        script("a=x; while true; do a=$a$a; done"),
-        script("while :; do while :; do while :; do :; done; done; done"),
     ] {
         let other = "services:\n  b: {extends: {file: input, service: b}}\n";
         let message = tried(&[("input", &text), ("other", other)]).expect_err(&text[..40]);
@@ -51,11 +41,4 @@ fn files_and_variables_that_refer_to_themselves_are_refused() {
     let answer =
         tried(&[("compose.yaml", "services: {a: {image: redis}}"), (".env", &format!("A0=x\n{variables}"))]);
     assert!(answer.is_err_and(|message| message.contains("exceeds the limit of")));
-}
-
-#[test]
-fn a_project_with_a_thousand_other_services_is_read() {
-    let others: String =
-        (0..1_000).map(|n| format!("  app{n}: {{image: app, environment: {{A: 1, B: 2}}}}\n")).collect();
-    assert_says(&read(&format!("services:\n  a: {{image: redis}}\n{others}")), "summary", "1 primary");
 }

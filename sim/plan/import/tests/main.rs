@@ -2,14 +2,10 @@
 
 mod accounting;
 mod chaos_mesh;
-mod charts;
-mod compose;
 mod copies;
 mod fuzz;
 mod golden;
-mod left_out;
 mod limits;
-mod manifests;
 mod memgraph;
 mod objectives;
 mod other_software;

@@ -1,16 +1,16 @@
-//! Memgraph's Compose files, charts and flags.
+//! Memgraph's charts and flags.
 
 use crate::project::{Project, assert_says, not_understood, read};
 use crate::samples::Sample;
 use serde_json::{Value, json};
 
-fn with(old: &str, new: &str) -> Value {
-    Sample::named("compose-memgraph").read_with(old, new)
+fn with(tag: &str, flag: &str) -> Value {
+    read(&format!("image: {{tag: {tag}}}\ndata: [{{args: ['{flag}']}}, {{}}]\n"))
 }
 
 #[test]
 fn a_flag_that_the_model_cannot_follow_keeps_the_scenarios_from_passing() {
-    let report = with("--data-recovery-on-startup=true", "--storage-mode IN_MEMORY_ANALYTICAL");
+    let report = with("3.12.0", "--storage-mode IN_MEMORY_ANALYTICAL");
     assert_eq!(report["not_simulated"], json!(["--storage-mode=IN_MEMORY_ANALYTICAL"]));
 }
 
@@ -31,13 +31,13 @@ fn the_flags_that_decide_what_survives_a_restart_are_simulated() {
 
 #[test]
 fn the_timeouts_of_the_driver_are_an_assumption() {
-    assert_says(&with("3.12.0", "3.12.0"), "assumed", "driver");
+    assert_says(&with("3.12.0", "--log-level=INFO"), "assumed", "driver");
 }
 
 #[test]
 fn a_release_that_the_model_does_not_describe_never_passes() {
     for tag in ["2.22.1", "3.4.0", "3.14.0"] {
-        assert_eq!(with("3.12.0", tag)["not_simulated"], json!([format!("Memgraph {tag}")]));
+        assert_eq!(with(tag, "--log-level=INFO")["not_simulated"], json!([format!("Memgraph {tag}")]));
     }
 }
 

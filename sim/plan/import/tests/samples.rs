@@ -17,27 +17,16 @@ const fn sample(name: &'static str, from: &'static [&'static str], summary: &'st
     Sample { name, from, summary }
 }
 
-const COMPOSE: &[&str] = &["compose.yaml"];
 const VALUES: &[&str] = &["values.yaml"];
 
 #[rustfmt::skip]
-pub const SAMPLES: [Sample; 16] = [
+pub const SAMPLES: [Sample; 6] = [
     sample("chaos-mesh", &["sentinel.conf", "experiments.yaml"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 5.00 s; 3 experiments of Chaos Mesh"),
     sample("client-output", &["session.txt"], "a cluster of 3 primaries and 3 replicas, cluster-node-timeout 2.00 s"),
-    sample("compose-cluster", COMPOSE, "a cluster of 3 primaries and 3 replicas, cluster-node-timeout 3.00 s"),
-    sample("compose-memgraph", COMPOSE, "Memgraph 3.12 with 2 data instances and 3 coordinators, down after 8 s"),
-    sample("compose-project", COMPOSE, "1 primary, 3 replicas, 5 sentinels, quorum 3, down-after 7.00 s"),
-    sample("compose-sentinel", COMPOSE, "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 4.00 s"),
     sample("config-files", &["redis.conf", "sentinel.conf", "haproxy.cfg"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 5.00 s, behind HAProxy"),
-    sample("manifests", &["rendered.yaml"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 3.00 s"),
-    sample("operator", &["failover.yaml"], "1 primary, 3 replicas, 5 sentinels, quorum 3, down-after 2.00 s"),
     sample("patroni", &["patroni.yaml"], "Patroni with 3 nodes and etcd, ttl 20 s"),
     sample("pika", &["pika.conf", "sentinel.conf"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 5.00 s"),
-    sample("values-bitnami", &["values.yaml", "production.yaml"], "1 primary, 4 replicas, 5 sentinels, quorum 3, down-after 9.00 s"),
-    sample("values-cloudpirates", VALUES, "1 primary, 3 replicas, 4 sentinels, quorum 3, down-after 2.50 s"),
-    sample("values-cluster", VALUES, "a cluster of 3 primaries and 6 replicas, cluster-node-timeout 4.00 s"),
     sample("values-memgraph", VALUES, "Memgraph 3.13 with 2 data instances and 3 coordinators, down after 5 s"),
-    sample("values-redis-ha", VALUES, "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 6.00 s"),
 ];
 
 impl Sample {

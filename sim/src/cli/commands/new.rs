@@ -2,6 +2,7 @@
 
 use crate::cli::support::compose::ImportArgs;
 use crate::cli::support::images::ImageArgs;
+use crate::cli::support::project;
 use crate::cli::{Exit, Failure};
 use clap::ValueEnum;
 use firedrill_import::Options;
@@ -10,10 +11,10 @@ use std::path::PathBuf;
 /// Arguments of `new`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Files of one deployment: redis.conf, sentinel.conf, pika.conf or patroni.yml; what `redis-cli` prints; a Compose file; the values of a Helm
-    /// chart; or Kubernetes manifests, such as the output of `helm template`. With --real, also a chart's folder or archive with files of values, a
-    /// kustomization, or the output of `kubectl get`. Add the haproxy.cfg of a proxy, for Patroni also its keepalived.conf, and experiments
-    /// of Chaos Mesh that should become scenarios. `-` is the standard input.
+    /// Files of one deployment. Containers are started once to find their roles: a Compose file, manifests, a chart's folder or archive with
+    /// files of values, a kustomization, or the output of `kubectl get`. Other files give a model: redis.conf, sentinel.conf, pika.conf, what
+    /// `redis-cli` prints, or the values of Memgraph's chart. A patroni.yml describes installed programs. Add the haproxy.cfg of a proxy, for
+    /// Patroni also its keepalived.conf, and experiments of Chaos Mesh that should become scenarios. `-` is the standard input.
     #[arg(long, required_unless_present_any = ["update", "system"], num_args = 1.., value_name = "FILE")]
     from: Vec<PathBuf>,
     /// Write the description of a server, such as mysql or rabbitmq, and the standard drills for it. A path names a description of your own.
@@ -27,9 +28,9 @@ pub(crate) struct Args {
     prefix: Option<String>,
     #[command(flatten)]
     import: ImportArgs,
-    /// Write drills that run the containers of a Compose file or of manifests as they are. This starts them once, in the simulation, to find their roles.
+    /// Write the drills of configuration files for the installed servers, and not only for a model.
     #[arg(long)]
-    pub(crate) real: bool,
+    real: bool,
     #[command(flatten)]
     images: ImageArgs,
     /// Read the files again into an existing folder. Your expectations, edits and own scenarios are kept, and options that you leave
@@ -52,7 +53,8 @@ enum Form {
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let mut options = Options::default();
-    options.from.clone_from(&args.from);
+    let names: Vec<String> = args.from.iter().map(|path| path.display().to_string()).collect();
+    options.from = project::with_settings(&names)?.into_iter().map(PathBuf::from).collect();
     options.system.clone_from(&args.system);
     options.out.clone_from(&args.out);
     options.prefix.clone_from(&args.prefix);

@@ -32,7 +32,7 @@ pub(crate) struct Args {
     /// Scenarios, folders, files or patterns: failures to recover from, and disturbances that should cause no failover. With
     /// --real: also the files of a Compose project.
     #[arg(required = true)]
-    names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// A setting of the scenarios and the values to try: down_after=1s,2s,5s or down_after=1s..5s/1s. Repeat it for combinations.
     #[arg(long, required = true, value_name = "NAME=VALUE,VALUE..")]
     vary: Vec<Values>,
@@ -43,7 +43,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     seeds: SeedArgs,
     #[command(flatten)]
-    real: BackendArgs,
+    pub(crate) real: BackendArgs,
     #[command(flatten)]
     confirm: Confirm,
     /// Number of threads. Default: one per core.

@@ -1,5 +1,6 @@
 //! Implements `firedrill validate`, which finds errors in scenario files.
 
+use crate::cli::support::project;
 use crate::cli::support::{compose, select};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Loaded, load};
@@ -39,7 +40,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 
 /// Reads the files of a deployment without starting it.
 fn validate_deployment(names: &[String]) -> Result<Exit, Failure> {
-    let files = &with_files_of_settings(names)?;
+    let files = &with_files_of_settings(&project::with_settings(names)?)?;
     let deployment = Vec::from_iter(files.iter().filter(|file| !is_settings_file(Path::new(file))));
     let text_of =
         |file: &&String| Some(crate::scenario::decode(&std::fs::read(file).ok()?, file).ok()?.to_string());
@@ -63,6 +64,9 @@ fn validate_deployment(names: &[String]) -> Result<Exit, Failure> {
         firedrill_import::check_hints(&hints, &place).map(|()| Vec::new())?
     } else if are_yaml && (has(&["services:", "include:", "x-"]) || files.iter().any(is_named_compose)) {
         warnings_of_project(files)?
+    } else if project::are_containers(files) {
+        let what = "validate reads Compose files and manifests in YAML\n  help: `firedrill new --from FILE --out drills` checks any other by starting it";
+        return Err(Failure::Usage(what.to_owned()));
     } else {
         compose::ComposeArgs::default()
             .discover_and_write_drills(files, &Default::default(), None)

@@ -26,7 +26,7 @@ pub(crate) struct ImportArgs {
     /// Server and release, such as redis-7.2, valkey-9 or memgraph-3.12, if the files do not say it.
     #[arg(long, value_name = "VERSION", value_parser = text_of::<ServerVersion>)]
     version: Option<String>,
-    /// Chart of a values.yaml as `helm list` shows it, such as redis-23.1.1. The drills pass only for the release that is described.
+    /// Memgraph's chart for a values.yaml, as `helm list` shows it, such as memgraph-high-availability-1.3.3. The drills pass only for the release that is described.
     #[arg(long, value_name = "CHART", value_parser = text_of::<ChartVersion>)]
     chart: Option<String>,
     /// Active profile of a Compose project. Default: COMPOSE_PROFILES.
@@ -83,9 +83,7 @@ fn time_or_zero(text: &str) -> Result<Span, String> {
 }
 
 impl ImportArgs {
-    /// Adds the user's options to those of the command, and lets the importer write the drills. With real programs, it
-    /// first checks that this host can run them, and the importer boots a deployment of containers. Without them,
-    /// `--images` and `--pull` are errors.
+    /// Adds the user's options to those of the command, and lets the importer write the drills. It boots a deployment of containers.
     pub(crate) fn import(&self, mut options: Options, images: &ImageArgs) -> Result<Report, Failure> {
         options.version = self.version.as_deref().and_then(|it| it.parse().ok());
         options.chart = self.chart.as_deref().and_then(|it| it.parse().ok());
@@ -106,12 +104,8 @@ impl ImportArgs {
         options.environment = environment();
         if options.real {
             check_host()?;
-            images.apply();
-        } else if images.pull || images.has_paths_from_command_line() {
-            return Err(Failure::Usage(
-                "--images and --pull are for drills of containers: add --real".to_owned(),
-            ));
         }
+        images.apply();
         if images.has_paths_from_command_line() {
             options.images.clone_from(&images.images);
         }
@@ -214,6 +208,7 @@ impl ComposeArgs {
             return Ok(Drills { names, with_given_seeds: Vec::new(), folder: None });
         };
         must_be_one_deployment(first_file, names)?;
+        let names = &super::project::with_settings(names)?;
         let (folder, mut guard) = folder_for_drills(results)?;
         let report = match self.write_drills(names, real, &folder) {
             Ok(report) => report,
@@ -407,7 +402,9 @@ fn first_bytes(name: &str) -> Vec<u8> {
     const LENGTH: u64 = 4_096;
     let path = Path::new(name);
     let mut bytes = Vec::new();
-    if name == "-" {
+    if let Some(piped) = firedrill_import::piped(path) {
+        bytes = piped;
+    } else if name == "-" {
         // The bytes stay in the buffer for their reader.
         bytes.extend_from_slice(std::io::stdin().lock().fill_buf().unwrap_or_default());
     } else if path.is_file() && !has_extension(path, &["gz", "capsule", "jsonl"]) {
@@ -421,7 +418,7 @@ fn first_bytes(name: &str) -> Vec<u8> {
 pub(crate) fn needs_drills(name: &str, what: &str) -> Failure {
     let file = printable(&shell_word(name));
     Failure::Usage(format!(
-        "{what} needs scenarios, and {file} is not one\n  help: `firedrill new --from {file} --real --out drills` writes the drills of a \
+        "{what} needs scenarios, and {file} is not one\n  help: `firedrill new --from {file} --out drills` writes the drills of a \
          Compose file or of manifests, and `firedrill run --out DIR` keeps them in DIR/{DRILLS}"
     ))
 }

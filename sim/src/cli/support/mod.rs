@@ -27,6 +27,7 @@ pub(super) mod log;
 pub(super) mod outputs;
 pub(super) mod page;
 pub(super) mod progress;
+pub(super) mod project;
 pub(super) mod real;
 pub(crate) mod risk_terms;
 pub(super) mod seed_choice;

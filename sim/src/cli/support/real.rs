@@ -16,10 +16,10 @@ use std::sync::{Mutex, PoisonError};
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct BackendArgs {
-    /// Run real programs in virtual time: the containers of a Compose file or of manifests, or the installed servers instead of the model.
+    /// Run real programs in virtual time: the installed servers instead of a model, or the containers of stored drills.
     #[arg(long, conflicts_with = "backend")]
     real: bool,
-    /// Where to run. Default: `kernel`, which runs the model, or `binary` with --real or --run.
+    /// Where to run. Default: `binary` for containers and with --real or --run, and otherwise `kernel`, which runs the model.
     #[arg(long, value_enum)]
     backend: Option<Backend>,
     /// As --real, with this installation of the server, such as /opt/redis/bin/redis-server. With --backend tcp, it runs in real time.

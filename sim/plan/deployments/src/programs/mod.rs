@@ -28,7 +28,7 @@ pub(crate) use observations::{Patterns, facts_of_role, role_among};
 pub use set_up_error::SetUpError;
 pub(crate) use templates::Variables;
 
-use crate::{RealPrograms, RealSystem};
+use crate::RealSystem;
 use description::{Process, ProcessRole};
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::units::Span;

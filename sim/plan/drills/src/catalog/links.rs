@@ -28,7 +28,7 @@ pub(super) const GROUP: Group = Group {
 /// Returns the arbiters that can be cut off without a data node.
 fn separate_arbiters(fit: &Fit<'_>) -> Option<Victim> {
     if let Some(model) = fit.model {
-        let are_separate = model.has_arbiters() && model.machines.is_empty() && model.pods.is_none();
+        let are_separate = model.has_arbiters() && model.machines.is_empty();
         return are_separate.then(|| Victim::new(Target::Arbiters, "the arbiters"));
     }
     let separate = fit.separate_arbiters();

@@ -7,10 +7,10 @@ use crate::expect::Expect::{NoFailover, OnePrimary, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Target, Timed};
 use crate::fit::Plan;
-use crate::model::{DiskTest, ModelFacts, NEW_POD_MS};
+use crate::model::{DiskTest, ModelFacts};
 use crate::platform::Victim;
 use crate::standard::{SHORT_MS, in_words};
-use firedrill_scenario::faults::{Crash, Keeps};
+use firedrill_scenario::faults::Keeps;
 
 /// Large processes stop for this long when they fork, and virtual machines when they are moved. A shorter detection time takes that
 /// for a failure.
@@ -18,22 +18,11 @@ const USUAL_STALL_MS: u64 = 1_500;
 /// All pods are away for this long when they start together.
 const ALL_DOWN_MS: u64 = 15_000;
 
-/// The next step for a drill that depends on a script of the pods. Real servers in the simulation do not get that script either.
-const ON_STAGING: &str =
-    "to test it, run this drill on a staging cluster with `firedrill export --to chaos-mesh`";
-
 pub(super) const GROUP: Group = Group {
     title: "Models",
     about: "Real programs have other drills for these failures.",
     needs: &[],
-    drills: &[
-        LONE_PRIMARY_LOST,
-        SHORT_STALL,
-        ROLLING_UPGRADE,
-        POD_LOST,
-        ROUTING_TABLE_EXPIRES,
-        PODS_START_TOGETHER,
-    ],
+    drills: &[LONE_PRIMARY_LOST, SHORT_STALL, ROLLING_UPGRADE, ROUTING_TABLE_EXPIRES, PODS_START_TOGETHER],
 };
 
 const LONE_PRIMARY_LOST: Drill = Drill {
@@ -99,42 +88,6 @@ const ROLLING_UPGRADE: Drill = Drill {
     }),
 };
 
-const POD_LOST: Drill = Drill {
-    name: "pod-lost",
-    title: "The primary's pod is evicted",
-    topic: Topic::Crashes,
-    failure_rank: None,
-    about: "A pod without a volume is back before the sentinels miss it, and its replicas copy the empty primary.",
-    needs: &[],
-    on_models: OnModels::If(|model| {
-        // Some pods wait until there is another primary.
-        let returns_at_once = model.pods.is_some_and(|pods| pods.primary_back_ms <= NEW_POD_MS);
-        returns_at_once && model.loses_volumes && model.has_sentinels()
-    }),
-    evidence: &[],
-    pitfalls: &[],
-    plan: One(|fit| {
-        let models = fit.models()?;
-        let back = models.quick_return();
-        let description = format!(
-            "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there {} later. What \
-             the pod had stored is lost with it.",
-            in_words(back)
-        );
-        let eviction = Crash {
-            data: Keeps::VolumeLost,
-            new_address: models.facts.pods_move(),
-            ..fault::crash(&Target::Primary, back)
-        };
-        Ok(fit.plan(
-            &description,
-            vec![eviction.starting(fit.start())],
-            fit.recovery,
-            &[Recovery, fit.lost(Loss::None)],
-        ))
-    }),
-};
-
 const ROUTING_TABLE_EXPIRES: Drill = Drill {
     name: "routing-table-expires",
     title: "The clients' routing table expires",
@@ -151,10 +104,6 @@ const ROUTING_TABLE_EXPIRES: Drill = Drill {
     }),
 };
 
-fn has_several_pods(model: &ModelFacts) -> bool {
-    (model.pods.is_some() || model.in_kubernetes) && model.servers().len() > 1
-}
-
 const PODS_START_TOGETHER: Drill = Drill {
     name: "pods-start-together",
     title: "All pods start together",
@@ -162,52 +111,33 @@ const PODS_START_TOGETHER: Drill = Drill {
     failure_rank: None,
     about: "All pods stop at the same moment, and their successors start together.",
     needs: &[],
-    on_models: OnModels::If(has_several_pods),
+    on_models: OnModels::If(|model| model.in_kubernetes && model.servers().len() > 1),
     evidence: &[],
     pitfalls: &[],
     plan: One(|fit| {
         let model = fit.models()?.facts;
-        let back = ALL_DOWN_MS + model.unseen_ms();
-        let lasts = back + fit.recovery + 10_000;
+        let lasts = ALL_DOWN_MS + fit.recovery + 10_000;
         let mut description = "All pods stop at the same moment and start together, as after a restart of the whole Kubernetes cluster."
             .to_owned();
-        let mut restart = fault::terminate(&Target::all(&model.servers()), 10_000, back);
+        let mut restart = fault::terminate(&Target::all(&model.servers()), 10_000, ALL_DOWN_MS);
         if model.loses_volumes {
             restart.data = Keeps::VolumeLost;
             description += " What they had stored is lost with them.";
         }
-        // With a start script, the model can only show that the servers themselves would come together. The script decides whether
-        // they get the chance.
-        let has_script = model.start_script.is_some();
-        restart.new_address = model.pods_move() && !has_script;
-        let mut expect = vec![RecoveryWithin(lasts), OnePrimary];
-        if !(has_script && model.loses_volumes) {
-            expect.push(fit.lost(Loss::None));
-        }
-        let depends = |script| format!("{script}, on which the outcome depends ({ON_STAGING})");
+        let expect = [RecoveryWithin(lasts), OnePrimary, fit.lost(Loss::None)];
         Ok(Plan {
-            not_simulated: model.start_script.iter().map(depends).collect(),
             has_side_effects: true,
             ..fit.plan(&description, vec![restart.starting(fit.start())], lasts, &expect)
         })
     }),
 };
 
-/// Explains which drills are missing or cannot pass on the model.
+/// Explains which drills are missing on the model.
 pub(crate) fn notes(model: &ModelFacts) -> Vec<String> {
     if model.has_only_experiments {
         return Vec::new();
     }
-    let mut notes = Vec::from_iter(why_no_slow_disk(model));
-    if let Some(script) = &model.start_script
-        && has_several_pods(model)
-    {
-        notes.push(format!(
-            "{} cannot pass, on the model or with real servers, because its outcome depends on {script} ({ON_STAGING})",
-            PODS_START_TOGETHER.name
-        ));
-    }
-    notes
+    why_no_slow_disk(model).into_iter().collect()
 }
 
 fn why_no_slow_disk(model: &ModelFacts) -> Option<String> {
@@ -230,7 +160,7 @@ fn why_no_slow_disk(model: &ModelFacts) -> Option<String> {
 }
 
 /// The order in which the report of an import lists the drills of a model. A drill that is not named here comes last.
-const LISTED: [&str; 32] = [
+const LISTED: [&str; 31] = [
     "process-killed",
     "machine-lost",
     "zone-lost",
@@ -260,7 +190,6 @@ const LISTED: [&str; 32] = [
     "planned-restart",
     "rolling-upgrade",
     "volume-lost",
-    "pod-lost",
     "routing-table-expires",
     "pods-start-together",
 ];

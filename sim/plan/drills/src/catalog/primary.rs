@@ -7,7 +7,6 @@ use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{self, Fault, Target, Timed, at};
 use crate::fit::{Fit, Load, Plan};
-use crate::model::ModelFacts;
 use crate::platform::models::SENTINEL_FAILOVER;
 use crate::platform::{Injection, Victim};
 use crate::profile::{Switchover, millis};
@@ -55,9 +54,12 @@ const PROCESS_KILLED: Drill = Drill {
     evidence: &[],
     pitfalls: &[Pitfall::ShortRace],
     plan: One(|fit| {
-        let is_replaced = fit.model.is_some_and(ModelFacts::killed_primary_stays_down);
-        let loss = if is_replaced { Loss::Failures(1) } else { Loss::None };
-        Ok(take_out(fit, "process-killed", &|victim| fit.platform.kill(victim), &[Recovery, fit.lost(loss)]))
+        Ok(take_out(
+            fit,
+            "process-killed",
+            &|victim| fit.platform.kill(victim),
+            &[Recovery, fit.lost(Loss::None)],
+        ))
     }),
 };
 
@@ -232,10 +234,7 @@ const PLANNED_RESTART: Drill = Drill {
     plan: One(|fit| {
         let outage = if fit.model.is_some() { RecoveryWithin(10_000) } else { Recovery };
         let expect = [outage, fit.lost(Loss::None)];
-        Ok(match fit.models().ok().and_then(|models| models.eviction()) {
-            Some(eviction) => fit.procedure(eviction, &expect),
-            None => fit.once(fit.platform.stop(&fit.writer()), fit.rejoin("planned-restart"), &expect),
-        })
+        Ok(fit.once(fit.platform.stop(&fit.writer()), fit.rejoin("planned-restart"), &expect))
     }),
 };
 
@@ -247,9 +246,9 @@ const VOLUME_LOST: Drill = Drill {
     about: "It restarts with a new disk, which has only what `set_up` has put there. A pod is deleted with its claims.",
     needs: &[],
     on_models: OnModels::If(|model| {
-        // An empty node of a cluster has another id, and Memgraph's coordinators do not let it accept writes. Pods get `pod-lost`.
+        // An empty node of a cluster has another id, and Memgraph's coordinators do not let it accept writes.
         let keeps_role = model.has_sentinels() || model.is_memgraph() && model.coordinators == 0;
-        keeps_role && model.replicas > 0 && model.pods.is_none() && !model.loses_volumes
+        keeps_role && model.replicas > 0 && !model.loses_volumes
     }),
     evidence: &[Evidence::DataGone],
     pitfalls: &[],

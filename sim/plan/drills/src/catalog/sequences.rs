@@ -172,7 +172,7 @@ const ARBITERS_RESTART: Drill = Drill {
     failure_rank: None,
     about: "The primary's machine is lost, and then all arbiters are restarted together.",
     needs: &[Need::Failover, Need::Arbiter],
-    on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels() && model.pods.is_none()),
+    on_models: OnModels::If(|model| model.fails_over() && model.has_sentinels()),
     evidence: &[Evidence::Failover],
     pitfalls: &[],
     plan: One(|fit| {

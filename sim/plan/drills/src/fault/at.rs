@@ -1,6 +1,6 @@
 //! Builds the start of a fault. All times are in ms.
 
-use firedrill_scenario::units::{BEGAN, HEALED, READY, Trigger, WHOLE};
+use firedrill_scenario::units::{BEGAN, HEALED, Trigger, WHOLE};
 use firedrill_scenario::{At, Length, Span};
 
 pub(crate) fn time(time: u64) -> At {
@@ -34,11 +34,6 @@ pub(crate) fn after_start(delay: u64) -> At {
 /// This long after the end of the fault before.
 pub(crate) fn after_heal(delay: u64) -> At {
     after_event(HEALED, delay)
-}
-
-/// This long after the target of the fault before serves again.
-pub(crate) fn after_ready(delay: u64) -> At {
-    after_event(READY, delay)
 }
 
 /// The sender sends something for the first time in this range.

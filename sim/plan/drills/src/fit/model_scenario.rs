@@ -9,7 +9,6 @@ use crate::model::ModelFacts;
 use crate::platform::models::{GONE_MS, LATEST_START_MS};
 use crate::standard::{SHORT_MS, ms};
 use firedrill_gallery::DEPLOYMENT;
-use firedrill_scenario::NOT_SIMULATED;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -83,7 +82,7 @@ impl Fit<'_> {
         experiment: &Experiment,
         prefix: &str,
     ) -> (String, Value) {
-        let lasts = experiment.lasts_ms + self.recovery + model.pods.map_or(0, |pods| pods.repaired_after_ms);
+        let lasts = experiment.lasts_ms + self.recovery;
         // An invalid fault gets its error when the files are checked.
         let faults = experiment.faults.iter().filter_map(|fault| Fault::deserialize(fault).ok()).collect();
         let plan =
@@ -118,9 +117,6 @@ impl Fit<'_> {
         // An outage is only known to the distance of two probes.
         if lasts <= SHORT_MS {
             scenario["probe"] = json!({ "every": "10ms" });
-        }
-        if !plan.not_simulated.is_empty() {
-            scenario[NOT_SIMULATED] = json!(plan.not_simulated);
         }
         if !model.machines.is_empty() {
             scenario["machines"] = json!(model.machines);

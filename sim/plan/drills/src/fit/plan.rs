@@ -44,8 +44,6 @@ pub(crate) struct Plan {
     pub must_lose_writes: bool,
     /// Whether its faults already say what becomes of the pods of a model, so that the platform must add nothing.
     pub has_side_effects: bool,
-    /// The things on which its outcome depends, and that a model lacks.
-    pub not_simulated: Vec<String>,
     /// The user's merge patches of the scenario.
     pub patches: Vec<Value>,
 }

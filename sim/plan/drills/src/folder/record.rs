@@ -132,20 +132,23 @@ impl Record {
         }
     }
 
+    pub fn runs_containers(&self) -> bool {
+        self.generated
+            .get(DEPLOYMENT)
+            .is_some_and(|file| file.get("compose").or(file.get("kubernetes")).is_some())
+    }
+
     /// Fails if an update would turn drills of containers into others, or the reverse.
     pub fn check_kind(&self, folder: &Path, runs_containers: bool) -> Result<(), Error> {
-        let ran_containers = self
-            .generated
-            .get(DEPLOYMENT)
-            .is_some_and(|file| file.get("compose").or(file.get("kubernetes")).is_some());
-        let why = match (ran_containers, runs_containers) {
-            (true, false) => "run containers, which an update must start once\n  help: add --real",
-            (false, true) => {
-                "do not run containers\n  help: name another folder with --out, or leave out --real"
-            }
+        let why = match (self.runs_containers(), runs_containers) {
+            (true, false) => "run containers, and these files describe none",
+            (false, true) => "run on a model, and these files describe containers",
             _ => return Ok(()),
         };
-        Err(Error::Usage(format!("the drills in {} {why}", folder.display())))
+        Err(Error::Usage(format!(
+            "the drills in {} {why}\n  help: name another folder with --out",
+            folder.display()
+        )))
     }
 
     pub fn into_text(self) -> String {

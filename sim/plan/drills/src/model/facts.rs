@@ -1,6 +1,5 @@
 //! Describes a deployment on one of our models, as far as its drills depend on it. All times are in ms unless their name says otherwise.
 
-use super::Pods;
 use std::collections::BTreeMap;
 
 /// A snapshot that is due later than this would need runs that take too long.
@@ -28,10 +27,6 @@ pub struct ModelFacts {
     pub is_unwatched: bool,
     /// The number of replicas of each shard of a cluster.
     pub shards: Vec<u32>,
-    /// The first and the last slot of each shard of a new cluster.
-    pub slots: Vec<(u16, u16)>,
-    /// The shard of each replica of a cluster, in the order of the nodes.
-    pub shards_of_replicas: Vec<usize>,
     /// A primary without a replica, in a cluster whose other primaries have one.
     pub lone_primary: Option<String>,
 
@@ -47,8 +42,6 @@ pub struct ModelFacts {
     pub snapshot_after_s: Option<u64>,
     /// Whether sentinels look host names up.
     pub uses_names: bool,
-    /// Whether each server begins as a replica of itself.
-    pub restarts_following_itself: bool,
     /// Whether Memgraph's clients are outside of its network.
     pub has_clients_outside: bool,
 
@@ -56,19 +49,12 @@ pub struct ModelFacts {
     pub machines: Vec<Vec<String>>,
     /// The nodes of each zone, if the system does not place them itself.
     pub zones: Option<BTreeMap<String, Vec<String>>>,
-    /// Whether the servers run in containers of Docker, whose names resolve only while they run.
-    pub in_docker: bool,
-    /// Whether only an operator starts a killed process again.
-    pub stays_down: bool,
-    /// Whether the servers run in pods. Memgraph then has no `pods`, because its drills need none of their details.
+    /// Whether the servers run in pods.
     pub in_kubernetes: bool,
-    pub pods: Option<Pods>,
     /// Whether an upgrade of the chart replaces all pods at the same time.
     pub pods_together: bool,
     /// Whether the pods keep their data in an `emptyDir`, which outlives a container but not the pod.
     pub loses_volumes: bool,
-    /// The script that chooses the primary when a pod starts. No drill runs it, on the model or with real servers.
-    pub start_script: Option<String>,
 
     /// Whether the input has nothing but experiments of Chaos Mesh, so that it gets no standard drill.
     pub has_only_experiments: bool,
@@ -123,21 +109,6 @@ impl ModelFacts {
     /// Whether writes go on while a replica is away. Memgraph waits for a synchronous replica, which its other drills show already.
     pub(crate) fn has_spare_replica(&self) -> bool {
         self.replicas > 0 && !self.is_memgraph()
-    }
-
-    /// Returns the time from the start of the primary's server until clients reach it.
-    pub(crate) fn unseen_ms(&self) -> u64 {
-        self.pods.map_or(0, Pods::unseen_ms)
-    }
-
-    /// Whether a killed primary stays away for longer than a failover takes.
-    pub(crate) fn killed_primary_stays_down(&self) -> bool {
-        self.stays_down && self.unseen_ms() == 0
-    }
-
-    /// Whether the successor of a pod has another address.
-    pub(crate) fn pods_move(&self) -> bool {
-        self.pods.is_some_and(|pods| !pods.keeps_address)
     }
 
     /// Returns the name of a data node, from 1.

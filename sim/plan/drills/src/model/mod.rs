@@ -1,31 +1,17 @@
 //! Holds the part of a draft that only a deployment on one of our models has.
 
 mod facts;
-mod pods;
 
 pub(crate) use facts::DiskTest;
 pub use facts::{ModelFacts, ModelKind};
-pub use pods::{HookFailover, NEW_POD_MS, NO_HOOK, Pods};
 
-use crate::Files;
-use crate::expect::Objectives;
 use serde::{Deserialize, Serialize};
-
-/// Makes the drills for these objectives, with this prefix in their names.
-type MakeDrills = Box<dyn Fn(Objectives, &str) -> Files>;
 
 /// The part of a draft that only a model has.
 pub struct Model {
-    /// Makes the drills of a model without `facts`.
-    pub drills: MakeDrills,
-    /// With these, the model gets its drills from the catalogue.
-    pub facts: Option<ModelFacts>,
+    pub facts: ModelFacts,
     /// The time in ms that a healthy failover needs.
     pub usual_recovery_ms: u64,
-    /// Whether nothing replaces a primary.
-    pub is_unwatched: bool,
-    /// The load of the drills, in words.
-    pub load: String,
     /// The chart that made the deployment, with its release.
     pub chart: Option<String>,
     pub nodes: Vec<NodeConfig>,
@@ -35,25 +21,9 @@ pub struct Model {
     pub is_minor: fn(&str) -> bool,
 }
 
-impl Default for Model {
-    fn default() -> Model {
-        Model {
-            drills: Box::new(|_, _| Vec::new()),
-            facts: None,
-            usual_recovery_ms: 0,
-            is_unwatched: false,
-            load: String::new(),
-            chart: None,
-            nodes: Vec::new(),
-            closing_notes: Vec::new(),
-            is_minor: |_| false,
-        }
-    }
-}
-
 /// The configuration lines of nodes that have the same ones.
 ///
-/// The lines are in the order in which the server reads them, with included files, variables, start scripts and arguments applied.
+/// The lines are in the order in which the server reads them, with included files applied.
 /// Each password becomes `password-N` and each new name of a command `renamed-N`, so values that were equal stay equal. Addresses are
 /// those of the input. If the input has fewer files than nodes, the last file also stands for the remaining nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

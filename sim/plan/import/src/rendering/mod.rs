@@ -45,9 +45,6 @@ pub(crate) struct Rendering {
 /// Renders each chart and kustomization. If one is unchanged since the drills in the request's folder were written, it
 /// keeps the values that were generated then, so the same seeds give the same runs.
 pub(crate) fn render(ledger: &Ledger, request: &Request) -> Result<Rendering, Error> {
-    if !request.real {
-        return refuse_without_real(request).map(|()| Rendering::default());
-    }
     let mut rendering = Rendering { sources: Source::all(ledger, request)?, ..Rendering::default() };
     let stored = if rendering.sources.is_empty() { String::new() } else { stored_manifests(&request.out) };
     for source in &rendering.sources {
@@ -71,18 +68,6 @@ pub(crate) fn render(ledger: &Ledger, request: &Request) -> Result<Rendering, Er
     }
     rendering.derived.inputs.extend(rendering.texts.keys().cloned());
     Ok(rendering)
-}
-
-fn refuse_without_real(request: &Request) -> Result<(), Error> {
-    let is_unreadable = |path: &&PathBuf| path.is_dir() || path.extension().is_some_and(|it| it == "tgz");
-    match request.deployment_files().filter(is_unreadable).find(|path| Renderer::of(path).is_some()) {
-        Some(path) => Err(Error::Usage(format!(
-            "{} must be rendered, and its manifests run on the real control plane\n  help: add --real, or use `firedrill test`",
-            path.display()
-        ))),
-        None if request.helm.is_empty() => Ok(()),
-        None => Err(Error::Usage(source::NEEDS_CHART.to_owned())),
-    }
 }
 
 /// Compares the sources of a folder of drills with the manifests that it keeps. It returns a warning if that cannot be

@@ -3,12 +3,13 @@
 use super::deployment::{Deployment, node_config, releases};
 use super::redis::options::is_bookkeeping;
 
-use firedrill_drills::{Draft, entry_for};
+use firedrill_drills::{Draft, Model, entry_for};
 use firedrill_input::{Account, Place};
 use firedrill_scenario::NOT_SIMULATED;
 use std::mem::take;
 
-const OTHER_CHART: &str = "if your chart is not the one named above, give the output of `helm template`, which is read for any chart";
+const OTHER_CHART: &str =
+    "if your chart is not the one named above, give its folder or archive, so that its containers run";
 
 impl Deployment {
     /// `account` has the parts of the input that were not understood.
@@ -36,12 +37,14 @@ impl Deployment {
             return draft;
         }
         draft.experiments = take(&mut self.experiments);
-        let model = draft.use_model(self.model_facts());
-        model.usual_recovery_ms = self.usual_recovery_ms();
-        model.nodes = node_config::of(&self);
-        model.closing_notes = closing_notes;
-        model.is_minor = is_bookkeeping;
-        model.chart = Some(self.chart).filter(|chart| !chart.is_empty());
+        draft.use_model(Model {
+            facts: self.model_facts(),
+            usual_recovery_ms: self.usual_recovery_ms(),
+            nodes: node_config::of(&self),
+            closing_notes,
+            is_minor: is_bookkeeping,
+            chart: Some(self.chart).filter(|chart| !chart.is_empty()),
+        });
         draft
     }
 

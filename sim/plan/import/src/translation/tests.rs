@@ -243,30 +243,3 @@ fn the_drills_strike_the_machine_that_has_most_primaries() {
     let imported = Imported::of(&[primaries.map(line).concat() + &primaries.map(with_replica).concat()]);
     assert_eq!(imported.machines()[1], json!([["node-1", "node-2"]]));
 }
-
-#[test]
-fn processes_share_a_machine_if_they_share_a_container_or_name_one_node() {
-    let watch = "echo sentinel monitor m 10.0.0.1 6379 2 > /s.conf; redis-sentinel /s.conf";
-    let service =
-        |command: &str, more: &str| format!("{{image: redis, command: [sh, -c, '{command}']{more}}}");
-    let compose = |primary: String, sentinels: String| {
-        let replica = service("redis-server --replicaof a 6379", "");
-        Imported::of(&[format!("services:\n  a: {primary}\n  b: {replica}\n  s: {sentinels}\n")])
-    };
-    let both = service(&format!("redis-server --daemonize yes; {watch}"), "");
-    let together = compose(both, service(watch, ", deploy: {replicas: 2}"));
-    assert_eq!(together.machines(), json!([null, [["data-1", "sentinel-1"]]]));
-    let tied = service(watch, ", deploy: {replicas: 3, placement: {constraints: [node.hostname == x]}}");
-    compose(service("redis-server", ""), tied).says("warnings", "Sentinel loses its quorum with one machine");
-
-    let workload = |name: &str, count: u8, server: &str| {
-        format!(
-            "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{name: {name}}}\nspec:\n  replicas: {count}\n  template:\n    spec:\n      \
-             containers:\n      - {}\n      - {}\n",
-            service(server, ", name: redis"),
-            service(watch, ", name: sentinel")
-        )
-    };
-    let sidecars = [workload("a", 1, "redis-server"), workload("b", 2, "redis-server --replicaof a-0 6379")];
-    assert_eq!(Imported::of(&sidecars).machines(), json!(["with_data", null]));
-}

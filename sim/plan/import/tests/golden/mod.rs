@@ -13,18 +13,11 @@ enum Input {
     /// A sample in which the first text is replaced with the second.
     Edited(&'static str, &'static str, &'static str),
     Text(&'static str),
-    /// The name of a chart with its release, and its values.
-    Chart(&'static str, &'static str),
 }
 
-use Input::{Chart, Edited, Sample as Plain, Text};
+use Input::{Edited, Sample as Plain, Text};
 
-const SENTINELS: &str = "architecture: replication\nsentinel: {enabled: true}\n";
-
-const WITHOUT_SENTINELS: &str = "services:
-  primary: {image: 'redis:7.2', restart: always, command: redis-server --save 60 100}
-  replica: {image: 'redis:7.2', restart: always, command: redis-server --save 60 100 --replicaof primary 6379}
-";
+const WITHOUT_SENTINELS: &str = "replicaof 10.0.0.1 6379\nsave 60 100\n";
 
 const CASES: &[(&str, Input)] = &[
     ("sentinel", Plain("config-files")),
@@ -33,24 +26,9 @@ const CASES: &[(&str, Input)] = &[
         "sentinel-syncs-always",
         Text("sentinel monitor m 10.0.0.1 6379 2\nappendonly yes\nappendfsync always\n"),
     ),
-    ("sentinel-in-docker", Plain("compose-sentinel")),
-    ("sentinel-stays-down", Edited("compose-sentinel", "restart: unless-stopped", "restart: 'no'")),
-    ("sentinel-manifests", Plain("manifests")),
-    ("sentinel-operator", Plain("operator")),
-    ("sentinel-paused-hook", Plain("values-bitnami")),
-    ("sentinel-no-volumes", Edited("values-bitnami", "enabled: true, size: 8Gi", "enabled: false")),
-    ("sentinel-hurried-hook", Edited("values-bitnami", "quorum: 2", "redisShutdownWaitFailover: false")),
-    ("sentinel-ignores-sigterm", Chart("redis-0.10.0", SENTINELS)),
-    ("sentinel-own-services", Edited("values-redis-ha", "6000", "20000")),
-    ("sentinel-follows-itself", Plain("values-redis-ha")),
     ("unwatched", Text(WITHOUT_SENTINELS)),
-    ("unwatched-pods", Chart("redis-22.0.6", "architecture: replication\n")),
-    ("unwatched-single-pod", Chart("redis-22.0.6", "architecture: standalone\n")),
     ("cluster", Plain("client-output")),
     ("cluster-lone-primary", Text("cluster_size:3\ncluster_known_nodes:5\n")),
-    ("cluster-pods", Plain("values-cluster")),
-    ("cluster-no-volumes", Text("cluster: {nodes: 6, replicas: 1}\npersistence: {enabled: false}\n")),
-    ("memgraph", Plain("compose-memgraph")),
     ("memgraph-pods", Plain("values-memgraph")),
     (
         "memgraph-clients-outside",
@@ -65,19 +43,16 @@ const CASES: &[(&str, Input)] = &[
 
 /// The cases that are also stored with an RTO and an RPO, both in seconds.
 const OBJECTIVES: &[(&str, u64, u64)] =
-    &[("sentinel", 8, 0), ("sentinel-paused-hook", 1_200, 5), ("cluster", 40, 2), ("memgraph", 60, 0)];
+    &[("sentinel", 8, 0), ("sentinel-experiments", 1_200, 5), ("cluster", 40, 2), ("memgraph-pods", 60, 0)];
 
 /// Imports a case, and returns the project that holds its drills, with the report.
 fn import(input: &Input, objectives: Option<(u64, u64)>) -> (Project, serde_json::Value) {
     let (project, from) = match *input {
         Plain(name) => (Sample::named(name).project(), Sample::named(name).from),
         Edited(name, old, new) => (Sample::named(name).edited(old, new), Sample::named(name).from),
-        Text(text) | Chart(_, text) => (Project::new(&[("input", text)]), &["input"][..]),
+        Text(text) => (Project::new(&[("input", text)]), &["input"][..]),
     };
     let mut options = project.options(from);
-    if let Chart(chart, _) = input {
-        options.chart = Some(chart.parse().expect("it is a known chart"));
-    }
     if let Some((rto, rpo)) = objectives {
         options.rto = Some(Duration::from_secs(rto));
         options.rpo = Some(Duration::from_secs(rpo));
@@ -147,5 +122,5 @@ fn a_model_whose_disk_does_not_matter_gets_the_loss_of_a_replica_once() {
 fn a_server_that_goes_on_after_a_failed_snapshot_gets_no_full_disk() {
     let has_drill = |file: &str| crate::project::read(file)["wrote"].to_string().contains("disk-full.json");
     assert!(has_drill(WITHOUT_SENTINELS));
-    assert!(!has_drill(&WITHOUT_SENTINELS.replace("60 100", "60 100 --stop-writes-on-bgsave-error no")));
+    assert!(!has_drill(&WITHOUT_SENTINELS.replace("60 100", "60 100\nstop-writes-on-bgsave-error no")));
 }

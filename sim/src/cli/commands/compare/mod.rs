@@ -30,7 +30,7 @@ pub(crate) struct Args {
     /// A and B: two scenarios, two Compose files, two folders of stored results, or two builds of the program with the scenarios to run. With --a
     /// or --b: one scenario or Compose project.
     #[arg(required = true)]
-    names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// Values of the scenario in A, such as down_after=5s, or where A runs: backend=kernel, run=PROGRAM. Repeat it for more. Default: as
     /// the file has them.
     #[arg(long, value_name = "NAME=VALUE")]
@@ -43,7 +43,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE)]
     gate: Gate,
     #[command(flatten)]
-    real: BackendArgs,
+    pub(crate) real: BackendArgs,
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,

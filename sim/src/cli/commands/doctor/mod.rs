@@ -21,7 +21,7 @@ use std::thread::ScopedJoinHandle;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Args {
     /// Scenarios or a Compose file to replay. Default: a short check of the models; with --seeds, --runs or --against, all scenarios but the known bugs; with real programs, one of Sentinel and one of a cluster.
-    names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// Seeds of each scenario: a number of runs, or a set such as 1..100000. Default: 4.
     #[arg(long)]
     seeds: Option<String>,
@@ -29,7 +29,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     runs: Option<u64>,
     #[command(flatten)]
-    real: crate::cli::support::real::BackendArgs,
+    pub(crate) real: crate::cli::support::real::BackendArgs,
     /// Number of threads for the runs without faults. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -96,9 +96,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     let exit = match jobs(cli, &args) {
         Err(Failure::AllSkipped) if is_bare && !args.real.names_program() => {
-            println!(
-                "No server is installed. `firedrill doctor compose.yaml --real` checks your own containers."
-            );
+            println!("No server is installed. `firedrill doctor compose.yaml` checks your own containers.");
             canary(cli)?
         }
         jobs => check_runs(cli, &args, &jobs?)?,

@@ -43,7 +43,7 @@ const NEARLY_AS_BAD: f64 = 0.75;
 pub(crate) struct Args {
     /// Scenarios, folders, files or patterns to begin from. With --bugs or --crashes: one deployment or scenario.
     #[arg(required = true)]
-    names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// What to look for.
     #[arg(long, value_enum, default_value_t = Worst::Rto)]
     worst: Worst,
@@ -65,7 +65,7 @@ pub(crate) struct Args {
     #[arg(long, default_value = SEEDS)]
     seeds: Seeds,
     #[command(flatten)]
-    real: BackendArgs,
+    pub(crate) real: BackendArgs,
     #[command(flatten)]
     confirm: Confirm,
     /// Number of threads. Default: one per core.

@@ -7,7 +7,7 @@ mod paths;
 mod reference;
 
 use crate::cli::{Exit, Failure};
-use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::builder::PossibleValuesParser;
 use pages::{FILES, INDEX, KUBERNETES_GUIDE, PAGES, Text};
 
 #[derive(Debug, clap::Args)]

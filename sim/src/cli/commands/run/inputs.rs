@@ -4,10 +4,11 @@ use super::Args;
 use crate::campaign::Job;
 use crate::cli::Failure;
 use crate::cli::support::compose::{DRILLS, environment};
+use crate::cli::support::project::{is_same_file, settings_file};
 use crate::files::{Content, OutputFolder};
 use crate::systems::SystemConfig;
 use firedrill_compose::default_files::COMPOSE_FILE;
-use firedrill_compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file, misnamed_beside};
+use firedrill_compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file};
 use firedrill_import::{CheckedSettings, command_for_working_folder, find_deployment};
 use firedrill_reports::text::{plural, printable, shell_word};
 use std::path::{Path, PathBuf};
@@ -27,12 +28,12 @@ impl Args {
             // These are scenarios, to which no settings apply.
             _ => return Ok(args),
         };
-        let mut settings = self.settings_file(folder.as_deref())?;
+        let mut settings = settings_file(&self.names, folder.as_deref())?;
         if let Some(folder) = folder {
             args.names = files_of(&folder, settings.as_deref())?;
             if settings.is_none() {
                 // The deployment may have been found in a subfolder.
-                settings = args.settings_file(None)?;
+                settings = settings_file(&args.names, None)?;
                 if names_files(settings.as_deref())? {
                     args.names.clear();
                 }
@@ -44,40 +45,6 @@ impl Args {
         args.names.retain(|name| !is_settings_file(Path::new(name)));
         args.names.extend(settings.map(|path| path.display().to_string()));
         Ok(args)
-    }
-
-    /// Returns the `firedrill.yaml` that the command names, or else that of the working folder, or else the one beside
-    /// the deployment.
-    fn settings_file(&self, folder: Option<&Path>) -> Result<Option<PathBuf>, Failure> {
-        let paths = || self.names.iter().map(PathBuf::from);
-        let (_, named) = firedrill_compose::settings::separate(&self.names)?;
-        let beside = match folder {
-            Some(folder) => Some(folder.join(FILE_NAME)),
-            None => paths()
-                .next()
-                .map(|it| if it.is_dir() { it.join(FILE_NAME) } else { it.with_file_name(FILE_NAME) }),
-        };
-        let usual = || [Some(PathBuf::from(FILE_NAME)), beside.clone()].into_iter().flatten();
-        let Some(path) = named.map(|it| it.path).or_else(|| usual().find(|path| path.exists())) else {
-            if let Some(other) = usual().find_map(|path| misnamed_beside(&path)) {
-                return Err(Failure::Usage(format!(
-                    "{} would be ignored\n  help: rename it to {FILE_NAME}",
-                    printable(&other.display().to_string())
-                )));
-            }
-            return Ok(None);
-        };
-        if !is_settings_file(&path) {
-            if paths().any(|named| is_same_file(&named, &path)) {
-                return Ok(None);
-            }
-            return Err(Failure::BadInput(format!(
-                "{} is a Compose file or a manifest, but `firedrill test` reads its settings from that name\n  \
-                 help: write the keys of `x-firedrill` in its place, or rename the file",
-                printable(&path.display().to_string())
-            )));
-        }
-        Ok(Some(path))
     }
 
     /// Returns the `firedrill.yaml` among the files of the command.
@@ -111,10 +78,6 @@ fn is_folder_of_deployment(path: &Path) -> bool {
 
 fn without_dots(path: &Path) -> PathBuf {
     path.components().filter(|part| *part != std::path::Component::CurDir).collect()
-}
-
-pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
-    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
 
 /// Keeps the usual folder of results out of Git, if this command has created it.
@@ -161,8 +124,8 @@ fn note_of_settings(args: &Args, jobs: &[Job]) -> Option<String> {
     let mut usual = [Some(PathBuf::from(FILE_NAME)), beside].into_iter().flatten();
     let unread = usual.find(|path| path.is_file() && is_settings_file(path) && !is_read(path))?;
     let help = match first_file {
-        Some(_) if !args.is_test => "add it to the files, or use `firedrill test`",
-        _ => "`firedrill test` in its folder does",
+        Some(_) => "add it to the files",
+        None => "`firedrill test` in its folder does",
     };
     if args.accept.as_ref().is_some_and(|path| is_same_file(path, &unread)) {
         let has_other_keys =

@@ -18,7 +18,7 @@ use crate::cli::support::known_failures::Known;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seed_choice::Choice;
 use crate::cli::support::seeds::SeedArgs;
-use crate::cli::support::{advise, baseline, signals};
+use crate::cli::support::{advise, baseline, project, signals};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::Span;
 use firedrill_reports::compare::Gate;
@@ -31,11 +31,11 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Args {
     /// Scenarios, folders, files or patterns, or the files of a deployment as `new --from` takes them. Default: all but the known bugs.
-    names: Vec<String>,
+    pub(crate) names: Vec<String>,
     #[command(flatten)]
     seeds: SeedArgs,
     #[command(flatten)]
-    real: BackendArgs,
+    pub(crate) real: BackendArgs,
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -126,6 +126,7 @@ impl Args {
 
 /// Writes the drills of a deployment or loads the named scenarios, runs them, judges the runs, and reports.
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    let args = &Args { names: project::with_settings(&args.names)?, ..args.clone() };
     let mut session = Session::prepare(cli, args)?;
     // From here on, a signal stops the runs but not the command, so that the finished runs are still reported.
     let stop = signals::listen();

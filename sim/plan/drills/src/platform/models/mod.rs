@@ -2,12 +2,11 @@
 //!
 //! Its runs are cheap, so its faults last longer than those of real programs.
 
-mod pods;
 mod rollout;
 
 use super::{Injection, Platform, Reason, Setting, Victim, refused_upgrade_of_model};
 use crate::fault::{self, Fault, Target, at};
-use crate::model::{ModelFacts, ModelKind, NEW_POD_MS};
+use crate::model::ModelFacts;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_input::Error;
 use firedrill_scenario::At;
@@ -24,8 +23,9 @@ pub(crate) const SENTINEL_FAILOVER: &str = "sentinel failover mymaster";
 /// A long fault outlasts the time for a failover by this much.
 const BEYOND_RECOVERY_MS: u64 = 20_000;
 const GRACE_MS: u64 = 30_000;
-/// No pod is back sooner.
-const SOONEST_POD_MS: u64 = 2_000;
+/// A server without its data is back between these times.
+const SOONEST_RETURN_MS: u64 = 2_000;
+const LATEST_RETURN_MS: u64 = 5_000;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Models<'a> {
@@ -51,43 +51,22 @@ impl Models<'_> {
 
     /// The time after which a primary without its data is back. No failover should have begun by then.
     pub fn quick_return(&self) -> u64 {
-        (self.first_detection_ms / 2).clamp(SOONEST_POD_MS, NEW_POD_MS)
+        (self.first_detection_ms / 2).clamp(SOONEST_RETURN_MS, LATEST_RETURN_MS)
     }
 
-    /// Adds to the faults of a drill what Docker or Kubernetes would add to them.
+    /// Lets a pod without a volume lose its data when it is replaced. A killed process finds its `emptyDir` again.
     pub fn add_side_effects(&self, faults: &mut [Fault], description: &mut String) {
-        let facts = self.facts;
-        // Where each server begins as a replica of itself, the address of its pod changes nothing.
-        let moves_with_machine = facts.pods_move() && !facts.restarts_following_itself;
-        // Docker drops a name when its container ends, and Kubernetes only when the pod is deleted.
-        let name_ends_with_process = facts.uses_names && facts.in_docker && !facts.pods_move();
-        let name_ends_with_stop = name_ends_with_process || facts.uses_names && facts.pods_move();
-        // A new pod of a cluster needs another address, so that the others do not take it for the old node.
-        let moves_with_volume = facts.loses_volumes && facts.kind == ModelKind::Cluster;
+        if !self.facts.loses_volumes {
+            return;
+        }
         let mut loses_data = false;
         for fault in faults {
-            let (data, new_address) = match fault {
-                Fault::HostCrash(lost) => {
-                    lost.new_address |= moves_with_machine;
-                    lost.name_vanishes |= name_ends_with_process;
-                    (&mut lost.data, &mut lost.new_address)
-                }
-                Fault::Terminate(stopped) => {
-                    stopped.name_vanishes |= name_ends_with_stop;
-                    (&mut stopped.data, &mut stopped.new_address)
-                }
-                // A killed process finds its `emptyDir` again.
-                Fault::Crash(killed) => {
-                    killed.name_vanishes |= name_ends_with_process;
-                    continue;
-                }
+            match fault {
+                Fault::HostCrash(lost) => lost.data = Keeps::VolumeLost,
+                Fault::Terminate(stopped) => stopped.data = Keeps::VolumeLost,
                 _ => continue,
-            };
-            *new_address |= moves_with_volume;
-            if facts.loses_volumes {
-                *data = Keeps::VolumeLost;
-                loses_data = true;
             }
+            loses_data = true;
         }
         if loses_data {
             *description += " What a pod had stored is lost with it.";
@@ -101,23 +80,10 @@ impl Platform for Models<'_> {
     }
 
     fn kill(&self, victim: &Victim) -> Injection {
-        let killed = format!("The {} is killed", victim.own("process"));
-        let unseen = self.facts.unseen_ms();
-        if unseen > 0 {
-            let description = format!(
-                "{killed}. Kubernetes starts it again, and the Service leads clients there when it is ready."
-            );
-            let crash = fault::crash(&victim.target, RESTART_MS + unseen);
-            Injection::lasting(self.setting.recovery.max(unseen), crash, description)
-        } else if self.facts.killed_primary_stays_down() {
-            let down = self.long();
-            let description = format!("{killed}, and somebody starts it again {} later.", in_words(down));
-            Injection::lasting(down, fault::crash(&victim.target, down), description)
-        } else {
-            let description =
-                format!("{killed}, and {} starts it again two seconds later.", self.restarter());
-            self.setting.brief(fault::crash(&victim.target, RESTART_MS), description)
-        }
+        let process = victim.own("process");
+        let description =
+            format!("The {process} is killed, and {} starts it again two seconds later.", self.restarter());
+        self.setting.brief(fault::crash(&victim.target, RESTART_MS), description)
     }
 
     fn restarter(&self) -> &'static str {
@@ -125,9 +91,6 @@ impl Platform for Models<'_> {
     }
 
     fn stop(&self, victim: &Victim) -> Injection {
-        if let Some(pods) = self.facts.pods {
-            return self.delete_pod(pods, victim);
-        }
         let description = format!("{} is restarted, as `systemctl restart` does it.", victim.as_subject());
         self.setting.brief(fault::terminate(&victim.target, GRACE_MS, RESTART_MS), description)
     }

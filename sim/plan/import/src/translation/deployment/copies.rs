@@ -2,8 +2,8 @@
 //! from these copies.
 
 use super::{Deployment, Kind, node_config, releases};
-use crate::translation::input::unknown;
 pub(crate) use firedrill_drills::COPIES;
+use firedrill_input::unknown;
 use serde_json::json;
 
 /// The first line of each copy.

@@ -1,9 +1,7 @@
 //! Derives from a deployment the facts on which its drills depend.
 
-use super::cluster::shards_of_replicas;
 use super::{Deployment, Kind};
 use firedrill_drills::{ModelFacts, ModelKind};
-use firedrill_protocols::cluster::slots::even_split;
 
 impl Deployment {
     pub fn model_facts(&self) -> ModelFacts {
@@ -22,8 +20,6 @@ impl Deployment {
             coordinators: self.coordinators(),
             is_unwatched: self.is_unwatched,
             shards: self.shards.clone(),
-            slots: even_split(self.shards.len() as u16),
-            shards_of_replicas: shards_of_replicas(&self.shards),
             lone_primary: self.lone_primaries().into_iter().next(),
             detection_ms: self.detection_ms,
             return_s: self.return_s,
@@ -31,17 +27,12 @@ impl Deployment {
             syncs_always: data.iter().any(|data| data["persistence"] == "log_always"),
             snapshot_after_s: self.snapshot_after_s,
             uses_names: self.uses_names(),
-            restarts_following_itself: system["sentinel"]["data"]["restarts_following_itself"] == true,
             has_clients_outside: system["memgraph"]["names"]["clients_outside"] == true,
             machines: self.machines.clone(),
             zones: self.zones(),
-            in_docker: self.in_docker,
-            stays_down: self.stays_down,
             in_kubernetes: self.in_kubernetes,
-            pods: self.pods,
             pods_together: self.pods_together,
             loses_volumes: self.loses_volumes,
-            start_script: self.start_script.clone(),
             has_only_experiments: self.is_assumed,
         }
     }

@@ -13,7 +13,6 @@ mod passwords;
 mod peers;
 pub(crate) mod per_node;
 pub(crate) mod placement;
-pub(crate) mod pods;
 pub(crate) mod redundancy;
 pub(crate) mod releases;
 mod renamed_commands;
@@ -34,7 +33,6 @@ use firedrill_drills::Profile;
 use firedrill_protocols::redis::version::Version;
 use firedrill_systems::kubernetes::SeenPod;
 use per_node::PerNode;
-use pods::Pods;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use tls::Tls;
@@ -58,22 +56,16 @@ pub(crate) struct Deployment {
     pub shards: Vec<u32>,
     /// Nobody replaces a primary.
     pub is_unwatched: bool,
-    /// A killed process is not started again.
-    pub stays_down: bool,
     /// The sentences that a later step may withdraw.
     pub topics: Vec<(topics::Topic, String)>,
     /// The release that the files name, if the model describes it.
     pub named_version: Option<Version>,
     /// The chart that made it, with the release that was looked at.
     pub chart: String,
-    /// The way in which Kubernetes replaces its pods. It is `None` if the processes run on machines.
-    pub pods: Option<Pods>,
     /// An upgrade of the chart replaces all pods at the same time.
     pub pods_together: bool,
-    /// Its servers run in pods. Memgraph has no `pods`, because its drills need none of their details.
+    /// Its servers run in pods.
     pub in_kubernetes: bool,
-    /// Its servers run in containers of Docker, whose names resolve only while they run.
-    pub in_docker: bool,
     /// Its pods keep their data in an `emptyDir`: that survives a container, not the pod.
     pub loses_volumes: bool,
     /// Silence after which a node is suspected, in ms.
@@ -112,8 +104,6 @@ pub(crate) struct Deployment {
     pub by_name: BTreeSet<String>,
     /// The options of each process, as far as the input has them.
     pub files: Vec<Vec<Line>>,
-    /// The script that chooses the primary when a pod starts. No drill runs it, on the model or with real servers.
-    pub start_script: Option<String>,
     /// The profile that fits the drills to real programs. Only the kind `Programs` has it.
     pub profile: Option<Profile>,
     /// The pods of manifests that run as they are. Only their experiments of Chaos Mesh are translated.
@@ -235,18 +225,6 @@ impl Deployment {
                 "clients use the Python driver 6.4, which waits 30 s for a connection{router} (`client` in deployment.json sets yours)"
             ));
         }
-        let sentinel = &self.system["sentinel"];
-        let asks = sentinel["proxy"].is_null() && sentinel["client"]["finds_primary_by"].is_null();
-        if asks && self.has_sentinels() && self.pods.is_some() {
-            let otherwise = "the chart's Service leads to replicas too, which refuse writes";
-            self.assumed.push(format!("clients ask the sentinels for the primary: {otherwise}"));
-        }
-    }
-
-    /// Says that the drills do not contain the script or the operator that chooses the roles.
-    pub fn say_start_script(&mut self) {
-        let comes = "the drills do not contain it, so they cannot show a mistake in it";
-        self.cannot.extend(self.start_script.iter().map(|script| format!("{script} ({comes})")));
     }
 
     /// How many sentinels there are.

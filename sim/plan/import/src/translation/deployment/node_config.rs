@@ -1,13 +1,13 @@
 //! The effective configuration of each node, with its secrets replaced.
 
 use super::{Deployment, Kind};
-use crate::translation::input::Place;
-use crate::translation::input::rules::is_listed;
 use crate::translation::redis::conf::quote;
 use crate::translation::redis::line::{Line, Origin, last};
 use crate::translation::redis::options::{MODULES, SECRETS, is_option};
 use crate::translation::redis::{directives, pika, printed, sides};
 use firedrill_drills::NodeConfig;
+use firedrill_input::Place;
+use firedrill_input::rules::is_listed;
 use firedrill_terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 

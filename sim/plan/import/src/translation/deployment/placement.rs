@@ -18,15 +18,6 @@ pub(crate) struct Placement {
 }
 
 impl Placement {
-    /// Puts all data nodes and arbiters of a deployment on one machine.
-    pub fn on_one_machine(found: &Deployment) -> Placement {
-        Placement {
-            data: vec![0; found.nodes as usize],
-            arbiters: vec![0; found.sentinels() as usize],
-            proxy: None,
-        }
-    }
-
     /// Returns the sentinels' machines in an order in which each has the number of the data node beside it, where it can.
     fn paired(&self) -> Vec<usize> {
         let mut left = self.arbiters.clone();

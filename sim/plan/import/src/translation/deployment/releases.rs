@@ -1,9 +1,9 @@
 //! Reports which release is simulated. A release that the model does not describe never passes as if it were another.
 
 use super::Deployment;
+use crate::translation::AS_PROGRAMS;
 use crate::translation::deployment::topics::Topic;
-use crate::translation::input::AS_PROGRAMS;
-use crate::translation::redis::release::{self, Release};
+use crate::translation::redis::release::Release;
 use crate::translation::redis::stated::Stated;
 use firedrill_checkers::record::Sentence;
 use firedrill_protocols::redis::version::{Product, Version};
@@ -13,8 +13,7 @@ use firedrill_systems::release::Number;
 const RUNS_SINCE: [u32; 2] = [5, 0];
 
 /// The next step for a release of a chart that is not described.
-pub(crate) const RENDER: &str =
-    "to test it, give `firedrill new` the output of `helm get manifest` or `helm template`";
+pub(crate) const RENDER: &str = "to test it, give `firedrill test` the chart itself";
 
 /// Returns the name of a product's server program.
 fn program_of(product: Product) -> &'static str {
@@ -123,17 +122,5 @@ impl Deployment {
                 self.not_simulated.push(format!("release {own} of the chart {name} ({RENDER})"));
             }
         }
-    }
-
-    /// Says what comes of data nodes with different releases, if they have them.
-    pub fn warn_of_mixed(&mut self, releases: &[Stated], release: Release) {
-        let mixed = release::mixed(releases);
-        // A primary whose tag has no number counts as the newest release, whatever its replicas have.
-        let is_said =
-            |own: Stated| [release.stated, release.overruled].iter().flatten().any(|said| said.is_like(own));
-        let unseen = releases.iter().find(|own| !own.is_described() && !is_said(**own));
-        let unseen = unseen
-            .map(|own| format!("the servers have different releases, and the model does not describe {own}"));
-        self.warn_of_releases(mixed.or(unseen));
     }
 }

@@ -2,8 +2,8 @@
 
 use super::line::{Line, Origin};
 use crate::Error;
-use crate::translation::input::limits::check_depth;
-use crate::translation::input::{Ledger, Place, text, unknown};
+use firedrill_input::limits::check_depth;
+use firedrill_input::{Ledger, Place, text, unknown};
 use firedrill_terms::CompactSort;
 use std::path::{Path, PathBuf};
 
@@ -124,52 +124,6 @@ fn matching_files(folder: &Path, pattern: &glob::Pattern) -> Option<Vec<PathBuf>
     files.retain(|path| path.is_file());
     files.compact_sort();
     Some(files)
-}
-
-/// Returns the configuration lines that a server makes of its arguments after the name of its file, such as `--save 900 1`.
-pub(crate) fn from_arguments(arguments: &[TextLine]) -> Vec<TextLine> {
-    let (mut lines, mut needs_value) = (Vec::<TextLine>::new(), false);
-    for (at, argument) in arguments.iter().enumerate() {
-        match (argument.text.strip_prefix("--").filter(|_| !needs_value), lines.last_mut()) {
-            (Some(option), _) => {
-                // The word after an option is its value even if it begins with dashes, except after these two.
-                let is_bare = arguments.get(at + 1).is_none_or(|next| next.text.starts_with("--"));
-                let is_complete = is_bare && ["save", "sentinel"].contains(&&*option.to_lowercase());
-                needs_value = !is_complete && !option.trim().contains(' ');
-                let text =
-                    if is_complete && option.eq_ignore_ascii_case("save") { "save \"\"" } else { option };
-                lines.push(TextLine { text: text.to_owned(), ..argument.clone() });
-            }
-            // An unset variable where an option may begin stands for further options, or for nothing.
-            (None, Some(line))
-                if !needs_value && unknown::is_whole(&argument.text) && !takes_more(&line.text) =>
-            {
-                lines.push(argument.clone());
-            }
-            (None, Some(line)) => {
-                line.text += &format!(" {}", quote(&argument.text));
-                needs_value = false;
-            }
-            (None, None) => lines.push(TextLine { text: quote(&argument.text), ..argument.clone() }),
-        }
-    }
-    lines
-}
-
-/// Whether an option that has a value already may take another one.
-fn takes_more(line: &str) -> bool {
-    let name = line.split(' ').next().unwrap_or_default();
-    [
-        "replicaof",
-        "slaveof",
-        "sentinel",
-        "user",
-        "save",
-        "bind",
-        "rename-command",
-        "client-output-buffer-limit",
-    ]
-    .contains(&name)
 }
 
 /// Returns a word as a configuration file has to write it.

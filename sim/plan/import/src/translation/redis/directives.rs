@@ -5,10 +5,10 @@ use super::options::{MODULES, SECRETS, is_option, present};
 use super::release::Release;
 use super::{pika, printed, sides};
 use crate::Error;
-use crate::translation::input::AS_PROGRAMS;
-use crate::translation::input::rules::is_listed;
-use crate::translation::input::unknown;
+use crate::translation::AS_PROGRAMS;
 use firedrill_input::nearest::nearest;
+use firedrill_input::rules::is_listed;
+use firedrill_input::unknown;
 use firedrill_protocols::redis::version::Version;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -86,9 +86,6 @@ fn accept(line: &Line, release: Release, is_of_sentinel: bool) -> Result<bool, E
         return Ok(is_identity && (option != "monitor" || line.len() == 6) || !needs_value);
     }
     let Err(fault) = check(line, release) else {
-        if line.origin == Origin::Conditional && !is_identity && !is_harmless() {
-            line.reject("a script sets it under a condition that cannot be evaluated here");
-        }
         return Ok(true);
     };
     let looks_like_template = |word: &String| {

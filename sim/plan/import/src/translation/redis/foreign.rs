@@ -2,10 +2,9 @@
 //! replicate and fail over differently.
 
 use crate::Error;
-use crate::translation::input::AS_PROGRAMS;
-use crate::translation::input::rules::is_listed;
+use crate::translation::AS_PROGRAMS;
 use crate::translation::redis::line::Line;
-use serde_json::Value;
+use firedrill_input::rules::is_listed;
 use std::path::Path;
 
 /// A server that is not simulated, and the names that only it has: options, fields of INFO, programs and values of its chart.
@@ -75,22 +74,4 @@ pub(crate) fn check_file(path: &Path, text: &str) -> Result<(), Error> {
         }
     }
     check_name(&path.file_name().unwrap_or_default().to_string_lossy(), &place)
-}
-
-/// Checks the values of a chart or a resource, apart from those that are turned off.
-pub(crate) fn check_values(values: &Value, place: &str) -> Result<(), Error> {
-    let fields = values.as_object().filter(|_| values["enabled"] != false);
-    for (name, value) in fields.into_iter().flatten() {
-        check_word(name, place)?;
-        match value.as_str() {
-            Some(text) if ["image", "imageRepository", "repository", "kind"].contains(&&**name) => {
-                check_name(text, place)?
-            }
-            // The values of a dependency stand below its name.
-            None if value.is_object() && value["enabled"] != false => check_name(name, place)?,
-            _ => {}
-        }
-        check_values(value, place)?;
-    }
-    Ok(())
 }

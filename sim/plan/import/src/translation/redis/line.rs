@@ -2,7 +2,7 @@
 
 use super::options::{is_option, keywords};
 use crate::Error;
-use crate::translation::input::{Entry, Ledger, Place, unknown};
+use firedrill_input::{Entry, Ledger, Place, unknown};
 use std::cmp::Ordering;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -36,10 +36,6 @@ pub(crate) enum Origin {
     Written,
     /// A running server printed the line, so the server accepts it.
     Printed,
-    /// A script writes the line under a condition that cannot be evaluated.
-    Conditional,
-    /// A command that cannot be followed runs before the server, and may change the line.
-    Doubtful,
 }
 
 impl Line {

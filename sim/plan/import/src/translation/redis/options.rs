@@ -1,8 +1,8 @@
 //! Classifies the options of the servers. An option is simulated, is ignored because failover does not depend
 //! on it, or is reported as not simulated or unknown.
 
-use crate::translation::input::rules::is_listed;
 use crate::translation::redis::printed::LISTED;
+use firedrill_input::rules::is_listed;
 pub(crate) use firedrill_protocols::redis::auth::login::OPTIONS as SECRETS;
 use std::net::IpAddr;
 

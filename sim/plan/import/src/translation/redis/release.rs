@@ -38,21 +38,6 @@ pub(crate) const FIELDS: [(&str, Product); 3] =
 pub(crate) const PIKA_4_UNDECIDED: &str = "4.0";
 
 impl Release {
-    /// Adds what the tag of an image says, such as `7.2.4-debian-12-r9`. Others, such as `latest`, say nothing.
-    pub fn or_tag(self, tag: &str) -> Release {
-        let product = match (self.is_pika, self.is_valkey) {
-            (true, _) => Product::Pika,
-            (_, true) => Product::Valkey,
-            _ => Product::Redis,
-        };
-        Release { is_newest: true, ..self }.or(Stated::read(product, tag))
-    }
-
-    /// Adds the release that a chart or an operator installs, unless another one is known.
-    pub fn or_installed(self, number: &str) -> Release {
-        if self.version.is_some() { self } else { self.or_tag(number) }
-    }
-
     /// Takes the fields of INFO out of the lines.
     pub fn or_info(self, lines: &mut Vec<Line>) -> Release {
         let told = field_of_info(lines);
@@ -187,8 +172,8 @@ fn numbered(text: &str) -> Option<Named> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::translation::input::{Ledger, Place};
     use crate::translation::redis::printed;
+    use firedrill_input::{Ledger, Place};
 
     #[test]
     fn the_output_of_info_tells_the_release_of_each_server() {

@@ -5,9 +5,9 @@ use crate::Error;
 use crate::translation::deployment::cluster::{drill_order, shards_of_replicas};
 use crate::translation::deployment::machines::{Machines, identifying, numbered, shared};
 use crate::translation::deployment::{Deployment, Nodes};
-use crate::translation::input::{Ledger, Place, limits};
 use crate::translation::redis::line::Line;
 use firedrill_checkers::text::{count, plural};
+use firedrill_input::{Ledger, Place, limits};
 use firedrill_terms::CompactSort;
 
 /// A cluster has so many slots.

@@ -7,11 +7,11 @@ use super::haproxy::{self, HaProxy};
 use super::session;
 use crate::Error;
 use crate::translation::deployment::{Deployment, topology};
-use crate::translation::input::{Ledger, Place};
 use crate::translation::redis::line::{Line, last};
 use crate::translation::redis::release::{self, Release};
 use crate::translation::redis::stated::Stated;
 use crate::translation::redis::{conf, foreign, pika, printed, sides};
+use firedrill_input::{Ledger, Place};
 use std::path::PathBuf;
 
 #[derive(Default)]
@@ -104,7 +104,7 @@ impl ConfigFiles {
         Ok(())
     }
 
-    /// Returns the deployment of these files, or adds them to one that a Compose file, a chart or manifests describe.
+    /// Returns the deployment of these files, or adds them to one that the values of a chart describe.
     pub fn complete(
         self,
         ledger: &Ledger,
@@ -114,7 +114,7 @@ impl ConfigFiles {
         let ConfigFiles { files, proxy, cluster, of_sentinels, peers } = self;
         let mut deployment = match described {
             Some(deployment) => {
-                let why = "the other files describe the deployment, and no server in them loads this file; mount it, or give it alone";
+                let why = "the other files describe the deployment, and no server in them loads this file; give it alone";
                 let places = files
                     .iter()
                     .filter_map(|file| file.iter().find_map(|line| Some(line.entry.as_ref()?.place())));

@@ -22,10 +22,10 @@ pub(crate) enum TextKind {
     Other(&'static Software),
 }
 
-/// The YAML documents of all inputs by their kind, each with its file.
+/// The YAML documents of all inputs by their kind. The loader of Compose projects reads those files itself.
 #[derive(Default)]
 pub(crate) struct Documents {
-    pub compose: Vec<(PathBuf, Node)>,
+    pub compose: Vec<PathBuf>,
     pub resources: Vec<Node>,
     pub values: Vec<Node>,
     pub experiments: Vec<Node>,

@@ -1,30 +1,25 @@
 //! Passes each input file to the reader for its kind, and combines the results into one deployment.
 
 pub(crate) mod chaos_mesh;
-pub(crate) mod chart;
 pub(crate) mod cluster_nodes;
-mod compose;
 mod config_files;
 pub(crate) mod files;
 pub(crate) mod haproxy;
-mod kubernetes;
-mod left_out;
-mod memgraph;
+pub(crate) mod memgraph;
 pub(crate) mod other_software;
 pub(crate) mod patroni;
 pub(crate) mod session;
 
 use crate::Error;
+use crate::translation::AS_PROGRAMS;
 use crate::translation::deployment::Deployment;
-use crate::translation::formats::yaml::{self, Node};
-use crate::translation::input::AS_PROGRAMS;
-use crate::translation::input::{Ledger, Place};
-use crate::translation::redis::foreign;
 use crate::translation::redis::release::{self, Named, Release};
 use config_files::ConfigFiles;
 use files::{Documents, Sorted, TextKind};
 use firedrill_drills::{Draft, Request};
-use std::collections::BTreeMap;
+use firedrill_input::yaml::{self, Node};
+use firedrill_input::{Ledger, Place};
+use memgraph::chart;
 use std::path::{Path, PathBuf};
 
 /// The files to read, and what the user says about them.
@@ -33,7 +28,6 @@ pub(crate) struct Inputs<'a> {
     pub version: Option<Named>,
     pub chart: Option<&'a chart::Named>,
     pub profiles: &'a [String],
-    pub environment: &'a BTreeMap<String, String>,
 }
 
 /// Translates the deployment that the files of a request describe together.
@@ -46,7 +40,6 @@ pub(crate) fn draft(ledger: &Ledger, request: &Request, sorted: Sorted) -> Resul
         version: request.version.as_deref().map(release::parse).transpose().map_err(damaged)?,
         chart: chart.as_ref(),
         profiles: &request.profiles,
-        environment: &request.environment,
     };
     let mut deployment = match sorted.documents.patroni.is_empty() {
         true => read_for_models(ledger, inputs, sorted)?,
@@ -106,12 +99,11 @@ fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Resu
         Some(Named::Memgraph(number)) => Release { memgraph: Some(number), ..release },
         None => release,
     };
-    let has_documents =
-        !documents.compose.is_empty() || !documents.resources.is_empty() || !documents.values.is_empty();
-    if inputs.chart.is_some() && documents.values.is_empty() && (has_documents || !texts.is_empty()) {
+    let has_documents = !documents.values.is_empty();
+    if inputs.chart.is_some() && !has_documents && !texts.is_empty() {
         return Err(Error::Usage("--chart: these are not the values of a chart".to_owned()));
     }
-    if documents.compose.is_empty() && (!env_files.is_empty() || !inputs.profiles.is_empty()) {
+    if !env_files.is_empty() || !inputs.profiles.is_empty() {
         let file = env_files.first().map(|path| format!("{}: ", Place::of(path))).unwrap_or_default();
         let help = format!("give the compose.yaml too. If this configures another server, {AS_PROGRAMS}");
         return Err(stray_variables.unwrap_or(Error::Usage(format!(
@@ -123,13 +115,13 @@ fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Resu
         if !experiments.is_empty() && !has_documents && texts.is_empty() && inputs.chart.is_none() {
             chaos_mesh::assumed_deployment(&experiments, release)?
         } else {
-            let described = documents.read(ledger, inputs, &env_files, release, texts.is_empty())?;
+            let described = documents.read_values(ledger, inputs, release, texts.is_empty())?;
             ConfigFiles::read(ledger, texts)?.complete(ledger, described, release)?
         };
     if named.is_some_and(|named| matches!(named, Named::Memgraph(_)))
         && deployment.kind != crate::translation::deployment::Kind::Memgraph
     {
-        let help = "for Memgraph give the values of its chart, its manifests or its Compose file";
+        let help = "for Memgraph give the values of its chart";
         return Err(Error::Usage(format!("--version: these are not Memgraph's files\n  help: {help}")));
     }
     if deployment.detection_ms > DETECTION_MAX_MS {
@@ -142,7 +134,6 @@ fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Resu
     deployment.warn_of_priorities();
     deployment.warn_of_redundancy();
     deployment.assume_surroundings();
-    deployment.say_start_script();
     Ok(deployment)
 }
 
@@ -165,8 +156,7 @@ impl Documents {
             )));
         }
         let why = "beside the files of Patroni, only those of HAProxy and keepalived are read";
-        let compose = self.compose.iter().map(|(_, document)| document);
-        for document in compose.chain(&self.resources).chain(&self.values).chain(&self.experiments) {
+        for document in self.values.iter().chain(&self.experiments) {
             document.entry.reject(why);
         }
         let mut proxies = patroni::proxy::Files::default();
@@ -185,43 +175,28 @@ impl Documents {
         patroni::deployment(ledger, &self.patroni, &proxies)
     }
 
-    /// Reads the deployment that the documents describe, if there are any. With `is_alone`, no other file has content.
-    fn read(
+    /// Reads the deployment that the values of a chart describe, if there are any. With `is_alone`, no other file has content.
+    fn read_values(
         self,
         ledger: &Ledger,
         inputs: &Inputs<'_>,
-        env_files: &[PathBuf],
         release: Release,
         is_alone: bool,
     ) -> Result<Option<Deployment>, Error> {
         let chart = inputs.chart;
-        // Documents of another kind than the one that is read stay unmarked, and are reported.
-        let Documents { compose, resources, values, .. } = self;
-        if !compose.is_empty() || !resources.is_empty() {
-            let why = "it is not a Compose file or a Kubernetes object like the other documents";
-            values.iter().for_each(|document| document.entry.reject(why));
-        }
-        if !compose.is_empty() {
-            resources.iter().for_each(|document| {
-                document.entry.reject("it is a Kubernetes object beside a Compose file")
-            });
-            return compose::deployment(ledger, compose, inputs, env_files, release).map(Some);
-        }
-        if !resources.is_empty() {
-            return kubernetes::deployment(ledger, &resources, release).map(Some);
-        }
         // Of several files and documents the later ones count, as with `helm install -f`.
-        let merged = values.into_iter().reduce(|mut earlier, later| {
+        let merged = self.values.into_iter().reduce(|mut earlier, later| {
             earlier.merge(later);
             earlier
         });
         let place = Place::of(&inputs.from[0]);
         match merged {
             Some(values) => {
-                foreign::check_values(
-                    &values.cursor().peek_json(),
-                    &format!("{}: ", values.entry.place().file),
-                )?;
+                let is_named = chart.is_some() || release.memgraph.is_some();
+                if !is_named && !chart::is_one(&values.cursor().peek_json()) {
+                    other_software::check_values(values.cursor())?;
+                    return Err(values_without_chart(&values));
+                }
                 chart::deployment(ledger, values.cursor(), release, chart).map(Some)
             }
             // `helm get values` prints no values for a chart with its defaults.
@@ -235,6 +210,15 @@ impl Documents {
             None => Ok(None),
         }
     }
+}
+
+/// Returns the error for values that only their chart can give a meaning.
+pub(crate) fn values_without_chart(values: &Node) -> Error {
+    Error::Usage(format!(
+        "{}: these look like the values of a chart\n  help: name the chart's folder or archive before them, as in \
+         `firedrill test CHART VALUES`",
+        values.entry.place().file
+    ))
 }
 
 /// The two servers have the same options, so a file tells by its name or its folder's, as `/etc/valkey/sentinel.conf` does.

@@ -1,14 +1,12 @@
 //! Recognises the files of software that `new` does not read, so that the error names it and gives the right next step.
 
 use crate::Error;
-use crate::translation::formats::yaml::Cursor;
-use crate::translation::input::AS_PROGRAMS;
-use crate::translation::input::Place;
-use crate::translation::input::rules::is_listed;
+use crate::translation::AS_PROGRAMS;
 use firedrill_gallery as gallery;
+use firedrill_input::Place;
+use firedrill_input::rules::is_listed;
+use firedrill_input::yaml::Cursor;
 use firedrill_servers::Catalog;
-use serde_json::Value;
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -78,10 +76,6 @@ const ONLY_IN_TEXT: &str =
 /// The words in the name of a file of values that say nothing about its software.
 const IN_NAMES_OF_VALUES: &str =
     "values helm chart bitnami my custom override* ha cluster prod production staging dev test";
-
-/// The keys of YAML documents whose texts name software.
-const NAMING: &str =
-    "image imageName dockerImage repository apiVersion kind chart name container_name build command";
 
 impl Software {
     /// Returns the error for a configuration file of this software.
@@ -204,36 +198,5 @@ pub(crate) fn check_values(root: Cursor<'_>) -> Result<(), Error> {
         Some(software) if software.is_imported => Err(software.refusal_of_deployment(&place)),
         Some(software) => Err(software.refusal_of_file(&place)),
         None => Ok(()),
-    }
-}
-
-/// Returns the error for a Compose file, manifests or values that have no server that we read, if they deploy other software. `images` are
-/// further names of images, such as those in Dockerfiles.
-pub(crate) fn refusal(place: &Place, document: &Value, images: &[&str]) -> Option<Error> {
-    let mut names = images.to_vec();
-    collect_names(document, "", &mut names);
-    let all = names.join(" ");
-    let words: BTreeSet<&str> = all.split(|c: char| !c.is_ascii_alphabetic()).collect();
-    let words = Vec::from_iter(words).join(" ");
-    let software =
-        ALL.iter().find(|software| software.is_named_in(&words)).filter(|_| !mentions_ours(&words))?;
-    Some(software.refusal_of_deployment(place))
-}
-
-/// Collects all keys, the texts that name software, and the names of variables.
-fn collect_names<'v>(value: &'v Value, key: &str, names: &mut Vec<&'v str>) {
-    match value {
-        Value::Object(fields) => {
-            for (key, value) in
-                fields.iter().filter(|(key, value)| *key != "annotations" && value["enabled"] != false)
-            {
-                names.push(key);
-                collect_names(value, key, names);
-            }
-        }
-        Value::Array(items) => items.iter().for_each(|item| collect_names(item, key, names)),
-        Value::String(text) if key == "environment" => names.extend(text.split('=').next()),
-        Value::String(text) if is_listed(NAMING, key) => names.push(text),
-        _ => {}
     }
 }

@@ -7,11 +7,11 @@ mod entries;
 mod file;
 mod yaml;
 
-use super::inputs::is_same_file;
 use super::{Args, Session};
 use crate::campaign::{Job, Plan};
 use crate::cli::Failure;
 use crate::cli::support::progress::say;
+use crate::cli::support::project::is_same_file;
 use crate::cli::support::{accept, seed_choice, signals};
 use crate::faults::Fault;
 use entries::Entries;

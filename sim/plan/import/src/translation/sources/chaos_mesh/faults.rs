@@ -4,13 +4,15 @@ use super::selector::{Pods, Selection};
 use super::steps::Step;
 use super::units;
 use crate::Error;
-use crate::translation::deployment::pods::NEW_POD_MS;
 use crate::translation::deployment::{Deployment, Experiment, Kind};
-use crate::translation::formats::yaml::Cursor;
+use firedrill_input::yaml::Cursor;
 
 use firedrill_drills::DELETE;
 use firedrill_scenario::merge;
 use serde_json::{Value, json};
+
+/// A deleted pod has a successor after this time.
+const NEW_POD_MS: u64 = 5_000;
 
 /// The first fault begins at this time, when the deployment has formed.
 const FIRST_MS: u64 = 20_000;
@@ -230,13 +232,9 @@ impl<'a> Translator<'a> {
             "pod-kill" => {}
             other => return Err(lacks(spec.get("action"), &format!("the action `{other}`"))),
         }
-        let has_primary = selection.servers.first().is_some_and(|first| first == "data-1");
-        let back = deployment.pods.map_or(NEW_POD_MS, |pods| {
-            if has_primary { pods.primary_back_ms + pods.unseen_ms() } else { pods.back_ms }
-        });
-        let mut fields = json!({ "target": whole, "restart_after": ms(back) });
+        let mut fields = json!({ "target": whole, "restart_after": ms(NEW_POD_MS) });
         // Configuration files do not tell how a server with a new address would find its place.
-        let moves = deployment.pods.map_or(deployment.kind != Kind::Sentinel, |pods| !pods.keeps_address);
+        let moves = deployment.kind != Kind::Sentinel;
         if moves {
             // All containers of the pod are replaced with it.
             merge(&mut fields, &json!({ "target": selection.target(), "new_address": true }));
@@ -250,9 +248,9 @@ impl<'a> Translator<'a> {
         let address = if moves { "another" } else { "the same" };
         self.assume(&format!(
             "a deleted pod runs no preStop hook, and the next one is there {} later with {address} address",
-            ms(back)
+            ms(NEW_POD_MS)
         ));
-        self.lasts_until(step.at_ms + back);
+        self.lasts_until(step.at_ms + NEW_POD_MS);
         grace.into_iter().for_each(|grace| fields["grace"] = json!(format!("{grace}s")));
         Ok((if grace.is_some() { "terminate" } else { "crash" }, fields))
     }

@@ -12,12 +12,12 @@ mod units;
 use super::memgraph::Servers;
 use crate::Error;
 use crate::translation::deployment::Deployment;
-use crate::translation::formats::yaml::{Cursor, Node};
-use crate::translation::input::Ledger;
 use crate::translation::redis::line::Line;
 use crate::translation::redis::release::Release;
 use faults::Translator;
 use firedrill_checkers::text::plural;
+use firedrill_input::Ledger;
+use firedrill_input::yaml::{Cursor, Node};
 
 const RULES: [&str; 1] = [include_str!("../../../../rules/chaos-mesh.txt")];
 

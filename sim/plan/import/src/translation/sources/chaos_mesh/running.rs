@@ -2,7 +2,7 @@
 
 use super::selector::Selection;
 use crate::Error;
-use crate::translation::formats::yaml::Cursor;
+use firedrill_input::yaml::Cursor;
 use firedrill_systems::kubernetes::SeenPod;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 
 use crate::Error;
 use crate::translation::deployment::{Deployment, Kind};
-use crate::translation::formats::yaml::Cursor;
+use firedrill_input::yaml::Cursor;
 use firedrill_systems::kubernetes::SeenPod;
 use firedrill_terms::CompactSort;
 use std::collections::BTreeMap;

@@ -2,8 +2,8 @@
 
 use super::units;
 use crate::Error;
-use crate::translation::formats::yaml::Cursor;
-use crate::translation::input::Ledger;
+use firedrill_input::Ledger;
+use firedrill_input::yaml::Cursor;
 use firedrill_terms::CompactSort;
 
 /// The limits of one object. They keep its scenario to a size that runs in minutes.

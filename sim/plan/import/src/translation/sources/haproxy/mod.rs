@@ -5,14 +5,13 @@ mod account;
 pub(super) mod cfg;
 
 use crate::Error;
-use crate::translation::containers::Launch;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, hosts_of};
-use crate::translation::input::{Ledger, Place};
 use crate::translation::redis::conf::TextLine;
 pub(super) use account::OF_PROCESS;
 use cfg::Section;
 use firedrill_checkers::text::plural;
+use firedrill_input::{Ledger, Place};
 use firedrill_scenario::Span;
 use serde_json::{Map, Value, json};
 
@@ -77,20 +76,6 @@ pub(super) fn charge(ledger: &Ledger, text: &str, place: &Place) -> Result<(), E
     let sections = text.lines().filter(|line| cfg::begins_section(line)).count();
     let copies = sections + text.matches("server-template").count() * 20;
     ledger.charge_text(copies * (text.len() + 100 * text.lines().count()), place)
-}
-
-/// Puts the proxy that a container starts in front of the servers. Returns whether it belongs to the deployment.
-pub(super) fn apply_launch(ledger: &Ledger, launch: &Launch, found: &mut Deployment) -> Result<bool, Error> {
-    if let Some((place, why)) = &launch.config.missing {
-        ledger.add(place.clone(), "the configuration of HAProxy")?.reject(why);
-        return Ok(true);
-    }
-    apply_text(ledger, &launch.config.lines(), found)
-}
-
-/// Puts the proxy of a configuration in front of the servers. Returns whether it leads to them.
-pub(super) fn apply_text(ledger: &Ledger, lines: &[TextLine], found: &mut Deployment) -> Result<bool, Error> {
-    Ok(read(ledger, lines)?.map(|proxy| proxy.apply(found)).is_some())
 }
 
 /// What a section's checks tell of a server.
@@ -311,11 +296,6 @@ impl HaProxy {
         if self.settings["check"] != "role" {
             let text = "its checks do not distinguish a primary from a replica: writes go to replicas too";
             self.assumed.push(format!("haproxy: {text}"));
-        }
-        if found.pods.is_some_and(|pods| !pods.keeps_address) && !self.settings.contains_key("resolvers") {
-            let comes =
-                "it keeps the addresses that it found at its start, and loses each pod that is replaced";
-            found.warnings.push(format!("haproxy without `resolvers` in its `server` lines: {comes}"));
         }
         found.proxy_ms = self.notices_ms;
         found.summary.push_str(", behind HAProxy");

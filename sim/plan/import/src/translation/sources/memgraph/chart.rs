@@ -2,12 +2,11 @@
 
 use super::{Servers, external, flags, number_of};
 use crate::Error;
-use crate::translation::containers::files::Chunk;
 use crate::translation::deployment::Deployment;
-use crate::translation::formats::yaml::Cursor;
-use crate::translation::input::Ledger;
+use crate::translation::deployment::known_bugs::{Number, number};
 use crate::translation::redis::release::Release;
-use crate::translation::sources::chart::Named;
+use firedrill_input::Ledger;
+use firedrill_input::yaml::Cursor;
 use serde_json::Value;
 
 const RULES: [&str; 2] =
@@ -16,7 +15,32 @@ const RULES: [&str; 2] =
 /// The charts, each with the release that is described.
 const CHARTS: [(&str, &str); 2] = [("memgraph-high-availability", "1.3.3"), ("memgraph", "1.0.5")];
 
-/// Whether these are values of one of the charts. No chart of the other servers names Memgraph or coordinators.
+/// The chart that the user has named with `--chart`.
+pub(crate) struct Named {
+    pub name: String,
+    pub release: Option<Number>,
+}
+
+/// Parses a chart as `helm list` shows it.
+pub(crate) fn parse(text: &str) -> Result<Named, String> {
+    let (name, release) = match text.rsplit_once('-') {
+        Some((name, release)) if release.starts_with(|letter: char| letter.is_ascii_digit()) => {
+            let release =
+                number(release).ok_or_else(|| format!("`{release}` is not a release such as 1.3.3"))?;
+            (name, Some(release))
+        }
+        _ => (text, None),
+    };
+    if CHARTS.iter().all(|(known, _)| *known != name) {
+        return Err(
+            "only Memgraph's charts have a model; for another, give its folder or archive before the values"
+                .to_owned(),
+        );
+    }
+    Ok(Named { name: name.to_owned(), release })
+}
+
+/// Whether these are values of one of the charts.
 pub(crate) fn is_one(values: &Value) -> bool {
     fn has_name(values: &Value) -> bool {
         let is_name = |name: String| {
@@ -82,9 +106,7 @@ pub(crate) fn deployment(
         }
     }
     for list in lists {
-        servers
-            .flags
-            .extend(flags::parse(ledger, &list.items().filter_map(Chunk::take).collect::<Vec<_>>())?);
+        servers.flags.extend(flags::parse(ledger, list)?);
     }
     let (instances, coordinators, number) = (
         servers.instances,

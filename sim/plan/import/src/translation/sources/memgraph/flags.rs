@@ -1,11 +1,11 @@
 //! The flags of Memgraph's processes. The lists come from `src/flags` of releases 2.2 to 3.12.
 
 use crate::Error;
-use crate::translation::containers::files::Chunk;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::known_bugs::Number;
-use crate::translation::input::rules::is_listed;
-use crate::translation::input::{Entry, Ledger, unknown};
+use firedrill_input::rules::is_listed;
+use firedrill_input::yaml::Cursor;
+use firedrill_input::{Entry, Ledger, unknown};
 use firedrill_systems::release::MEMGRAPH_RESTORES_ROLES_SINCE;
 use serde_json::{Value, json};
 
@@ -62,22 +62,21 @@ pub(super) struct Flag {
 }
 
 /// Parses arguments as gflags does. A flag and its value may be one word or two, and `--noname` means `--name=false`.
-pub(super) fn parse(ledger: &Ledger, arguments: &[Chunk]) -> Result<Vec<Flag>, Error> {
+pub(super) fn parse(ledger: &Ledger, list: Cursor<'_>) -> Result<Vec<Flag>, Error> {
+    let arguments: Vec<_> = list.items().filter_map(|item| Some((item.text()?, item.text_place()))).collect();
     let (mut flags, mut takes_value) = (Vec::<Flag>::new(), false);
-    ledger
-        .secrets()
-        .learn_words(&arguments.iter().flat_map(|argument| argument.text.split(' ')).collect::<Vec<_>>());
-    for Chunk { text, place, .. } in arguments.iter().filter(|argument| !argument.text.is_empty()) {
+    ledger.secrets().learn_words(&arguments.iter().flat_map(|(text, _)| text.split(' ')).collect::<Vec<_>>());
+    for (text, place) in arguments.into_iter().filter(|(text, _)| !text.is_empty()) {
         let is_flag = text.starts_with(['-', '–', '—']);
         if let Some(flag) = flags.last_mut().filter(|_| !is_flag && takes_value) {
-            (flag.value, takes_value) = (text.clone(), false);
+            (flag.value, takes_value) = (text.to_owned(), false);
             continue;
         }
         let (name, value) =
-            text.split_once(['=', ' ']).map_or((&**text, None), |(name, value)| (name, Some(value)));
+            text.split_once(['=', ' ']).map_or((text, None), |(name, value)| (name, Some(value)));
         let name = name.trim_start_matches(['-', '–', '—']).replace('_', "-");
-        let entry = ledger
-            .add(place.clone(), &if is_flag { format!("--{name}") } else { "an argument".to_owned() })?;
+        let entry =
+            ledger.add(place, &if is_flag { format!("--{name}") } else { "an argument".to_owned() })?;
         if !is_flag {
             entry.reject(&if unknown::is_in(text) {
                 unknown::explain(text)

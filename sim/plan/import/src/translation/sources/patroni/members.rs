@@ -3,7 +3,7 @@
 use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, Machines, host_and_port, hosts_of};
-use crate::translation::formats::yaml::Cursor;
+use firedrill_input::yaml::Cursor;
 use firedrill_protocols::redis::config::access::is_loopback;
 use firedrill_terms::CompactSort;
 

@@ -3,8 +3,8 @@
 
 use crate::Error;
 use crate::translation::deployment::Deployment;
-use crate::translation::formats::yaml::Cursor;
-use crate::translation::input::rules::is_listed;
+use firedrill_input::rules::is_listed;
+use firedrill_input::yaml::Cursor;
 use serde_json::{Map, Value};
 
 pub(super) type Options = Map<String, Value>;

@@ -4,10 +4,10 @@ use super::nodes::{API_PORT, Nodes, POSTGRESQL_PORT, split};
 use super::{Changes, VARIABLES, has_variables, short};
 use crate::Error;
 use crate::translation::deployment::Deployment;
-use crate::translation::input::rules::is_listed;
-use crate::translation::input::{Entry, Ledger, Place};
 use crate::translation::sources::haproxy::cfg::{self, Section};
 use crate::translation::sources::haproxy::{INTER_MS, NOTICES_MAX_MS, OF_PROCESS, RISE, charge, time};
+use firedrill_input::rules::is_listed;
+use firedrill_input::{Entry, Ledger, Place};
 use firedrill_scenario::Span;
 
 /// The paths at which Patroni answers with the status 200 only on the primary.

@@ -2,7 +2,7 @@
 
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, Machines, hosts_of, identifying};
-use crate::translation::formats::yaml::Cursor;
+use firedrill_input::yaml::Cursor;
 use std::collections::BTreeMap;
 
 /// The ports of each simulated node, which are also Patroni's usual ones.

@@ -1,6 +1,0 @@
-services:
-  replica:
-    deploy: {replicas: 3}
-  primary:
-    environment:
-      - REDIS_AOF_ENABLED=yes
