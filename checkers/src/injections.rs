@@ -2,7 +2,7 @@
 //! failover tests something different from a fault in a calm cluster.
 
 use crate::record::{Fact, FaultKind, Instant, Mark, Records, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde::{Deserialize, Serialize};
 
 /// The stage that the system was in when a fault was injected.

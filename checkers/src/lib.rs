@@ -57,5 +57,3 @@ pub mod stats;
 pub mod symptoms;
 pub mod text;
 pub mod transactions;
-
-pub use firedrill_terms::CompactSort;

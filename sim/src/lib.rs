@@ -49,7 +49,7 @@
 //! |---|---|
 //! | test your own tokio server | [`own::Drill`] |
 //! | run a scenario file from a test | [`testing::hold`] |
-//! | write a protocol as a model | [`firedrill_protocols::contract`] and [`systems::SystemUnderTest`] |
+//! | write a protocol as a model | [`firedrill_contract`] and [`systems::SystemUnderTest`] |
 //! | check a recorded history | [`firedrill_checkers`] |
 //! | read or render results | [`firedrill_reports::result::Campaign`] and [`firedrill_reports::Report`] |
 //!
@@ -64,7 +64,11 @@ extern crate firedrill_engine;
 #[cfg(feature = "cli")]
 pub mod cli;
 
-pub use firedrill_engine::{
-    backends, campaign, certificates, explore, faults, files, gallery, kernel, nearest, own, run, scenario,
-    systems, testing, trace, units, view, world,
-};
+pub use firedrill_engine::scenario;
+pub use firedrill_engine::scenario::{faults, units};
+pub use firedrill_engine::{own, testing};
+pub use firedrill_files::input::nearest;
+pub use firedrill_gallery as gallery;
+pub use firedrill_simulator::shared::certificates;
+pub use firedrill_simulator::{kernel, trace, view, world};
+pub use firedrill_systems as systems;

@@ -1,10 +1,10 @@
 //! Tests the system `agent` with complete runs, and checks the table of what the system must demonstrate.
 
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{Scenario, Workload, load};
-use firedrill::systems::SystemConfig;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{Fact, Failure, Records, Role};
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{Scenario, Workload, load};
+use firedrill_systems::SystemConfig;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 

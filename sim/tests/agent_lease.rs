@@ -1,11 +1,11 @@
 //! Tests leases. The committed picture of their safety inequality must match the one that the code draws, and runs must
 //! show how real coordination services treat leases.
 
-use firedrill::campaign::warnings;
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{LoadError, Loaded, load_text};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{Fact, Role};
+use firedrill_engine::campaign::warnings;
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{LoadError, Loaded, load_text};
 
 #[path = "../../failover/protocols/examples/lease_safety.rs"]
 mod drawing;

@@ -1,9 +1,9 @@
 //! Tests that runs which share a common prefix give the same results as runs that are executed separately.
 
-use firedrill::explore::set_text;
-use firedrill::run::{Branch, Continuation, Detail, Outcome, beginning, run, run_alike};
-use firedrill::scenario::Scenario;
 use firedrill_checkers::record::SimTime;
+use firedrill_engine::explore::set_text;
+use firedrill_engine::run::{Branch, Continuation, Detail, Outcome, beginning, run, run_alike};
+use firedrill_engine::scenario::Scenario;
 
 /// One of each system.
 const NAMES: [&str; 5] = [
@@ -15,8 +15,8 @@ const NAMES: [&str; 5] = [
 ];
 
 fn scenario(name: &str) -> Scenario {
-    let path = std::path::Path::new(firedrill::gallery::BUILT_IN).join(format!("{name}.json"));
-    firedrill::scenario::load(&path).expect("it is in the gallery").scenario
+    let path = std::path::Path::new(firedrill_gallery::BUILT_IN).join(format!("{name}.json"));
+    firedrill_engine::scenario::load(&path).expect("it is in the gallery").scenario
 }
 
 /// All of them, and as many as there are ways.

@@ -1,12 +1,12 @@
 //! Tests the workloads, faults and checks that real servers need.
 
 use crate::user::Folder;
-use firedrill::backends::Backend;
-use firedrill::campaign::{Job, judge, line_from};
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::load_text;
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::{AddressEvent, Instant, NodeIndex, Purpose, Records, SimTime};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Job, judge, line_from};
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::load_text;
 use firedrill_reports::Report;
 use firedrill_reports::html::Html;
 use firedrill_reports::result::Campaign;
@@ -49,7 +49,7 @@ fn what_a_queue_cannot_do_or_show_is_refused() {
         ),
     ] {
         let mut scenario = queue_on_a_model();
-        firedrill::scenario::merge(&mut scenario, &patch);
+        firedrill_engine::scenario::merge(&mut scenario, &patch);
         let error = load_text(&scenario.to_string(), "queue.json").unwrap_err().to_string();
         assert!(error.contains(words), "{error}");
     }
@@ -58,7 +58,10 @@ fn what_a_queue_cannot_do_or_show_is_refused() {
 #[test]
 fn two_holders_of_an_address_break_an_expectation_and_are_named_in_the_results() {
     let mut scenario = queue_on_a_model();
-    firedrill::scenario::merge(&mut scenario, &json!({"faults": [], "expect": ["split_brain.runs == 0"]}));
+    firedrill_engine::scenario::merge(
+        &mut scenario,
+        &json!({"faults": [], "expect": ["split_brain.runs == 0"]}),
+    );
     let loaded = load_text(&scenario.to_string(), "queue.json").unwrap();
     let mut outcome = run(&loaded.scenario, 1, &Detail::default());
     for (seconds, node, is_held) in [(0, 0, true), (10, 1, true), (22, 0, false)] {
@@ -128,7 +131,7 @@ mod programs {
                 "machines": {"db": {"processes": {"db": process}}}, "client": {"command": script(client)},
             }},
         });
-        firedrill::scenario::merge(&mut scenario, patch);
+        firedrill_engine::scenario::merge(&mut scenario, patch);
         let folder = Folder::new(name);
         folder.write("a.json", &scenario.to_string());
         folder

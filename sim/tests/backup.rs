@@ -1,10 +1,10 @@
 //! Tests backups, restores and disasters of the system `agent` with complete runs.
 
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{Scenario, load, load_text};
-use firedrill::systems::SystemConfig;
 use firedrill_checkers::backup::{Backups, BrokenRule};
 use firedrill_checkers::measure::Measurement;
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{Scenario, load, load_text};
+use firedrill_systems::SystemConfig;
 use std::path::Path;
 
 fn scenario(name: &str) -> Scenario {

@@ -37,7 +37,7 @@ fn the_build_id_has_the_sources_of_every_crate_below_the_engine() {
     }
     assert_eq!(
         format!("{:016x}", digest(&files)),
-        firedrill::campaign::ENGINE,
+        firedrill_engine::campaign::ENGINE,
         "after adding a server's folder, touch sim/formats/gallery/build.rs"
     );
 }

@@ -1,7 +1,7 @@
 //! Tests campaigns that are interrupted, that write to a folder in use, or whose output nobody reads.
 
 use crate::program::{ends, program, text};
-use firedrill::files::{LIST, VISIBLE_LIST};
+use firedrill_engine::files::{LIST, VISIBLE_LIST};
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};

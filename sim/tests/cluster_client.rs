@@ -2,9 +2,9 @@
 //! as real processes.
 
 use crate::live::{eventually, wait_for_replicas};
-use firedrill::backends::tcp::{Network, processes};
-use firedrill::scenario::load;
-use firedrill_protocols::contract::SocketAddrV4;
+use firedrill_contract::SocketAddrV4;
+use firedrill_engine::backends::tcp::{Network, processes};
+use firedrill_engine::scenario::load;
 use redis::Commands;
 use redis::cluster::{ClusterClient, ClusterConnection};
 use std::path::{Path, PathBuf};

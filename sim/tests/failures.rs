@@ -1,13 +1,13 @@
 //! Tests the search commands on known bugs.
 
 use crate::program::{program, text};
-use firedrill::campaign::cores;
-use firedrill::explore::hunt::{Hunt, Worst};
-use firedrill::explore::{Lab, Promise, set_text};
-use firedrill::faults::Fault;
-use firedrill::run::{Branch, Detail};
-use firedrill::scenario::{Scenario, load};
 use firedrill_checkers::record::SimTime;
+use firedrill_engine::campaign::cores;
+use firedrill_engine::explore::hunt::{Hunt, Worst};
+use firedrill_engine::explore::{Lab, Promise, set_text};
+use firedrill_engine::run::{Branch, Detail};
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::{Scenario, load};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -93,7 +93,8 @@ fn the_turning_point_lies_between_the_fault_and_the_new_primary() {
 #[test]
 fn a_run_that_branches_is_the_same_until_then() {
     let scenario = load(&three_faults("branch")).expect("it is valid").scenario;
-    let trace = |branch| firedrill::run::run(&scenario, 1, &Detail { branch, ..Detail::default() }).trace;
+    let trace =
+        |branch| firedrill_engine::run::run(&scenario, 1, &Detail { branch, ..Detail::default() }).trace;
     let at = SimTime(18_000_000);
     let whole = trace(None);
     let branched = trace(Some(Branch { at, seed: 2, heals: false }));

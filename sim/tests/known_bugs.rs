@@ -1,6 +1,6 @@
 //! Every known bug names the real software that has it: versions, and the function in its source.
 
-use firedrill::scenario::load;
+use firedrill_engine::scenario::load;
 use std::path::Path;
 
 /// Folders below `scenarios/museum` whose entries are complete.

@@ -219,7 +219,7 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
         "failover/node",
         "checkers",
         "reports",
-        "sim/backends/simulator",
+        "sim/simulator",
         "sim/plan/deployments",
         "sim/plan/drills",
         "sim/run/engine",

@@ -1,9 +1,9 @@
 //! Tests the system `memgraph` with complete runs.
 
-use firedrill::backends::Backend;
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{Scenario, load, load_text};
 use firedrill_checkers::record::Fact;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{Scenario, load, load_text};
 use std::path::Path;
 
 fn main_killed() -> Scenario {

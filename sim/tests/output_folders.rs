@@ -2,7 +2,7 @@
 
 use crate::campaigns::content;
 use crate::user::Folder;
-use firedrill::files::{LIST, OutputFolder, VISIBLE_LIST};
+use firedrill_engine::files::{LIST, OutputFolder, VISIBLE_LIST};
 use serde_json::json;
 use std::path::Path;
 

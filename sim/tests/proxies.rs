@@ -1,7 +1,7 @@
 //! Tests clients behind HAProxy and behind a Kubernetes Service.
 
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{Scenario, load_text};
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{Scenario, load_text};
 
 /// Reads and writes of a system with these settings; its primary dies.
 fn scenario(system: &str) -> Result<Scenario, String> {

@@ -1,7 +1,7 @@
 //! Tests the system `raft` with a complete run.
 
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::load;
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::load;
 use std::path::Path;
 
 #[test]

@@ -1,8 +1,8 @@
 //! Tests redis-rs, a real client library, against our data nodes and sentinels on loopback sockets.
 
 use crate::live::{self, GROUP, Live, eventually, free_addresses, wait_for_replicas, wait_until_complete};
+use firedrill_contract::SocketAddrV4;
 use firedrill_node::config::{Data, Role, Scripts};
-use firedrill_protocols::contract::SocketAddrV4;
 use firedrill_protocols::redis::config::settings::Durability;
 use firedrill_protocols::redis::persistence::Persistence;
 use redis::Commands;

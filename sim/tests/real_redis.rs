@@ -9,7 +9,7 @@ use firedrill_checkers::record::{
     NodeInfo, Operation, Outcome, Purpose, Records, Returned, Shard, SimTime, Topology,
 };
 use firedrill_checkers::record::{Fact, Failure, Observation};
-use firedrill_protocols::contract::{Observation as Announced, SocketAddrV4};
+use firedrill_contract::{Observation as Announced, SocketAddrV4};
 use redis::sentinel::{SentinelClient, SentinelServerType};
 use redis::{Commands, Connection};
 use std::path::PathBuf;

@@ -2,7 +2,7 @@
 //! version field, and those of version 1. Files with a newer version number are rejected.
 
 use crate::program::{ends, text};
-use firedrill_node::disk::{Disk, Folder};
+use firedrill_driver::disk::{Disk, Folder};
 use firedrill_protocols::sentinel::SentinelSystem;
 use std::path::{Path, PathBuf};
 

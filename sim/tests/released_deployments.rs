@@ -183,7 +183,9 @@ fn every_field_of_a_released_server_description_shapes_the_drills() {
         // These are only upper limits for a drill that ends when its deployment is whole.
         for field in ["heal_at", "duration"] {
             let time = |drill: &Value| {
-                drill[field].as_str().and_then(|text| text.parse::<firedrill::units::Span>().ok())
+                drill[field]
+                    .as_str()
+                    .and_then(|text| text.parse::<firedrill_engine::scenario::units::Span>().ok())
             };
             assert!(time(&released).is_some() && time(&now) >= time(&released), "{name}: {field}");
         }

@@ -1,12 +1,12 @@
 //! Tests that every shipped scenario is valid and that the committed schema matches the program's.
 
-use firedrill::backends::Backend;
-use firedrill::campaign::{Job, line_of, line_until_broken, warnings};
-use firedrill::run::Detail;
-use firedrill::scenario::{decode, form, load, load_recorded, load_text, schema};
-use firedrill::systems::SystemConfig;
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::{Operation, Purpose};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Job, line_of, line_until_broken, warnings};
+use firedrill_engine::run::Detail;
+use firedrill_engine::scenario::{decode, form, load, load_recorded, load_text, schema};
+use firedrill_systems::SystemConfig;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

@@ -1,13 +1,13 @@
 //! Tests that passwords are used but never printed.
 
 use super::deployments::tried;
-use firedrill::faults::{Command, Fault};
-use firedrill::scenario::{LoadError, load_text};
-use firedrill::systems::{SystemConfig, view_of_system};
-use firedrill::trace::Tracer;
-use firedrill_protocols::contract::Op;
+use firedrill_contract::Op;
+use firedrill_engine::scenario::faults::{Command, Fault};
+use firedrill_engine::scenario::{LoadError, load_text};
 use firedrill_protocols::redis::auth::login::Login;
 use firedrill_protocols::redis::wire::message::{self as redis, Message};
+use firedrill_simulator::trace::Tracer;
+use firedrill_systems::{SystemConfig, view_of_system};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 use serde_json::json;
@@ -167,8 +167,8 @@ fn every_command_writes_reproducers_that_only_refer_to_a_password() {
         search.args(["-rl", "hunter2", "."]).current_dir(&folder.0).output().expect("grep is installed");
     assert_eq!(String::from_utf8_lossy(&found.stdout), "./a.json\n");
 
-    let capsule =
-        firedrill::campaign::Capsule::read(&folder.0.join("one.capsule")).expect("a.json is beside it");
+    let capsule = firedrill_engine::campaign::Capsule::read(&folder.0.join("one.capsule"))
+        .expect("a.json is beside it");
     assert_eq!(capsule.scenario.to_value()["system"]["sentinel"]["client"]["password"], "hunter2");
     std::fs::create_dir(folder.0.join("moved")).expect("there is room");
     std::fs::rename(folder.0.join("a.json"), folder.0.join("moved/a.json")).expect("it exists");
@@ -188,7 +188,8 @@ fn a_reproducer_refers_to_the_password_in_the_earlier_one_from_which_it_is_deriv
     folder.scenario("a", &json!({"system": system, "expect": ["rto.max <= 1ms"]}));
     folder.run("replay a.json --seed 1 --capsule new.capsule", 3);
     // Earlier releases stored the password itself.
-    let capsule = firedrill::campaign::Capsule::read(&folder.0.join("new.capsule")).expect("a.json is there");
+    let capsule =
+        firedrill_engine::campaign::Capsule::read(&folder.0.join("new.capsule")).expect("a.json is there");
     folder.write("old.capsule", &serde_json::to_string(&capsule).expect("it is JSON"));
     assert!(folder.read("old.capsule").contains("hunter2"));
     std::fs::remove_file(folder.0.join("a.json")).expect("it exists");
@@ -239,9 +240,9 @@ fn a_model_gets_the_settings_of_a_private_file_and_stand_ins_for_its_names() {
 #[test]
 fn no_password_is_found_in_a_built_in_file_unless_it_speaks_of_one() {
     let mut warned = Vec::new();
-    for path in firedrill::gallery::scenarios(firedrill::gallery::BUILT_IN.as_ref()) {
-        let scenario = firedrill::scenario::load(&path).expect("it is built in").scenario.to_value();
-        let fields = firedrill::campaign::fields_with_passwords(&scenario);
+    for path in firedrill_gallery::scenarios(firedrill_gallery::BUILT_IN.as_ref()) {
+        let scenario = firedrill_engine::scenario::load(&path).expect("it is built in").scenario.to_value();
+        let fields = firedrill_engine::campaign::fields_with_passwords(&scenario);
         if !fields.is_empty() {
             let text = json!([scenario["system"], scenario["faults"]]).to_string().to_lowercase();
             warned.push((text.contains("pass"), path, fields));

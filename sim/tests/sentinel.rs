@@ -1,8 +1,8 @@
 //! Tests the system `sentinel` with complete runs.
 
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{Scenario, load, load_text};
 use firedrill_checkers::record::{Fact, Life, Mark, NodeIndex, Observation, Records, Role};
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{Scenario, load, load_text};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 

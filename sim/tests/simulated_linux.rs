@@ -28,7 +28,7 @@ fn describe(folder: &Folder, command: &str, patch: &Value) {
             "machines": {"db": {"processes": {"db": {"port": 1, "command": format!("{command}; exec sleep 999")}}}},
         }},
     });
-    firedrill::scenario::merge(&mut scenario, patch);
+    firedrill_engine::scenario::merge(&mut scenario, patch);
     folder.write("a.json", &scenario.to_string());
 }
 

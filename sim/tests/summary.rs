@@ -188,7 +188,7 @@ fn a_summary_attributes_to_the_files_only_what_comes_from_them() {
     assert!(!own.contains("sentinel.conf") && !own.contains("Assumed"), "{own}");
     let edit = |file: &str, patch: Value| {
         let mut value = serde_json::from_str(&folder.read(file)).expect("it is JSON");
-        firedrill::scenario::merge(&mut value, &patch);
+        firedrill_engine::scenario::merge(&mut value, &patch);
         folder.write(file, &value.to_string());
     };
     let run = "run drills/short-stall.json --runs 1 --format markdown";
@@ -298,7 +298,7 @@ mod real {
             let mut process = json!({
                 "port": 1, "command": format!("{print}; exec sleep 999"), "environment": {"PGPASSWORD": "{{ word }}"},
             });
-            firedrill::scenario::merge(&mut process, &fields);
+            firedrill_engine::scenario::merge(&mut process, &fields);
             describe(&folder, &process, &json!({}));
             let mut all = folder.run("run a.json --backend binary --jobs 1 --out results", exit);
             for format in ["human", "json", "jsonl", "junit", "markdown", "html", "trace"] {
@@ -375,7 +375,7 @@ fn the_first_page_has_the_method_plain_titles_a_diff_both_pictures_and_the_prove
         "data-1, primary",
         "class=\"timeline\"",
         "<dd>firedrill run sentinel.conf redis.conf --rpo 0s --drill long-cut --seeds 4</dd>",
-        firedrill::campaign::ENGINE,
+        firedrill_engine::campaign::ENGINE,
     ] {
         assert!(page.contains(words), "no `{words}`: {}", folder.read("out/report.md"));
     }

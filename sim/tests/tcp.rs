@@ -7,11 +7,11 @@
 #[path = "live/probes.rs"]
 mod probes;
 
-use firedrill::backends::tcp;
-use firedrill::campaign::{read_results, unpack};
-use firedrill::run::{Detail, measure};
-use firedrill::scenario::load_text;
 use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_engine::backends::tcp;
+use firedrill_engine::campaign::{read_results, unpack};
+use firedrill_engine::run::{Detail, measure};
+use firedrill_engine::scenario::load_text;
 use firedrill_reports::result::StoredRun;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::Read;

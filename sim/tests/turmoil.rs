@@ -1,8 +1,8 @@
 //! Tests Sentinel on turmoil, which exercises the production driver and RESP under faults.
 
-use firedrill::backends::turmoil;
-use firedrill::run::{Detail, Outcome, measure};
-use firedrill::scenario::{Loaded, Scenario, load_text};
+use firedrill_engine::backends::turmoil;
+use firedrill_engine::run::{Detail, Outcome, measure};
+use firedrill_engine::scenario::{Loaded, Scenario, load_text};
 use std::collections::BTreeMap;
 use std::process::Command;
 
@@ -59,7 +59,7 @@ fn bytes(run: impl FnOnce(&Scenario) -> Outcome) -> [f64; 2] {
 
 #[test]
 fn replication_costs_as_many_bytes_as_in_the_kernel() {
-    let kernel = bytes(|scenario| firedrill::run::run(scenario, 1, &Detail::default()));
+    let kernel = bytes(|scenario| firedrill_engine::run::run(scenario, 1, &Detail::default()));
     let turmoil =
         bytes(|scenario| turmoil::run(scenario, 1, &Detail::default()).expect("it has a wire form"));
     for (kernel, turmoil) in kernel.into_iter().zip(turmoil) {

@@ -21,7 +21,7 @@ impl Folder {
             "faults": [{"cut": {"target": "primary", "at": "9s..10s", "for": "8s", "with_clients": 1}}],
             "expect": ["rto.max <= 20s"], "seeds": "1..2",
         });
-        firedrill::scenario::merge(&mut scenario, patch);
+        firedrill_engine::scenario::merge(&mut scenario, patch);
         self.write(&format!("{name}.json"), &scenario.to_string());
     }
 

@@ -10,7 +10,7 @@ fn model(name: &str, changes: &Value, exit: i32) -> (Value, String) {
         "workload": {"append": {"clients": 1, "rate": "5/s"}}, "probe": {"every": "250ms"}, "expect": ["whole"],
         "faults": [{"crash": {"target": "primary", "at": "15s", "restart_after": "8s"}}],
     });
-    firedrill::scenario::merge(&mut scenario, changes);
+    firedrill_engine::scenario::merge(&mut scenario, changes);
     let folder = Folder::new(name);
     folder.write("a.json", &scenario.to_string());
     let printed = folder.says("run a.json --out results", exit, &[]);
@@ -90,9 +90,9 @@ fn a_deployment_that_is_not_whole_before_the_first_fault_does_not_pass() {
 fn the_copies_have_not_converged_while_a_data_node_is_missing() {
     use firedrill_checkers::record::{Instant, Life, LifeEvent, NodeIndex};
     let scenario = json!({"name": "a", "system": {"sentinel": {}}, "duration": "20s", "workload": {"append": {"rate": "5/s"}}});
-    let scenario = firedrill::scenario::reread(&scenario.to_string()).unwrap();
-    let mut records = firedrill::run::run(&scenario, 1, &Default::default()).records;
-    assert_eq!(firedrill::run::measure(&scenario, &records).converged, Some(true));
+    let scenario = firedrill_engine::scenario::reread(&scenario.to_string()).unwrap();
+    let mut records = firedrill_engine::run::run(&scenario, 1, &Default::default()).records;
+    assert_eq!(firedrill_engine::run::measure(&scenario, &records).converged, Some(true));
     let node =
         NodeIndex(records.topology.nodes.iter().position(|node| node.name == "data-2").unwrap() as u16);
     records.journal.life.push(LifeEvent {
@@ -100,7 +100,7 @@ fn the_copies_have_not_converged_while_a_data_node_is_missing() {
         node,
         life: Life::Exited,
     });
-    let measured = firedrill::run::measure(&scenario, &records);
+    let measured = firedrill_engine::run::measure(&scenario, &records);
     assert_eq!(
         (measured.converged, measured.disagreement.as_deref()),
         (Some(false), Some("data-2 is not running"))

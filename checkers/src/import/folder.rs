@@ -3,7 +3,7 @@
 use super::error::Problem;
 use super::syntax::input;
 use super::{ImportError, ImportedHistory, Options, etcd, parse, store};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::io;
 use std::path::{Path, PathBuf};
 

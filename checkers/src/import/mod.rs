@@ -472,7 +472,7 @@ fn store(name: &str, store: Store, options: &Options) -> Result<ImportedHistory,
     if let Some(model) = options.model {
         let problem = format!(
             "etcd's operations are checked as a store, not as {}; leave the model out",
-            firedrill_terms::in_words(&model)
+            firedrill_contract::terms::in_words(&model)
         );
         return Err(ImportError::Empty { name: name.to_owned(), problem });
     }

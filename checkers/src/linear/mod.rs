@@ -43,7 +43,7 @@ pub use evidence::picture;
 use evidence::report::Finding;
 use evidence::{explain, locks, shrink};
 pub(crate) use final_reads::Reads;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 pub(crate) use from_records::columns as columns_with;
 pub(crate) use rules::direct::holds as holds_certainly;
 use rules::{counters, negative, numbered, screen, sets, strings, versions, zones};

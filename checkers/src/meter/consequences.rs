@@ -8,7 +8,7 @@ use super::index::Run;
 use crate::record::{
     Fact, FaultRecord, KubernetesEvent, Life, NodeClass, NodeIndex, Note, PodChange, Records, SimTime,
 };
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// The consequences of all faults of a run.

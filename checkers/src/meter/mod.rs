@@ -58,7 +58,7 @@ use availability::{clients, redundancy, rto};
 use data::{reads, rpo};
 pub use failover::addresses::{AddressConflict, address_conflicts};
 use failover::{blocker, quality, split_brain};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use index::Run;
 pub use sentinels::FOLLOWED_PRIMARY;
 use std::collections::BTreeMap;

@@ -10,7 +10,7 @@ use super::index::Run;
 use super::{MeterOptions, measure};
 use crate::measure::{Measurement, Rto};
 use crate::record::Records;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde::{Deserialize, Serialize};
 
 /// The result of comparing a run with its twin.

@@ -31,7 +31,7 @@ pub mod state;
 pub mod transactions;
 pub mod witnessed;
 
-pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
+pub use firedrill_contract::terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
 pub use kinds::{ClueKind, FaultKind};
 pub use parsed::{KubernetesEvent, Note, PodChange, Reason, StorageHarm, SummaryNote};
 pub use sentence::Sentence;

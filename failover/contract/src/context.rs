@@ -1,11 +1,11 @@
 //! Each handler receives a context, which is the node's only access to the outside world.
 
 use super::*;
+use crate::terms::CompactSort;
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use core::net::SocketAddrV4;
-use firedrill_terms::CompactSort;
 
 /// The state that the runner passes to a node at each step and keeps between steps.
 #[derive(Clone, Debug)]

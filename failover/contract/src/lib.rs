@@ -47,14 +47,15 @@ mod observe;
 mod operation;
 mod random;
 mod settings;
+pub mod terms;
 mod time;
 #[allow(missing_docs, reason = "its small functions are explained by their types")]
 pub mod units;
 
+pub use crate::terms::{Failure, Mark, Role, Shard};
 pub use context::{After, Cx, LookedUp, Surroundings};
 pub use disk::{DiskError, DiskImage};
 pub use effect::{ChildId, Effect, Ended, Endpoint, Orchestration, RequestId, SessionId, Token};
-pub use firedrill_terms::{Failure, Mark, Role, Shard};
 pub use observe::Observation;
 pub use operation::{Key, Op, Outcome, Value};
 pub use rand_chacha::ChaCha8Rng;

@@ -4,9 +4,9 @@
 //! *believes*, at the moment when it starts to believe it.
 
 use super::RequestId;
+use crate::terms::{Mark, Role, SENT_AGAIN};
 use alloc::string::String;
 use core::net::SocketAddrV4;
-use firedrill_terms::{Mark, Role, SENT_AGAIN};
 
 /// A fact that a node announces about itself or about a failover.
 #[derive(Clone, Debug, PartialEq)]

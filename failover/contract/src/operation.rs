@@ -1,11 +1,11 @@
 //! This module defines the operations that a workload gives to a client, and their outcomes.
 
 use super::Observation;
+use crate::terms::Failure;
 use alloc::string::String;
 use alloc::sync::Arc;
 use core::fmt::Display;
 use core::net::SocketAddrV4;
-use firedrill_terms::Failure;
 
 /// A key of the workload. Each system chooses how it appears on the wire, such as `k17` or vertex 17.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]

@@ -2,8 +2,8 @@
 //!
 //! A child process that is still running when the node exits keeps running.
 
-use firedrill_protocols::contract::{ChildId, Ended};
-use firedrill_protocols::flat::FlatMap;
+use firedrill_contract::flat::FlatMap;
+use firedrill_contract::{ChildId, Ended};
 use std::cell::RefCell;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};

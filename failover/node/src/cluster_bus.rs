@@ -4,10 +4,10 @@
 //! that the model does not use (addresses and extensions) are zero. The format is not identical byte for byte, so real
 //! nodes cannot join.
 
-use crate::driver::{BadInput, Codec, Side, Wire};
 use crate::resp::Resp;
 use crate::resp::frame::STRING_MAX;
 use bytes::{Buf, BufMut, BytesMut};
+use firedrill_driver::driver::{BadInput, Codec, Side, Wire};
 use firedrill_protocols::cluster::bus::{Body, Entry, Flags, Header, NodeId, Packet, ShardId};
 use firedrill_protocols::cluster::slots::{SLOTS, SlotSet};
 use firedrill_protocols::cluster::{Cluster, Kind, Message};

@@ -1,11 +1,11 @@
 //! This module defines the configuration file of a node that runs as a separate process.
 
-use firedrill_protocols::contract::*;
+use firedrill_contract::units::Span;
+use firedrill_contract::*;
 use firedrill_protocols::redis::config::settings::{self as data, Durability, Replication};
 use firedrill_protocols::redis::persistence::Persistence;
 use firedrill_protocols::sentinel::settings::{Group, Options, Settings};
 use firedrill_protocols::sentinel::{DataNode, Kind, Sentinel, SentinelSystem};
-use firedrill_protocols::units::Span;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ pub struct Config {
     pub listen: SocketAddrV4,
     /// Folder of its files.
     pub data: PathBuf,
-    /// Folder of its certificates, as [`crate::tls`] reads them; without it streams are plain.
+    /// Folder of its certificates, as [`firedrill_driver::tls`] reads them; without it streams are plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<PathBuf>,
     pub role: Role,

@@ -18,5 +18,3 @@ pub mod config;
 pub mod memgraph;
 pub mod process;
 pub mod resp;
-
-pub use firedrill_driver::{certificates, disk, driver, faulty_disk, memory_disk, refusal, tls};

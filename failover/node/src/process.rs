@@ -2,15 +2,15 @@
 
 use crate::children::Children;
 pub use crate::config::Config;
-use crate::disk::{Disk, Folder};
-use crate::driver::{
-    Clock, Driver, Gate, Handle, Limits, Reports, Resolved, Resolver, Setup, TokioNet, Wire,
-};
 use crate::resp::RespWire;
 use crate::resp::about::Process;
-use crate::tls::{Tls, TlsNet};
+use firedrill_contract::*;
+use firedrill_driver::disk::{Disk, Folder};
+use firedrill_driver::driver::{
+    Clock, Driver, Gate, Handle, Limits, Reports, Resolved, Resolver, Setup, TokioNet, Wire,
+};
 pub use firedrill_driver::host::{live, machine_clock};
-use firedrill_protocols::contract::*;
+use firedrill_driver::tls::{Tls, TlsNet};
 use firedrill_protocols::sentinel::SentinelSystem;
 use std::cell::OnceCell;
 use std::hash::{BuildHasher, RandomState};

@@ -1,10 +1,10 @@
 //! These tests check the Bolt codec against known bytes, against its own other side, and with damaged input.
 
 use bytes::{BufMut, BytesMut};
+use firedrill_contract::{Random, stream};
+use firedrill_driver::driver::{Codec, Side, Wire};
 use firedrill_node::bolt::MemgraphWire;
 use firedrill_node::bolt::packstream::Value;
-use firedrill_node::driver::{Codec, Side, Wire};
-use firedrill_protocols::contract::{Random, stream};
 use firedrill_protocols::graph::{Change, ITEMS, Refusal, Transaction, VALUE, Vertex};
 use firedrill_protocols::memgraph::message::*;
 use firedrill_protocols::memgraph::rows::{Cell, Rows};

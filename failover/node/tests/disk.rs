@@ -1,8 +1,8 @@
 //! These tests check which records on a disk survive a failure and which do not.
 
-use firedrill_node::disk::{Disk, Folder, read_records, write_record};
-use firedrill_node::memory_disk::MemoryDisk;
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
+use firedrill_driver::disk::{Disk, Folder, read_records, write_record};
+use firedrill_driver::memory_disk::MemoryDisk;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -285,7 +285,7 @@ async fn what_a_failed_sync_should_have_stored_is_gone_with_the_power_only() {
     let mut disk: Disk<Numbers> = Disk::new(memory.clone());
     disk.append("log", &1);
     sync(&mut disk, "log").await;
-    memory.set(|state| state.failing = Some(firedrill_node::memory_disk::Failing::Once));
+    memory.set(|state| state.failing = Some(firedrill_driver::memory_disk::Failing::Once));
     disk.append("log", &2);
     assert_eq!(disk.sync("log").await, Err(DiskError::Failed));
     disk.append("log", &3);

@@ -3,10 +3,10 @@
 
 use crate::publisher::{Kind, Message, Publisher, Server};
 use bytes::BytesMut;
-use firedrill_node::disk::Disk;
-use firedrill_node::driver::*;
-use firedrill_node::memory_disk::MemoryDisk;
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
+use firedrill_driver::disk::Disk;
+use firedrill_driver::driver::*;
+use firedrill_driver::memory_disk::MemoryDisk;
 use std::rc::Rc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

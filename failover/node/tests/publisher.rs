@@ -1,7 +1,7 @@
 //! This small server is used to test the driver. It answers requests in order and pushes published messages to
 //! subscribers.
 
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

@@ -2,9 +2,9 @@
 //! invalid input.
 
 use bytes::BytesMut;
-use firedrill_node::driver::{BadInput, Codec, Side};
+use firedrill_contract::{Duration, Endpoint, Random, System, stream};
+use firedrill_driver::driver::{BadInput, Codec, Side};
 use firedrill_node::resp::Resp;
-use firedrill_protocols::contract::{Duration, Endpoint, Random, System, stream};
 use firedrill_protocols::redis::version::Version;
 use firedrill_protocols::redis::wire::info::*;
 use firedrill_protocols::redis::wire::instances::*;

@@ -7,9 +7,9 @@
 //! s. Depending on the panel, this is the travel time of the reply, or a pause of the holder between checking the lease
 //! and acting on it. Green means no overlap. The redder a cell, the longer two nodes hold the lease, up to 20 s.
 
+use firedrill_contract::Duration;
 use firedrill_protocols::agent::lease::{Renewal, overlap_micros};
 use firedrill_protocols::agent::settings::{Anchor, LeaseCheck, LeaseSettings};
-use firedrill_protocols::contract::Duration;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 

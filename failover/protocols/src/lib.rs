@@ -9,7 +9,7 @@
 extern crate alloc;
 
 #[macro_use(settings)]
-pub extern crate firedrill_contract as contract;
+extern crate firedrill_contract as contract;
 
 #[macro_use]
 mod quirks;
@@ -26,6 +26,4 @@ pub mod redis;
 mod requests;
 pub mod sentinel;
 
-pub use firedrill_contract::{flat, settings, units};
-
-pub use firedrill_contract::as_text;
+use firedrill_contract::{flat, units};

@@ -1,7 +1,8 @@
 //! These tests run Memgraph's coordinators, data instances and clients over perfect links.
 
 use crate::support::World;
-use firedrill_protocols::contract::*;
+use firedrill_contract::units::{Bytes, Span};
+use firedrill_contract::*;
 use firedrill_protocols::graph::{Change, ITEMS, Transaction, Vertex};
 use firedrill_protocols::memgraph::catalog::Databases;
 use firedrill_protocols::memgraph::client::{Client, ClientConfig, Driver};
@@ -15,7 +16,6 @@ use firedrill_protocols::memgraph::storage::{Committed, EpochId};
 use firedrill_protocols::memgraph::version::Version;
 use firedrill_protocols::memgraph::*;
 use firedrill_protocols::raft::Member;
-use firedrill_protocols::units::{Bytes, Span};
 
 /// Nodes 0, 1, 2 are coordinators, 3, 4, 5 data instances, 6 is a client.
 struct Cluster {

@@ -4,7 +4,7 @@
 //! `UPDATE_GOLDEN=1` and review the diff.
 
 use crate::support::World;
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
 use firedrill_protocols::raft::service::{Client, Kind, Message, Server, ServerConfig, Service};
 use firedrill_protocols::raft::{Config, Entry, Member, Message as Raft, Payload, PreVoteRule};
 use std::fmt::Write as _;

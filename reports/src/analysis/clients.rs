@@ -5,11 +5,11 @@ pub use crate::result::ClientsSummary;
 
 use crate::result::{Figure, ScenarioSummary, UnfinishedWork, Verdict};
 use crate::text::{count, ms, plural, printable};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{
     AllWaited, FailoverBlocker, FailoverRequirement, LoggedReason, LossCauses, Measurement, Span, Voters,
 };
 use firedrill_checkers::symptoms::MetricFamily;
+use firedrill_contract::terms::CompactSort;
 
 /// Differences below this (the usual deadline of a probe) are not worth a sentence.
 pub(crate) const WORTH_SAYING_MS: f64 = 500.0;

@@ -2,8 +2,8 @@
 
 use crate::result::Campaign;
 use crate::text::{count, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::properties::{Properties, Property, Standing, TestCommand};
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeSet;
 
 pub(crate) const PROPERTY_COLUMNS: [&str; 6] = ["property", "kind", "result", "passes", "failures", "where"];

@@ -2,8 +2,8 @@
 
 use crate::result::RunLine;
 use crate::text::{ms, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::Measurement;
+use firedrill_contract::terms::CompactSort;
 use serde::Serialize;
 
 /// A figure of the real program may lie outside the model's range by this share, and by a fixed slack.

@@ -6,8 +6,8 @@ use crate::analysis::steady_state::Comparisons;
 use crate::result::comparison::Change;
 use crate::result::{Campaign, FailureLine, ScenarioSummary, Verdict};
 use crate::text::printable;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
+use firedrill_contract::terms::CompactSort;
 use serde_json::json;
 use std::io;
 

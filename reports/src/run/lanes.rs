@@ -3,12 +3,12 @@
 //! these lanes, so they cannot disagree.
 
 pub(crate) use crate::analysis::outage::{judged_outage, outage_length};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,
     SimTime,
 };
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// Something that holds from one moment to another.

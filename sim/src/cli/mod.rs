@@ -9,12 +9,12 @@ mod help;
 
 pub use support::exit::{Exit, Failure};
 
-use crate::files::Content;
 use clap::{FromArgMatches, Parser, Subcommand};
 use commands::{
     availability, bench, calibrate, check, compare, completions, doctor, exec, export, hunt, images,
     known_bugs, list, manual, merge, new, node, replay, report, run, schema, shrink, sweep, validate, why,
 };
+use firedrill_engine::files::Content;
 use support::{log, progress, project, signals, stdout};
 
 /// Tests database failover in a simulation, and measures recovery time, lost writes and split-brain.
@@ -37,14 +37,14 @@ struct Cli {
     verbose: u8,
     /// Time between progress lines if stderr is not a terminal. Default: 5 to 30 s for real programs, and 60 s for models.
     #[arg(long, global = true, display_order = 100, env = "FIREDRILL_PROGRESS_EVERY", value_name = "TIME")]
-    progress_every: Option<crate::scenario::Span>,
+    progress_every: Option<firedrill_engine::scenario::Span>,
     #[command(subcommand)]
     command: Command,
 }
 
 fn default_scenarios() -> std::path::PathBuf {
     let folder = std::path::Path::new("scenarios");
-    if folder.is_dir() { folder } else { std::path::Path::new(crate::gallery::BUILT_IN) }.to_owned()
+    if folder.is_dir() { folder } else { std::path::Path::new(firedrill_gallery::BUILT_IN) }.to_owned()
 }
 
 #[derive(Debug, Subcommand)]
@@ -99,7 +99,7 @@ enum Command {
     /// List or empty the cache of container images.
     Images(images::Args),
     /// Relay connections inside a container of the backend docker.
-    #[command(name = crate::backends::docker::AGENT_COMMAND, hide = true)]
+    #[command(name = firedrill_engine::backends::docker::AGENT_COMMAND, hide = true)]
     DockerAgent,
     /// Print a page of the manual.
     Manual(manual::Args),
@@ -145,7 +145,7 @@ impl Command {
 
 /// Writes a file that the user named.
 fn write(path: &std::path::Path, content: Content<'_>) -> Result<(), Failure> {
-    crate::files::replace(path, content)
+    firedrill_engine::files::replace(path, content)
         .map_err(|source| Failure::Unwritable { path: path.to_owned(), source })
 }
 
@@ -155,7 +155,7 @@ pub fn main() -> std::process::ExitCode {
     log::begin(cli.verbose);
     support::trouble::listen();
     // They may hold copies of secrets. Those that stay have files of other users, of which the backend `docker` warns.
-    crate::files::remove_abandoned();
+    firedrill_engine::files::remove_abandoned();
     progress::name_long_computations();
     cli.command.choose_backend();
     let work = || {
@@ -168,7 +168,7 @@ pub fn main() -> std::process::ExitCode {
     };
     let exit = exit_of(work);
     // Processes that end with this program would stay as zombies in a container without an init.
-    crate::backends::binary::drop_snapshots();
+    firedrill_engine::backends::binary::drop_snapshots();
     // The signal decides unless the command has failed for another reason, such as a full disk.
     let is_failure_of_command = !matches!(exit, Exit::Holds | Exit::Verdict(_) | Exit::Interrupted);
     let exit = if is_failure_of_command { exit } else { signals::heard().unwrap_or(exit) };
@@ -190,7 +190,7 @@ fn exit_of(work: impl FnOnce() -> Result<Exit, Failure> + std::panic::UnwindSafe
             }
             failure.exit()
         }
-        Err(payload) if crate::backends::activity::is_stop(&*payload) => Exit::Interrupted,
+        Err(payload) if firedrill_engine::backends::activity::is_stop(&*payload) => Exit::Interrupted,
         Err(_) => Exit::Internal,
     }
 }
@@ -213,7 +213,7 @@ fn execute(cli: &Cli) -> Result<Exit, Failure> {
         Command::List(args) => list::main(cli, args),
         Command::Validate(args) => validate::main(cli, args),
         Command::DockerAgent => {
-            crate::backends::docker::serve_as_agent().map(|()| Exit::Holds).map_err(Failure::Io)
+            firedrill_engine::backends::docker::serve_as_agent().map(|()| Exit::Holds).map_err(Failure::Io)
         }
         Command::Schema(args) => Ok(schema::main(args)),
         Command::Doctor(args) => doctor::main(cli, args),

@@ -19,12 +19,12 @@ fn folder(name: &str, programs: &Value, process: &Value) -> Folder {
         "ready": {"protocol": "redis", "password": "{{ secret }}"},
         "status": {"protocol": "redis", "password": "{{ secret }}", "every": "1s"},
     });
-    firedrill::scenario::merge(&mut own, process);
+    firedrill_engine::scenario::merge(&mut own, process);
     let mut system = json!({
         "needs": {server: "firedrill"}, "settings": {"keep": "log_always", "secret": "hunter2"},
         "machines": {"db": {"processes": {"db": own}}}, "client": {"protocol": "redis", "password": "{{ secret }}"},
     });
-    firedrill::scenario::merge(&mut system, programs);
+    firedrill_engine::scenario::merge(&mut system, programs);
     let scenario = json!({
         "name": "a", "system": {"programs": system}, "workload": {"append": {"clients": 1, "rate": "5/s"}},
         "probe": {"every": "500ms", "deadline": "1s"}, "duration": "15s", "seeds": "1",
@@ -38,7 +38,7 @@ fn folder(name: &str, programs: &Value, process: &Value) -> Folder {
 /// Merges a patch into the scenario `a.json`.
 fn change(folder: &Folder, patch: &Value) {
     let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
-    firedrill::scenario::merge(&mut scenario, patch);
+    firedrill_engine::scenario::merge(&mut scenario, patch);
     folder.write("a.json", &scenario.to_string());
 }
 

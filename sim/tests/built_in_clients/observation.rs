@@ -1,9 +1,9 @@
 //! Tests that the clients and the monitors neither flood a server with logins nor delay its shutdown.
 
-use firedrill::backends::Backend;
-use firedrill::run::Detail;
-use firedrill::scenario::load_text;
 use firedrill_checkers::record::{Fact, Records};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::run::Detail;
+use firedrill_engine::scenario::load_text;
 use serde_json::json;
 
 /// A server that speaks just enough of Redis's protocol. `db-1` is the primary, except from its 3rd to its 9th second. After

@@ -15,7 +15,7 @@ fn recovery(name: &str, system: &Value, patch: &Value, code: i32) -> f64 {
         "faults": [{"crash": {"target": "primary", "at": "3s", "restart_after": "5s"}}],
         "expect": ["rto.max <= 10s", "rpo.writes_max == 0", "linearizable"],
     });
-    firedrill::scenario::merge(&mut scenario, patch);
+    firedrill_engine::scenario::merge(&mut scenario, patch);
     folder.write("a.json", &scenario.to_string());
     let printed = folder.run("run a.json --real --format jsonl", code);
     let run: Value = serde_json::from_str(printed.lines().next().expect("a line")).expect("it is one run");

@@ -4,16 +4,17 @@
 //! The tests observe nodes from outside, through the cluster bus, where every message carries its sender's view of
 //! itself.
 
-use firedrill::kernel::Kernel;
-use firedrill::run::{Detail, Setup, drive, kernel_settings, measure};
-use firedrill::scenario::{Scenario, Span, clients_of, load_recorded};
-use firedrill::systems::cluster::Config;
-use firedrill::systems::{Client, Network, SIMULATED, SystemConfig, SystemUnderTest};
-use firedrill::world::{Layout, Machine};
+use firedrill_contract::*;
+use firedrill_engine::run::{Detail, Setup, drive, kernel_settings, measure};
+use firedrill_engine::scenario::{Scenario, Span, clients_of, load_recorded};
 use firedrill_protocols::cluster::bus::{Body, Header, NodeId, Packet};
 use firedrill_protocols::cluster::slots::{SLOTS, SlotSet};
 use firedrill_protocols::cluster::{Cluster, Kind, Message, Timer};
-use firedrill_protocols::contract::*;
+use firedrill_simulator::kernel::Kernel;
+use firedrill_simulator::layout::{Client, Network, SIMULATED};
+use firedrill_simulator::world::{Layout, Machine};
+use firedrill_systems::cluster::Config;
+use firedrill_systems::{SystemConfig, SystemUnderTest};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 use std::cell::RefCell;

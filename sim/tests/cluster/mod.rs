@@ -2,9 +2,9 @@
 
 mod invariants;
 
-use firedrill::run::{Detail, measure, run};
-use firedrill::scenario::{Scenario, load, load_text};
 use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_engine::run::{Detail, measure, run};
+use firedrill_engine::scenario::{Scenario, load, load_text};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -171,7 +171,8 @@ fn only_some_libraries_leave_a_frozen_primary_of_a_shard() {
 fn a_run_that_ends_while_slots_move_says_how_many_are_left() {
     let under_load = scenario("cluster/slots-move-under-load");
     assert!(measured(&under_load, 1).under_way.is_empty(), "all have moved");
-    let short = firedrill::explore::set_text(&under_load, "duration", "13s").expect("it is a time").scenario;
+    let short =
+        firedrill_engine::explore::set_text(&under_load, "duration", "13s").expect("it is a time").scenario;
     let under_way = measured(&short, 1).under_way;
     let left = under_way
         .iter()
@@ -197,9 +198,10 @@ fn a_client_that_keeps_its_old_map_is_named_as_the_cause() {
             "workload": {{ "append": {{ "clients": 2, "rate": "20/s", "op_timeout": "500ms" }} }}, "duration": "60s", "heal_at": "50s",
             "faults": [ {{ "host_crash": {{ "target": "primary", "at": "10s" }} }} ] }}"#
         );
-        let scenario = firedrill::scenario::load_text(&json, "old-map.json").expect("it is valid").scenario;
-        let records = firedrill::run::run(&scenario, 1, &Default::default()).records;
-        firedrill::run::measure(&scenario, &records).clients_reported
+        let scenario =
+            firedrill_engine::scenario::load_text(&json, "old-map.json").expect("it is valid").scenario;
+        let records = firedrill_engine::run::run(&scenario, 1, &Default::default()).records;
+        firedrill_engine::run::measure(&scenario, &records).clients_reported
     };
     assert!(reported(r#"{ "library": "lettuce-6" }"#).is_some_and(|text| text.contains("map of slots")));
     assert_eq!(reported(r#"{ "library": "lettuce-6", "periodic_refresh": "5s" }"#), None);

@@ -4,9 +4,9 @@
 use super::*;
 use firedrill_binary::Program;
 use firedrill_binary::{Command, Deployment, Launch, Monitor, Query, Start};
-use firedrill_node::driver::Resolved;
+use firedrill_contract::Shard;
+use firedrill_driver::driver::Resolved;
 use firedrill_node::process::{Post, serve};
-use firedrill_protocols::contract::Shard;
 use std::net::UdpSocket;
 
 /// Programs start at moments that the seed chooses, so the second puppet tells the first at this port when the play begins.

@@ -1,11 +1,11 @@
 //! Runs real nodes inside the test process. Each node has its own thread, runtime and sockets, like a separate process.
 //! Killing a node closes its sockets, as the operating system does for a killed process.
 
+use firedrill_contract::units::Span;
+use firedrill_contract::{Ipv4Addr, Observation, SocketAddrV4};
 use firedrill_node::config::{Config, Data, Role, Scripts, Watch};
 use firedrill_node::process::run_until;
-use firedrill_protocols::contract::{Ipv4Addr, Observation, SocketAddrV4};
 use firedrill_protocols::sentinel::settings::Options;
-use firedrill_protocols::units::Span;
 use std::path::PathBuf;
 use std::sync::mpsc;
 use std::thread::JoinHandle;

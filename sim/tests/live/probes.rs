@@ -1,7 +1,7 @@
 //! Tests health probes and Prometheus scrapes against the metrics server of real processes, with HTTP/1.1 over plain
 //! sockets.
 
-use firedrill_protocols::contract::{Ipv4Addr, SocketAddrV4};
+use firedrill_contract::{Ipv4Addr, SocketAddrV4};
 use firedrill_protocols::memgraph::METRICS_PORT;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};

@@ -32,7 +32,7 @@ pub(super) fn folder(name: &str, patch: &Value) -> Folder {
         "needs": {server: "firedrill"}, "settings": {"keep": "log-always"}, "machines": {"db": {"processes": {"db": process}}},
         "client": {"command": ["bash", "client.sh"], "files": {"client.sh": {"from": "client.sh"}}},
     });
-    firedrill::scenario::merge(&mut programs, patch);
+    firedrill_engine::scenario::merge(&mut programs, patch);
     folder.write("client.sh", CLIENT);
     folder.write("system.json", &json!({"programs": programs}).to_string());
     let scenario = json!({

@@ -14,7 +14,7 @@ const CRAWL: &str = "while :; do /bin/true; done";
 pub(super) fn scenario(folder: &Folder, name: &str, process: &Value, patch: &Value) {
     let mut server =
         json!({"port": 7000, "command": "echo ready; exec sleep 9999", "ready": {"matches": "ready"}});
-    firedrill::scenario::merge(&mut server, process);
+    firedrill_engine::scenario::merge(&mut server, process);
     let client = r#"while read -r line; do case $line in *value*) echo ok;; *) echo 'ok []';; esac; done"#;
     let mut scenario = json!({
         "name": name, "duration": "20s", "seeds": "1", "expect": ["rpo.writes_max == 0"],
@@ -22,7 +22,7 @@ pub(super) fn scenario(folder: &Folder, name: &str, process: &Value, patch: &Val
         "workload": {"append": {"clients": 1, "rate": "5/s"}}, "probe": {"every": "500ms", "deadline": "1s"},
         "faults": [{"crash": {"target": "db-1", "at": "3s", "restart_after": "1s"}}],
     });
-    firedrill::scenario::merge(&mut scenario, patch);
+    firedrill_engine::scenario::merge(&mut scenario, patch);
     folder.write(&format!("{name}.json"), &scenario.to_string());
 }
 

@@ -21,7 +21,7 @@ fn talkative(name: &str, secret: &str) -> Folder {
 
 fn change(folder: &Folder, patch: &Value) {
     let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).unwrap();
-    firedrill::scenario::merge(&mut scenario, patch);
+    firedrill_engine::scenario::merge(&mut scenario, patch);
     folder.write("a.json", &scenario.to_string());
 }
 

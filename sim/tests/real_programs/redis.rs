@@ -12,7 +12,7 @@ fn folder(name: &str, patch: &Value) -> Folder {
         "duration": "27s", "faults": [{"crash": {"target": "primary", "at": "12s..13s", "restart_after": "5s"}}],
         "expect": ["rto.max <= 5s", "failovers == 1"], "seeds": "1",
     });
-    firedrill::scenario::merge(&mut scenario, patch);
+    firedrill_engine::scenario::merge(&mut scenario, patch);
     folder.scenario("a", &scenario);
     folder
 }

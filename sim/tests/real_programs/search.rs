@@ -167,7 +167,7 @@ fn digests_see_a_key_that_a_command_wrote_to_one_copy() {
     let load = json!({"append": {"clients": 1, "rate": "5/s"}});
     let probe = json!({"every": "500ms", "digest": "redis: lrange other 0 -1"});
     let fields = json!({"workload": load, "probe": probe, "expect": ["digests == 1"], "seeds": "1"});
-    firedrill::scenario::merge(&mut scenario, &fields);
+    firedrill_engine::scenario::merge(&mut scenario, &fields);
     for (target, is_equal) in [("data", true), ("db-2", false)] {
         let words = "redis: rpush other 1; rpush other 2";
         let command = json!({"target": target, "each": true, "at": "2s", "words": words, "unplanned": true});

@@ -89,8 +89,8 @@ impl Processes {
                 format!(
                     "process {} completes a {} but had invoked a {}",
                     event.client(),
-                    firedrill_terms::in_words(&event.function),
-                    firedrill_terms::in_words(&open.function)
+                    firedrill_contract::terms::in_words(&event.function),
+                    firedrill_contract::terms::in_words(&open.function)
                 ),
             )),
             None if event.kind == Type::Info => Ok(None),

@@ -2,7 +2,7 @@
 //! order within sets and maps does not matter.
 
 use super::scan::{Cursor, Raw, elements};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// The value in this spelling.
 pub(crate) fn canonical(raw: Raw<'_>) -> Vec<u8> {

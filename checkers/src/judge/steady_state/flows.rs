@@ -1,8 +1,8 @@
 //! Sums the series of one container to the flows that are compared: each pattern, each family of patterns, and each whole signal.
 
 use super::trend::{Comparison, Counts, Periods, Trend};
-use crate::CompactSort;
 use crate::record::behaviour::{Peer, Series, Signal};
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 

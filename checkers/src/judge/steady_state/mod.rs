@@ -10,10 +10,10 @@ mod tests;
 mod trend;
 mod work;
 
-use crate::CompactSort;
 use crate::measure::steady_state::{Change, ComparedContainer, NotCompared, SteadyState};
 use crate::record::behaviour::{Behaviour, Peer, Series, Signal, tick_length};
 use crate::record::{Purpose, Records, SimTime};
+use firedrill_contract::terms::CompactSort;
 use flows::{Flows, Scope, Shift, only_searches_replicas};
 use std::collections::BTreeMap;
 use trend::{Periods, Trend};

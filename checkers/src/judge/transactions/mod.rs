@@ -20,7 +20,7 @@ use crate::record::transactions::{self as record, Abilities, Ending, Place, Step
 use crate::record::{FaultRecord, Records};
 use crate::transactions::lists::{self, Findings, Role, Scope};
 use crate::transactions::{Class, History, Level};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use keys::{Fate, Run};
 use promises::Rules;
 use stale::Staleness;

@@ -9,7 +9,7 @@
 use super::explain::Core;
 use super::report::{Class, Finding};
 use crate::linear::columns::{Kind, Lane, NIL, OPEN, Token};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// Operations of each holder that may have happened, in order of invocation: when each began, and the latest completion up

@@ -7,7 +7,7 @@
 use super::report::{Ending, Evidence, Overall, Report};
 use crate::linear::levels::Levels;
 use crate::page::{Document, escape};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use maud::{Markup, PreEscaped, html};
 use std::fmt::Write as _;
 

@@ -63,8 +63,8 @@ impl History {
                 format!("{asked} {}", self.list(operation, *shared, tail))
             }
             Outcome::Ok(Returned::Mismatch(v)) => format!("{asked} (refused: it was {})", optional(*v)),
-            Outcome::Fail(why) => format!("{asked} (failed: {})", firedrill_terms::in_words(why)),
-            Outcome::Info(why) => format!("{asked} (unknown: {})", firedrill_terms::in_words(why)),
+            Outcome::Fail(why) => format!("{asked} (failed: {})", firedrill_contract::terms::in_words(why)),
+            Outcome::Info(why) => format!("{asked} (unknown: {})", firedrill_contract::terms::in_words(why)),
         }
     }
 

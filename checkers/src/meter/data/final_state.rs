@@ -14,7 +14,7 @@ use crate::record::{
     Action, GroundTruth, Instant, KeyIndex, NodeClass, NodeIndex, NodeTruth, Operation, Outcome, Purpose,
     Records, Returned, Role, Sentence, Value,
 };
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Whether an operation's write is in the final state.

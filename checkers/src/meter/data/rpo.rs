@@ -18,7 +18,7 @@ use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
 use crate::meter::rule::loss::{self, LostWrite};
 use crate::record::{NodeIndex, Operation, Outcome, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// A write that was acknowledged and is gone.
 struct Lost<'a> {

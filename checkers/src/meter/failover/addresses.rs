@@ -4,7 +4,7 @@
 //! addresses. A suspended machine answers nothing, so its addresses count again only when it resumes.
 
 use crate::record::{FaultKind, Instant, Life, NodeIndex, Records, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::net::IpAddr;
 
 /// A period in which two machines held one address.

@@ -24,7 +24,7 @@ use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
 use crate::record::{Instant, NodeIndex, Outcome, SimTime, StorageHarm};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// The maximum number of periods with two writable primaries that a measurement lists. Further periods count
 /// only in the total time.

@@ -11,7 +11,7 @@
 use crate::record::{
     Fact, Instant, Life, LifeEvent, Mark, NodeClass, NodeIndex, Observation, Records, Role, Shard, SimTime,
 };
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// A node's time as primary of a shard.
 #[derive(Clone, Debug, PartialEq)]

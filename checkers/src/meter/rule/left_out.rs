@@ -5,7 +5,7 @@ use crate::measure::LeftOut;
 use crate::meter::index::Run;
 use crate::record::impacts::{Impact, Withheld};
 use crate::record::{NodeClass, NodeIndex, Records, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::ops::Range;
 
 /// A time that does not count.

@@ -10,7 +10,7 @@ use super::{long_faults, survives};
 use crate::measure::account::{Ending, Erasure, ErasureKind, Loss};
 use crate::meter::index::Run;
 use crate::record::{Life, NodeClass, NodeIndex, Operation, Records, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// A write that was acknowledged and is gone.

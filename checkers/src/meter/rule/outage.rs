@@ -14,7 +14,7 @@ use crate::measure::{LongestOutage, Phases};
 use crate::meter::availability::phases;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::record::{NodeIndex, Purpose, Records, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -4,7 +4,7 @@ use crate::measure::account::SplitBrain;
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write};
 use crate::record::{NodeIndex, SimTime};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeSet;
 
 /// A write that was sent and acknowledged while a shard had two primaries.

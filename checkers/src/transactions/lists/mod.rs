@@ -31,7 +31,7 @@ use super::graph::{Graph, Node};
 use super::report::{Anomaly, Class, CycleStep, Level, Report, Statistics};
 use crate::linear::{Ending, Overall};
 use examples::Found;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use orders::Orders;
 use std::collections::BTreeSet;
 

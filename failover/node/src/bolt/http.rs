@@ -1,8 +1,8 @@
 //! This module implements HTTP/1.1 for the metrics server. It supports `GET` requests with plain-text responses, one
 //! request at a time on each connection.
 
-use crate::driver::{BadInput, Codec, Side};
 use bytes::{Buf, BytesMut};
+use firedrill_driver::driver::{BadInput, Codec, Side};
 use firedrill_protocols::memgraph::Memgraph;
 use firedrill_protocols::memgraph::message::Message;
 

@@ -12,8 +12,8 @@ mod http;
 pub mod packstream;
 mod query;
 
-use crate::driver::{BadInput, Codec, Framed, Side, Wire};
 use bytes::{Buf, BufMut, BytesMut};
+use firedrill_driver::driver::{BadInput, Codec, Framed, Side, Wire};
 use firedrill_protocols::memgraph::message::{Answer, Bolt, Message, Query, Table};
 use firedrill_protocols::memgraph::rows::{Cell, Rows};
 use firedrill_protocols::memgraph::state::Address;

@@ -1,8 +1,8 @@
 //! This module implements PackStream version 1, the encoding of values in Bolt messages. Decoding is limited in depth
 //! by `DEPTH_MAX`, and in size by the length of the input.
 
-use crate::driver::BadInput;
 use bytes::{BufMut, BytesMut};
+use firedrill_driver::driver::BadInput;
 
 /// Lists, maps and structures within each other at most.
 const DEPTH_MAX: u8 = 16;

@@ -5,7 +5,7 @@
 //! are refused.
 
 use super::packstream::Value;
-use firedrill_protocols::contract::Value as Number;
+use firedrill_contract::Value as Number;
 use firedrill_protocols::graph::{Change, ITEMS, Refusal, Transaction, VALUE, Vertex};
 use firedrill_protocols::memgraph::message::{Code, Query, Why, statement};
 

@@ -2,8 +2,8 @@
 
 use super::flags::Flags;
 use crate::bolt::MemgraphWire;
-use crate::driver::{Codec, Side, Wire};
 use bytes::BytesMut;
+use firedrill_driver::driver::{Codec, Side, Wire};
 use firedrill_protocols::memgraph::message::{Answer, Bolt, Message, Query};
 use firedrill_protocols::memgraph::rows::{Cell, Rows};
 use firedrill_protocols::memgraph::{BOLT_PORT, Kind, Memgraph};

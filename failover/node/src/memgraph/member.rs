@@ -3,7 +3,7 @@
 //! The coordinator that gets the first change becomes the founder, and the others wait until it adds them. The model's Raft replicates
 //! no addresses, so the members send each other those that `ADD COORDINATOR` has named, and keep them in a file.
 
-use firedrill_protocols::contract::{Closed, Cx, DiskError, DiskImage, Node, Opened, SessionId, Token};
+use firedrill_contract::{Closed, Cx, DiskError, DiskImage, Node, Opened, SessionId, Token};
 use firedrill_protocols::memgraph::coordinator::{Choice, Coordinator, CoordinatorConfig, Status, nuraft};
 use firedrill_protocols::memgraph::message::{Bolt, Call, Forwarded, Message, Query};
 use firedrill_protocols::memgraph::state::{

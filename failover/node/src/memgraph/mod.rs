@@ -10,9 +10,9 @@ mod member;
 pub use console::console;
 
 use crate::bolt::MemgraphWire;
-use crate::driver::Resolved;
 use crate::process::{Post, serve};
-use firedrill_protocols::contract::{Ipv4Addr, Node, SocketAddrV4};
+use firedrill_contract::{Ipv4Addr, Node, SocketAddrV4};
+use firedrill_driver::driver::Resolved;
 use firedrill_protocols::memgraph::instance::{Instance, InstanceConfig};
 use firedrill_protocols::memgraph::state::Address;
 use firedrill_protocols::memgraph::version::Version;

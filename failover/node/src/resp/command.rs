@@ -1,7 +1,7 @@
 //! This module parses the arguments of a RESP command into a typed command.
 
 use bytes::Bytes;
-use firedrill_protocols::contract::Duration;
+use firedrill_contract::Duration;
 use firedrill_protocols::redis::wire::message::{Channel, ClientType, Command, Greeting, Payload, Shutdown};
 use firedrill_protocols::redis::wire::quoting;
 use firedrill_protocols::redis::wire::request::admin::{

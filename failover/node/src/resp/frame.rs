@@ -9,8 +9,8 @@
 //! the limits goes to the crate. Arrays of strings, such as commands and lists, skip the crate, because [`Scanned`]
 //! already knows where each string begins and ends.
 
-use crate::driver::BadInput;
 use bytes::{Bytes, BytesMut};
+use firedrill_driver::driver::BadInput;
 use firedrill_protocols::redis::wire::values::parse_decimal;
 pub use redis_protocol::resp2::types::BytesFrame as Frame;
 use redis_protocol::resp3::types::BytesFrame as Frame3;

@@ -18,10 +18,10 @@ pub mod reply;
 pub mod table;
 pub mod write;
 
-use crate::driver::{BadInput, Codec, Side, Wire};
 use about::{Present, Process, Sections};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use firedrill_protocols::contract::System;
+use firedrill_contract::System;
+use firedrill_driver::driver::{BadInput, Codec, Side, Wire};
 use firedrill_protocols::redis::wire::message::{Command, Message, Push, Reply, Snapshot};
 use firedrill_protocols::redis::wire::values::{Datum, Hex, ReplId};
 use frame::{LINE_MAX, Scanner};

@@ -3,8 +3,8 @@
 
 use super::frame::Frame;
 use super::{Resp, Side};
-use crate::driver::{Codec, Wire};
-use firedrill_protocols::contract::{Ipv4Addr, System};
+use firedrill_contract::{Ipv4Addr, System};
+use firedrill_driver::driver::{Codec, Wire};
 use firedrill_protocols::redis::wire::message::Message;
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -8,9 +8,9 @@
 //! listpack encodings, Marc Lehmann's LZF format, and the CRC-64/Redis parameters (polynomial 0xad93d23594c935a9,
 //! reflected).
 
-use crate::driver::BadInput;
 use bytes::{Buf, BufMut, BytesMut};
-use firedrill_protocols::contract::WallTime;
+use firedrill_contract::WallTime;
+use firedrill_driver::driver::BadInput;
 use firedrill_protocols::redis::wire::message::{Entry, Stored};
 use firedrill_protocols::redis::wire::request::expiry::{at_millis, millis_of};
 use firedrill_protocols::redis::wire::scores::{Scores, parse_score, score_text};

@@ -2,7 +2,7 @@
 
 use super::command::{parse_addr, payload_on};
 use super::frame::{Frame, text_of};
-use firedrill_protocols::contract::Endpoint;
+use firedrill_contract::Endpoint;
 use firedrill_protocols::redis::version::{Product, Version};
 use firedrill_protocols::redis::wire::info::{
     AttachedReplica, Details, Follows, Info, Link, LinkState, RoleReport,

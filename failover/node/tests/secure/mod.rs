@@ -4,12 +4,12 @@
 use crate::limits::{Frames, addr};
 use crate::publisher::{Kind, Message, Publisher, Server};
 use bytes::BytesMut;
-use firedrill_node::certificates::{Authority, Validity, put_identity, put_trust};
-use firedrill_node::disk::Disk;
-use firedrill_node::driver::*;
-use firedrill_node::memory_disk::MemoryDisk;
-use firedrill_node::tls::{IDENTITY, Refusal, Tls, TlsNet};
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
+use firedrill_driver::certificates::{Authority, Validity, put_identity, put_trust};
+use firedrill_driver::disk::Disk;
+use firedrill_driver::driver::*;
+use firedrill_driver::memory_disk::MemoryDisk;
+use firedrill_driver::tls::{IDENTITY, Refusal, Tls, TlsNet};
 use std::cell::RefCell;
 use std::io;
 use std::path::PathBuf;

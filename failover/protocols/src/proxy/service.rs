@@ -8,7 +8,7 @@ use super::{Proxied, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// How often silent machines are looked for (`--node-monitor-period`).
 const MONITOR: Duration = Duration::from_secs(5);

@@ -2,7 +2,7 @@
 //! (§6.4).
 
 use super::*;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 impl<E: Embed> Raft<E> {
     /// Puts a command into the log, as leader. `ticket` comes back in [`Event::Committed`] or [`Event::Ambiguous`].

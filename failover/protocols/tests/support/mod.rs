@@ -5,7 +5,7 @@
 //! protocol.
 #![allow(dead_code)]
 
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub const LATENCY: u64 = 1_000;

@@ -9,7 +9,7 @@ use crate::analysis::cover::objectives::loss_in_words;
 use crate::analysis::cover::seconds;
 use crate::analysis::damage;
 use crate::result::ScenarioSummary;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 impl<'a> Account<'a> {
     /// The loss of a restore is intended, and has a sentence of its own.

@@ -7,8 +7,8 @@ use crate::result::cover::{Advice, AdvisedChange, ChangedLine, Figures};
 use crate::result::{Campaign, ScenarioResult, Verdict};
 use crate::table::{Table, wrap};
 use crate::text::{NOT_MEASURED, Style, plural, printable};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::Span;
+use firedrill_contract::terms::CompactSort;
 
 /// A change must lower the [`harm`] by this much, which is about a quarter of one outage.
 const GAIN_MIN: f64 = 0.25;

@@ -4,7 +4,7 @@ use super::objectives::{Measured, Row};
 use crate::analysis::account::Account;
 use crate::result::Verdict;
 use crate::text::Mood;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// The result of a drill. The order is that of the cells in a group.

@@ -10,9 +10,9 @@ use crate::analysis::scenario::outcome::mood;
 use crate::result::cover::Topic;
 use crate::result::{ExpectationResult, Figure, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{Mood, NOT_MEASURED, bytes, capitalised, number, percent, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Expectation};
 use firedrill_checkers::measure::Span;
+use firedrill_contract::terms::CompactSort;
 
 /// Stands in the place of an objective that the user has not given.
 const NOT_GIVEN: &str = "none given";

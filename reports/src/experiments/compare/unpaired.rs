@@ -2,7 +2,7 @@
 
 use crate::result::{RunLine, Seed};
 use crate::text::{count, plural};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,7 @@
 use super::Point;
 use crate::formats::svg::{Drawing, Scale, round_ticks, unit};
 use crate::text::{data_size, ms, number};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde::Serialize;
 
 const GIB: f64 = (1_u64 << 30) as f64;

@@ -9,8 +9,8 @@ use crate::analysis::headline::{Answer, Mood, answers, longest_phase, mood};
 use crate::formats::svg::ranges::{axis_end, range};
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, count, ms, percent, percentile, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
+use firedrill_contract::terms::CompactSort;
 use maud::{Markup, PreEscaped, html};
 
 /// Everything above the first scenario: the failures, then the figures. Figures of unlike systems are not added up.

@@ -4,7 +4,7 @@
 use super::parts::{Cell, cell, number_cell, table};
 use crate::result::{Campaign, ScenarioSummary, Verdict};
 use crate::text::{count, ms, percentile};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@ use super::legend::legend;
 use super::parts::figure;
 use crate::formats::svg::swimlanes;
 use crate::result::{Campaign, StoredRun};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use maud::{Markup, html};
 
 /// Runs that are drawn.

@@ -3,8 +3,8 @@
 
 use super::{Drawing, Scale, round_ticks, unit};
 use crate::text::{bytes, number};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{Fact, Records};
+use firedrill_contract::terms::CompactSort;
 
 const WIDTH: f64 = 900.0;
 const HEIGHT: f64 = 170.0;

@@ -11,11 +11,11 @@ use crate::run::lanes::{
     node_name, outage_fault, outage_length, role_letter, role_word,
 };
 use crate::text::{capitalised, clock, count, ms};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::measure::Phases;
 use firedrill_checkers::measure::account::{Ending, Outage};
 use firedrill_checkers::record::{Mark, NodeClass, Records, Shard, SimTime};
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 const WIDTH: f64 = 1000.0;

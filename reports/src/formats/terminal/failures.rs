@@ -8,9 +8,9 @@ use crate::analysis::scenario::outcome::{complaints, mood};
 use crate::result::{Campaign, Judgement, ScenarioSummary, Verdict};
 use crate::table::Table;
 use crate::text::{plural, printable};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Sentence;
 use firedrill_checkers::symptoms::MetricFamily;
+use firedrill_contract::terms::CompactSort;
 use std::io;
 
 impl Terminal<'_> {

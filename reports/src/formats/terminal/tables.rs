@@ -8,9 +8,9 @@ use crate::analysis::{damage, outage};
 use crate::result::{ScenarioResult, ScenarioSummary, Verdict};
 use crate::table::{Cell, Table};
 use crate::text::{Mood, count, ms, ms_or, percentile, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::Span;
 use firedrill_checkers::stats::{Distribution, Sample};
+use firedrill_contract::terms::CompactSort;
 
 /// Marks an outage of which some time does not count.
 const LEFT_OUT_MARK: &str = "+";

@@ -2,8 +2,8 @@
 
 use super::names::Name;
 use super::packing::{Numbers, Texts, embedded};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::SimTime;
+use firedrill_contract::terms::CompactSort;
 use serde::Serialize;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

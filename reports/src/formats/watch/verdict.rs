@@ -8,12 +8,12 @@ use crate::result::cause::{Cause, Clue, ClueKind, Symptom};
 use crate::run::clues::{Knowledge, clues};
 use crate::run::lanes::judged_outage;
 use crate::text::{capitalised, ms, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Expectation;
 use firedrill_checkers::measure::account::{AnomalyKind, Ending};
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::properties::PropertyKind;
 use firedrill_checkers::text::listed;
+use firedrill_contract::terms::CompactSort;
 
 /// A headline states at most this many symptoms.
 const STATED: usize = 2;

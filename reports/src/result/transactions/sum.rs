@@ -2,9 +2,9 @@
 
 use super::{Example, TransactionSummary};
 use crate::result::{Campaign, ScenarioSummary, Seed};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::transactions::{Kind, ReplicaReads, Transactions};
 use firedrill_checkers::transactions::Level;
+use firedrill_contract::terms::CompactSort;
 
 impl Example {
     /// Examples with the same key are cases of one anomaly, and reports list them in the order of their keys.

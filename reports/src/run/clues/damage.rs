@@ -4,7 +4,6 @@ use super::{Scene, at, clue, time};
 use crate::analysis::steady_state::warning;
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::{count, plural};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::account::Damage;
 use firedrill_checkers::measure::account::damage::Shortfall;
 use firedrill_checkers::measure::steady_state::Change;
@@ -12,6 +11,7 @@ use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::behaviour::AbandonedRequest;
 use firedrill_checkers::record::roll_calls::{Flaw, Growth, describe};
 use firedrill_checkers::record::state::WeakerSetting;
+use firedrill_contract::terms::CompactSort;
 
 /// A clue names this many parts of the user's data, and counts the others.
 const PARTS_MAX: usize = 3;

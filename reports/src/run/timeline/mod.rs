@@ -10,13 +10,13 @@ use super::lanes::{failure_word, judged_outage, label_of, lanes, moment, node_na
 use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
     Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Note, Operation, Outcome, Purpose, Records,
     Role, SENT_AGAIN, SimTime,
 };
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Lines of a timeline that is not verbose: what fits on a screen.

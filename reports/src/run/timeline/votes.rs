@@ -2,8 +2,8 @@
 
 use crate::run::lanes::node_name;
 use crate::text::ms;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{Fact, FaultKind, Instant, Mark, NodeIndex, Records, Role, Shard, SimTime};
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// Candidates that stand within this time of the first, in microseconds, compete for the same votes.

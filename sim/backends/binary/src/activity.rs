@@ -4,7 +4,7 @@
 //! programs and removes their files. No caller can therefore mistake half a run for a whole one. A caller that has
 //! something to keep calls [`unless_stopped`]. Nothing here is visible to a run, so digests do not depend on it.
 
-use firedrill_secrets::run::mask;
+use firedrill_files::secrets::run::mask;
 use std::any::Any;
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

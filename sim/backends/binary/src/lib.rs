@@ -8,7 +8,7 @@
 //! - `world`, the [`World`] that the harness drives: it starts [`Program`]s, reads their logs, and injects faults.
 //! - `branching`, the [`Snapshots`]: many runs continue copies of one world.
 //!
-//! This crate is a part of `firedrill-engine` and has no stable interface of its own. It is no security sandbox: it keeps
+//! `docker` runs the same drills on a real engine, and `stacks` unwinds the programs. The simulation is no security sandbox: it keeps
 //! well-behaved programs from reaching the host by accident.
 
 #![deny(unsafe_code)]
@@ -17,6 +17,7 @@ pub mod activity;
 pub mod application;
 mod container;
 pub mod data;
+pub mod docker;
 pub mod examination;
 mod fingerprint;
 pub mod host;
@@ -36,6 +37,8 @@ mod branching;
 mod guest;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod linux;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod stacks;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod world;
 

@@ -1,6 +1,6 @@
 //! Describes what the processes of a container see and may do, as the OCI runtime specification does.
 
-use firedrill_images::Image;
+use firedrill_containers::images::Image;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -82,7 +82,10 @@ impl Sandbox {
     /// The sandbox of a slot in which no pod has run yet.
     #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     pub(crate) fn empty() -> Sandbox {
-        let root = firedrill_images::Entry::new(firedrill_images::Kind::Directory(Arc::default()), 0o755);
+        let root = firedrill_containers::images::Entry::new(
+            firedrill_containers::images::Kind::Directory(Arc::default()),
+            0o755,
+        );
         Sandbox::new(Image::new(String::new(), Default::default(), root).into(), String::new())
     }
 

@@ -2,7 +2,7 @@
 
 use crate::stage::{compiled, natively, script_output};
 use firedrill_binary::{Command, Exit, Mount, Sandbox, Source, run_container};
-use firedrill_images::{Config, Entry, Image, Kind};
+use firedrill_containers::images::{Config, Entry, Image, Kind};
 use std::path::Path;
 use std::sync::Arc;
 

@@ -44,7 +44,7 @@ pub use unready::{Unready, UnreadyKind};
 
 use firedrill_binary::Exit;
 use firedrill_binary::orchestration::Runtime;
-use firedrill_images::Image;
+use firedrill_containers::images::Image;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -137,7 +137,7 @@ pub fn standard_labels(number: u8, zones: u8) -> BTreeMap<String, String> {
     let all = [
         ("kubernetes.io/hostname", &*name),
         ("kubernetes.io/os", "linux"),
-        ("kubernetes.io/arch", firedrill_images::ARCHITECTURE),
+        ("kubernetes.io/arch", firedrill_containers::images::ARCHITECTURE),
         ("topology.kubernetes.io/region", "here"),
         ("topology.kubernetes.io/zone", &zone),
     ];

@@ -1,8 +1,11 @@
-//! Compiles the worlds of [`firedrill_simulator`] for each of our models, and re-exports that crate. The two are apart so that
-//! real programs, which need the simulator, do not depend on the models.
+//! Instantiates the backends for each protocol. Generic code is compiled in the crate that names its concrete
+//! types, so naming them here gives the backends this crate's optimisation level.
 
-pub mod compiled;
+use firedrill_protocols::{agent, cluster, memgraph, raft, sentinel};
+use firedrill_simulator::simulation::Worlds;
 
-pub use firedrill_simulator::{kernel, own, secrets, shared, tcp, trace, turmoil, view, world};
-
-pub use shared::{certificates, children, load};
+pub static AGENT: Worlds<agent::Agent> = Worlds::new();
+pub static CLUSTER: Worlds<cluster::Cluster> = Worlds::new();
+pub static MEMGRAPH: Worlds<memgraph::Memgraph> = Worlds::new();
+pub static RAFT: Worlds<raft::service::Service> = Worlds::new();
+pub static SENTINEL: Worlds<sentinel::SentinelSystem> = Worlds::new();

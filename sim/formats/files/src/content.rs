@@ -1,6 +1,6 @@
 //! Turns what a command wants to store into the bytes of a file. This is where secrets are masked.
 
-use firedrill_secrets::mask;
+use crate::secrets::mask;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::borrow::Cow;
@@ -52,7 +52,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_secrets::{Passwords, remember};
+    use crate::secrets::{Passwords, remember};
     use std::io::read_to_string;
 
     #[test]

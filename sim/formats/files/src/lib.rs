@@ -9,8 +9,10 @@
 mod content;
 mod draft;
 mod folder;
+pub mod input;
 mod named;
 pub mod seal;
+pub mod secrets;
 mod temporary;
 
 pub use content::Content;

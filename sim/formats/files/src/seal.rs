@@ -1,6 +1,6 @@
 //! Lets a single file show whether it was edited. No list has such a file, so it carries its own checksum.
 
-use firedrill_secrets::mask;
+use crate::secrets::mask;
 use std::path::Path;
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -1,10 +1,12 @@
 //! Reads the built-in scenarios (the gallery), which are embedded in the program for use outside a checkout. Paths that
 //! begin with [`BUILT_IN`] refer to embedded files, and all other paths are read from the disk.
 
+pub mod profiles;
+
 #[cfg(reads_checkout)]
 mod listing;
 
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::io;
 use std::path::{Path, PathBuf};
 

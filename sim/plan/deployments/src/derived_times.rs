@@ -1,6 +1,6 @@
 //! Traces the times of the drills back to the settings of the user's servers, so that an error can name those settings.
 
-use firedrill_servers::{Catalog, Product, Timing};
+use firedrill_gallery::profiles::{Catalog, Product, Timing};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 

@@ -2,8 +2,8 @@
 
 use firedrill_binary::activity;
 use firedrill_binary::host::Trouble;
-pub use firedrill_images::{Cache, CachedImage, Error};
-use firedrill_images::{Progress, Store};
+pub use firedrill_containers::images::{Cache, CachedImage, Error};
+use firedrill_containers::images::{Progress, Store};
 use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock, PoisonError};
 

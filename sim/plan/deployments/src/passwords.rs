@@ -1,7 +1,7 @@
 //! Finds the passwords in a scenario, which results must replace with references.
 
 use super::programs::path_step;
-use firedrill_secrets::{is_password, is_secret_name, places};
+use firedrill_files::secrets::{is_password, is_secret_name, places};
 use serde_json::Value;
 
 /// The fields of a scenario that hold prose, in which the word "password" is followed by no password.

@@ -28,20 +28,20 @@ pub struct Findings {
 impl Findings {
     /// Has the run of this thread, and all output of the process, mask the secrets that are known so far.
     pub fn mask_passwords(&self) {
-        let mut known = firedrill_secrets::Passwords::default();
+        let mut known = firedrill_files::secrets::Passwords::default();
         for secret in &self.passwords {
             known.learn(secret);
             // A private value counts even if it looks like a path or a variable.
-            if firedrill_secrets::is_long(secret) && !secret.contains('\n') {
+            if firedrill_files::secrets::is_long(secret) && !secret.contains('\n') {
                 known.insert(secret);
             }
         }
         // The process knows which of its secrets only their source has made secret, and a patch may change those.
-        let of_process = firedrill_secrets::known();
-        let mut new = firedrill_secrets::Passwords::default();
+        let of_process = firedrill_files::secrets::known();
+        let mut new = firedrill_files::secrets::Passwords::default();
         known.iter().filter(|secret| !of_process.contains(secret)).for_each(|secret| new.insert(secret));
-        firedrill_secrets::remember(&new);
-        firedrill_secrets::run::with_passwords(|all| all.add_all(&known));
+        firedrill_files::secrets::remember(&new);
+        firedrill_files::secrets::run::with_passwords(|all| all.add_all(&known));
     }
 }
 

@@ -6,7 +6,7 @@ use firedrill_binary::{Command, Deployment, Program, Query, Start};
 use firedrill_clients::http::wire::{self, HTTP_1_0};
 use firedrill_clients::{Address, Login, Request, Settings};
 use firedrill_contract::Ipv4Addr;
-use firedrill_servers::{Catalog, HELP, Product, Purpose};
+use firedrill_gallery::profiles::{Catalog, HELP, Product, Purpose};
 use firedrill_simulator::world::Data;
 use regex_lite::Regex;
 use serde::Deserialize;

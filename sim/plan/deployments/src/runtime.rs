@@ -4,7 +4,7 @@
 
 use crate::error::HostError;
 use firedrill_binary::{Deployment, Report, Snapshots, TwoWatchers};
-use firedrill_images::{Image, Store};
+use firedrill_containers::images::{Image, Store};
 use firedrill_simulator::layout::NoModel;
 use firedrill_simulator::shared::settings::Settings;
 use firedrill_simulator::world::Layout;
@@ -18,7 +18,7 @@ thread_local! {
 
 pub trait ContainerRuntime {
     /// `store` has the places in which the user wants images to be sought.
-    fn image(&self, store: &Store, name: &str) -> Result<Arc<Image>, firedrill_images::Error>;
+    fn image(&self, store: &Store, name: &str) -> Result<Arc<Image>, firedrill_containers::images::Error>;
 
     fn check_host(&self) -> Result<(), HostError>;
 
@@ -34,7 +34,7 @@ pub trait ContainerRuntime {
 pub struct Simulation;
 
 impl ContainerRuntime for Simulation {
-    fn image(&self, store: &Store, name: &str) -> Result<Arc<Image>, firedrill_images::Error> {
+    fn image(&self, store: &Store, name: &str) -> Result<Arc<Image>, firedrill_containers::images::Error> {
         store.image(name)
     }
 

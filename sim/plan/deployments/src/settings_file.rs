@@ -6,7 +6,7 @@ use crate::error::InputError;
 use crate::kubernetes;
 use crate::programs::description::{ClientOperation, Event};
 use crate::settings_hints::{DNS_PODS, is_about_cluster};
-use firedrill_compose::settings::Settings;
+use firedrill_containers::compose::settings::Settings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Joins the hints of a `firedrill.yaml` with those of the deployment's files.
 
 use crate::programs::application::TestedApplication;
-use firedrill_compose::settings::{FILE_NAME, Settings, override_hints};
+use firedrill_containers::compose::settings::{FILE_NAME, Settings, override_hints};
 use serde_json::Value;
 
 /// The settings of the system that hints can give.

@@ -3,9 +3,9 @@
 use crate::draft::Draft;
 use crate::folder::Files;
 use crate::profile::Profile;
-use firedrill_input::Error;
-use firedrill_input::secrets::Secrets;
-use firedrill_scenario::reservations::{RESERVATIONS, Reservations};
+use firedrill_engine::scenario::reservations::{RESERVATIONS, Reservations};
+use firedrill_files::input::Error;
+use firedrill_files::input::secrets::Secrets;
 use std::collections::BTreeSet;
 
 /// Adds the caveats and the accepted risks to the deployment's file, with passwords masked. It fails if a risk names an

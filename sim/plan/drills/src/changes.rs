@@ -4,8 +4,8 @@ use crate::draft::Draft;
 use crate::expect::{Objectives, PROBE_INTERVAL_MAX_MS, RPO_METRICS, RTO_METRICS};
 use crate::profile::{Workload, millis};
 use crate::standard::ms;
-use firedrill_input::Error;
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
+use firedrill_files::input::Error;
 use serde::Deserialize;
 use serde_json::Value;
 

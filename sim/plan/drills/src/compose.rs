@@ -5,11 +5,11 @@ use crate::containers::failed_discovery;
 use crate::draft::Draft;
 use crate::folder::record::seen_from;
 use crate::read_profile::checked_catalog;
-use firedrill_compose::{Omission, Project};
+use firedrill_containers::compose::{Omission, Project};
 use firedrill_deployments::compose::Config;
 use firedrill_deployments::error::DiscoveryError;
-use firedrill_input::Error;
-use firedrill_input::{Ledger, Place};
+use firedrill_files::input::Error;
+use firedrill_files::input::{Ledger, Place};
 use std::path::{Path, PathBuf};
 
 /// Reads the project of these files, and boots it once to discover its servers and their roles. The paths in the draft
@@ -24,13 +24,13 @@ pub fn draft(
     inputs: &Request,
 ) -> Result<Draft, Error> {
     check_inputs(&files, &env_files, inputs)?;
-    let request = firedrill_compose::Request {
+    let request = firedrill_containers::compose::Request {
         files: files.into_iter().chain(inputs.settings_file().cloned()).collect(),
         env_files,
         profiles: inputs.profiles.clone(),
         variables: inputs.environment.clone(),
     };
-    let project = firedrill_compose::load(&request)?;
+    let project = firedrill_containers::compose::load(&request)?;
     project.passwords.iter().for_each(|password| ledger.secrets().learn(password));
     project
         .services
@@ -127,7 +127,11 @@ fn unset_variables(project: &Project) -> Option<String> {
 
 /// Adds to the draft what the parser left out, and what it took from outside the named files. A key that the parser
 /// could not honour keeps every drill from passing.
-fn add_findings_of_parser(project: &Project, request: &firedrill_compose::Request, deployment: &mut Draft) {
+fn add_findings_of_parser(
+    project: &Project,
+    request: &firedrill_containers::compose::Request,
+    deployment: &mut Draft,
+) {
     let name = |path: &Path| path.file_name().unwrap_or_default().display().to_string();
     for item in &project.not_honoured {
         // The deployment's file must not depend on the folder in which the import ran.

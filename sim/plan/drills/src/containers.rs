@@ -3,10 +3,10 @@
 use crate::draft::Draft;
 use crate::profile::{Profile, millis};
 use crate::read_profile::{InvalidProfile, derived_time_error};
-use firedrill_compose::settings::Settings;
+use firedrill_containers::compose::settings::Settings;
 use firedrill_deployments::error::DiscoveryError;
 use firedrill_deployments::topology::FirstStart;
-use firedrill_input::{Error, Ledger};
+use firedrill_files::input::{Error, Ledger};
 use serde_json::{Value, json};
 
 const WRITES_PASSWORD: &str = "this would write a password into the drills";

@@ -1,6 +1,6 @@
 //! Holds one of the user's experiments of Chaos Mesh.
 
-use firedrill_scenario::NOT_SIMULATED;
+use firedrill_engine::scenario::NOT_SIMULATED;
 use serde_json::{Value, json};
 
 /// An experiment, a schedule or a workflow of Chaos Mesh, in the words of a scenario.

@@ -43,7 +43,6 @@ pub use catalog::{SAMPLE_DRILL, failure_rank, is_short_race, manual_page, title_
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;
-pub use firedrill_deployments::size::ByteRate;
 pub use fit::model_on_programs;
 pub use folder::{COPIES, Files, open_folder};
 pub use model::{Model, ModelFacts, ModelKind, NodeConfig};
@@ -56,7 +55,7 @@ pub use request::Request;
 pub use servers::Server;
 pub use sources::{check_sources, may_be_outdated};
 
-use firedrill_input::{Error, Ledger};
+use firedrill_files::input::{Error, Ledger};
 
 use folder::record::Record;
 

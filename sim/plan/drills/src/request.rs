@@ -9,10 +9,10 @@ use firedrill_deployments::compose::TestedApplication;
 use firedrill_deployments::kubernetes::check_namespace;
 use firedrill_deployments::size::{ByteRate, Size};
 use firedrill_deployments::topology::Topology;
-use firedrill_input::Error;
-use firedrill_input::secrets::{Secrets, is_secret_name};
-use firedrill_input::text::normalized;
-use firedrill_scenario::units::Bytes;
+use firedrill_engine::scenario::units::Bytes;
+use firedrill_files::input::Error;
+use firedrill_files::input::secrets::{Secrets, is_secret_name};
+use firedrill_files::input::text::normalized;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -105,7 +105,9 @@ impl Request {
 
     /// Checks the `firedrill.yaml` among the files, moves it to their end, and takes from it the options that are not given.
     fn add_settings(&mut self) -> Result<(), Error> {
-        let (files, Some(file)) = firedrill_compose::settings::separate(&self.from)? else { return Ok(()) };
+        let (files, Some(file)) = firedrill_containers::compose::settings::separate(&self.from)? else {
+            return Ok(());
+        };
         let settings = CheckedSettings::of(file)?;
         let taken = SettingsRecord {
             gave_files: files.is_empty(),

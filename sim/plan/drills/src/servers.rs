@@ -9,10 +9,10 @@ use crate::fit::Fit;
 use crate::profile::{Profile, millis};
 use firedrill_checkers::text::plural;
 use firedrill_deployments::compose::NodeRole;
+use firedrill_files::input::Error;
+use firedrill_files::input::Place;
+use firedrill_gallery::profiles::Product;
 use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, SERVER};
-use firedrill_input::Error;
-use firedrill_input::Place;
-use firedrill_servers::Product;
 use serde_json::{Map, Value};
 use std::path::Path;
 
@@ -134,7 +134,7 @@ fn reads_stale(programs: &Value) -> bool {
 /// Says what must be installed.
 fn needs(programs: &Value) -> Option<String> {
     let mut packages: Vec<&str> = programs["needs"].as_object()?.values().filter_map(Value::as_str).collect();
-    firedrill_terms::CompactSort::compact_sort(&mut packages[..]);
+    firedrill_contract::terms::CompactSort::compact_sort(&mut packages[..]);
     packages.dedup();
     (!packages.is_empty())
         .then(|| format!("the drills run the installed programs of these packages: {}", packages.join(", ")))

@@ -2,7 +2,7 @@
 
 use crate::{Draft, Request};
 use firedrill_checkers::text::ms;
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 
 impl Draft {
     /// Sets the time of a backup from the declared data size, if the profile has a restore, and warns if backups would

@@ -6,9 +6,9 @@ use crate::settings::{CheckedSettings, dot_if_empty};
 use crate::{Draft, Reader, Request};
 use firedrill_checkers::text::listed;
 use firedrill_checkers::text::shell_word;
+use firedrill_files::input::text::{self, normalized};
+use firedrill_files::input::{Error, Ledger};
 use firedrill_gallery::DEPLOYMENT;
-use firedrill_input::text::{self, normalized};
-use firedrill_input::{Error, Ledger};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -175,7 +175,7 @@ fn outdated(folder: &Path, changed: &[String]) -> Error {
 /// words, so only those copies and numbers count that both have.
 fn contradicts(draft: &Draft, record: &Record, ledger: &Ledger) -> bool {
     fn differ(one: &Value, other: &Value) -> bool {
-        let is_time = |text: &str| text.parse::<firedrill_scenario::Span>().is_ok();
+        let is_time = |text: &str| text.parse::<firedrill_engine::scenario::Span>().is_ok();
         match (one, other) {
             (Value::Object(fields), _) => fields.iter().any(|(key, value)| differ(value, &other[key])),
             (Value::String(one), Value::String(other)) => is_time(one) && one != other,

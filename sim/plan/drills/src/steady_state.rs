@@ -4,8 +4,8 @@ use crate::expect::Expect;
 use crate::fit::{Fit, Load, Plan, sets_times};
 use crate::profile::millis;
 use firedrill_deployments::compose::NodeRole;
-use firedrill_input::Error;
-use firedrill_scenario::{At, Span, SteadyState};
+use firedrill_engine::scenario::{At, Span, SteadyState};
+use firedrill_files::input::Error;
 
 /// With a longer watch, the clients only write once a second. The usual load would cost more than the containers do.
 const USUAL_LOAD_MAX_MS: u64 = 300_000;

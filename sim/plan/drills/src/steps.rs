@@ -4,7 +4,7 @@ use crate::expect::{Objectives, RPO_METRICS, RTO_METRICS};
 use crate::folder::Changes;
 use crate::folder::record::{Record, WrittenBy};
 use crate::{Draft, Files, Reader, Report, Request, Server, caveats, report, sources};
-use firedrill_input::{Account, Error, Ledger};
+use firedrill_files::input::{Account, Error, Ledger};
 
 /// Reads a deployment, which boots it if it runs containers, and writes or updates its folder of drills. The folder
 /// changes only after all checks have passed. The report and the error may still hold passwords, which the caller must
@@ -15,7 +15,7 @@ pub(crate) fn write_drills(ledger: &Ledger, given: &Request, read: Reader) -> Re
     let options = given.completed(remembered)?;
 
     // The printed commands name this folder.
-    firedrill_input::secrets::keep_public(&options.out.to_string_lossy());
+    firedrill_files::input::secrets::keep_public(&options.out.to_string_lossy());
 
     // A command may replace the drills that it has written for its own run, but not those of the user.
     let is_disposable = |record: &Record| given.forget_options && record.written_by() == WrittenBy::Run;

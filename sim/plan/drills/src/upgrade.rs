@@ -4,7 +4,7 @@ use crate::draft::Draft;
 use crate::platform::{Setting, refused_upgrade, refused_upgrade_of_model};
 use crate::profile::Upgrade;
 use firedrill_deployments::compose::NodeRole;
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 
 impl Draft {
     /// Adds the release of `--upgrade-to` to the deployment.

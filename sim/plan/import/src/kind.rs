@@ -7,10 +7,10 @@ use crate::translation::redis::{foreign, pika, printed};
 use crate::translation::sources::files::TextKind;
 use crate::translation::sources::other_software::{self, Software};
 use crate::translation::sources::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
-use firedrill_compose::settings::COMPOSE_KEYS;
-use firedrill_input::Place;
-use firedrill_input::rules::is_listed;
-use firedrill_input::yaml::Cursor;
+use firedrill_containers::compose::settings::COMPOSE_KEYS;
+use firedrill_files::input::Place;
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::yaml::Cursor;
 use std::path::Path;
 
 const SUPPORTED: &str = "give a redis.conf, sentinel.conf, pika.conf or patroni.yml, what `redis-cli` prints, a Compose file, the values of a Helm chart, \

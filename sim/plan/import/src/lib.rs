@@ -12,17 +12,18 @@ mod sorted;
 mod translation;
 
 pub use find::{command_for_working_folder, find_deployment};
+pub use firedrill_deployments::size::ByteRate;
 pub use firedrill_drills::kubernetes::HelmOptions;
 pub use firedrill_drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
-pub use firedrill_drills::{ByteRate, SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
-pub use firedrill_input::{Error, text::piped, withheld};
+pub use firedrill_drills::{SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
+use firedrill_files::input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};
 pub use rendering::{Origin, Untraced};
 
 use firedrill_drills::kubernetes::Derived;
 use firedrill_drills::{Draft, Request};
-use firedrill_input::{Ledger, yaml};
+use firedrill_files::input::{Ledger, yaml};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use translation::sources::files::Documents;

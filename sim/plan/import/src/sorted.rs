@@ -4,8 +4,8 @@ use crate::kind::{self, DocumentKind};
 use crate::translation::sources::files::{Documents, Sorted, TextKind};
 use crate::translation::sources::{other_software, session};
 use firedrill_drills::Request;
-use firedrill_input::yaml::{self, Node};
-use firedrill_input::{Error, Ledger, Place, text};
+use firedrill_files::input::yaml::{self, Node};
+use firedrill_files::input::{Error, Ledger, Place, text};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

@@ -1,8 +1,8 @@
 //! The descriptions of servers, and the standard drills for them.
 
 use crate::project::{Project, assert_says, refusal, report};
-use firedrill_engine::gallery::{scenarios, servers};
 use firedrill_engine::scenario::load;
+use firedrill_gallery::{scenarios, servers};
 use firedrill_import::Options;
 use serde_json::{Value, json};
 use std::time::Duration;

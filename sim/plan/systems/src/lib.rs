@@ -14,20 +14,19 @@ mod sentinel;
 pub mod servers;
 
 pub use error::ProgramsError;
-pub use firedrill_deployments::{Containers, topology};
-pub use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
-pub use firedrill_worlds::compiled::Worlds;
-pub use own::OwnCode;
+use firedrill_deployments::{Containers, topology};
+use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
+use firedrill_simulator::simulation::Worlds;
 pub use redis_server::written_for;
 
-pub use firedrill_simulator::layout::{Builder, Client, Network, SIMULATED};
+use firedrill_simulator::layout::{Builder, Client, Network, SIMULATED};
 
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::{NodeClass, NodeIndex, SimTime};
-use firedrill_node::driver::Wire;
-use firedrill_protocols::contract::{Key, Shard, SocketAddrV4, System};
+use firedrill_contract::units::Span;
+use firedrill_contract::{Key, Shard, SocketAddrV4, System};
+use firedrill_driver::driver::Wire;
 use firedrill_protocols::redis::persistence::Persistence;
-use firedrill_protocols::units::Span;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Layout, Zones};
 use schemars::JsonSchema;
@@ -42,7 +41,7 @@ pub trait SystemUnderTest {
     /// Its machines and processes, with one process for each of `clients` (its own client role).
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<Self::System>;
 
-    /// Its simulated worlds. Those of [`firedrill_worlds::compiled`] are twice as fast as what is compiled in this crate.
+    /// Its simulated worlds. Those of [`firedrill_worlds`] are twice as fast as what is compiled in this crate.
     fn worlds() -> Worlds<Self::System> {
         Worlds::new()
     }

@@ -3,9 +3,9 @@
 
 use super::{Builder, Client, Network, SystemUnderTest, Visit};
 use firedrill_checkers::record::NodeClass;
-use firedrill_protocols::contract::Shard;
-use firedrill_protocols::units::Span;
-pub use firedrill_simulator::own::OwnCode;
+use firedrill_contract::Shard;
+use firedrill_contract::units::Span;
+use firedrill_simulator::own::OwnCode;
 use firedrill_simulator::world::{Layout, Machine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -2,15 +2,16 @@
 
 use super::{Builder, Client, Mention, Network, SystemUnderTest};
 use firedrill_checkers::record::NodeClass;
-use firedrill_node::driver::{Frames, Wire};
-use firedrill_protocols::contract::Shard;
+use firedrill_contract::Shard;
+use firedrill_contract::settings;
+use firedrill_contract::units::Span;
+use firedrill_driver::driver::{Frames, Wire};
 use firedrill_protocols::raft::quirks::Quirks;
 use firedrill_protocols::raft::service::{self, Kind, Server, ServerConfig, Service};
 use firedrill_protocols::raft::{self, Member};
-use firedrill_protocols::settings;
-use firedrill_protocols::units::Span;
+use firedrill_simulator::simulation::Worlds;
 use firedrill_simulator::world::Layout;
-use firedrill_worlds::compiled::{self, Worlds};
+use firedrill_worlds as compiled;
 use std::rc::Rc;
 
 const PORT_CLIENT: u16 = 7000;

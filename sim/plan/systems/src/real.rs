@@ -1,14 +1,14 @@
 //! Lets a scenario name a deployment of real programs as its system.
 
-use crate::{
-    Client, Network, OwnCode, Problem, ProgramsError, RealPrograms, SystemUnderTest, Visit, compose,
-    kubernetes, programs,
-};
+use crate::{Problem, ProgramsError, SystemUnderTest, Visit};
 use firedrill_checkers::measure::Voters;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Key, Shard, System};
 use firedrill_deployments::RealSystem;
-use firedrill_protocols::contract::{Key, Shard, System};
-use firedrill_protocols::units::Span;
+use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
 use firedrill_simulator::layout::no_model;
+use firedrill_simulator::layout::{Client, Network};
+use firedrill_simulator::own::OwnCode;
 use firedrill_simulator::world::{Layout, Process};
 
 macro_rules! systems_under_test {

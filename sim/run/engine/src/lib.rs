@@ -6,6 +6,7 @@
 //! modules come from the crates below.
 
 #[macro_use]
+pub mod scenario;
 pub mod stderr;
 
 pub mod backends;
@@ -16,12 +17,3 @@ pub mod own;
 pub mod passwords;
 pub mod run;
 pub mod testing;
-
-pub use firedrill_checkers::CompactSort;
-pub use firedrill_deployments::images;
-pub use firedrill_gallery as gallery;
-pub use firedrill_input::nearest;
-pub use firedrill_scenario::reservations;
-pub use firedrill_scenario::{self as scenario, faults, units};
-pub use firedrill_systems as systems;
-pub use firedrill_worlds::{certificates, kernel, trace, view, world};

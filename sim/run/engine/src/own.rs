@@ -36,20 +36,21 @@
 //!
 //! A fault that cannot reach your code has no effect. [`Drill::hold`] then fails as inconclusive and gives the reason.
 
-pub use firedrill_protocols::contract::{Failure, Key, Observation, Op, Outcome, Role, Value};
-pub use firedrill_worlds::own::{Asker, Client, Env, Files, fs, net, signal};
+pub use firedrill_contract::{Failure, Key, Observation, Op, Outcome, Role, Value};
+pub use firedrill_simulator::own::{Asker, Client, Env, Files, fs, net, signal};
 
 use crate::backends::Backend;
 use crate::campaign::{Job, judge, line_from};
-use crate::faults::{Fault, Keeps};
 use crate::run::{Detail, Outcome as Run, Setup, drive, kernel_settings, measure};
+use crate::scenario::faults::{Fault, Keeps};
 use crate::scenario::{Loaded, layout_of, load_text};
-use crate::systems::{SIMULATED, SystemConfig};
 use crate::testing;
-use crate::world::World;
 use firedrill_reports::result::{Campaign, RunLine, Verdict};
-use firedrill_worlds::own::isolation::RealFiles;
-use firedrill_worlds::own::{Begin, Make, OwnWorld, Program, ended, isolation, operations, system};
+use firedrill_simulator::layout::SIMULATED;
+use firedrill_simulator::own::isolation::RealFiles;
+use firedrill_simulator::own::{Begin, Make, OwnWorld, Program, ended, isolation, operations, system};
+use firedrill_simulator::world::World;
+use firedrill_systems::SystemConfig;
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::io;

@@ -2,7 +2,7 @@
 
 use crate::scenario::{Loaded, Scenario, references};
 use firedrill_deployments::passwords::fields_with_passwords;
-use firedrill_secrets::{MASK, is_secret_name, places};
+use firedrill_files::secrets::{MASK, is_secret_name, places};
 use serde_json::{Map, Value};
 
 /// A shorter text around the expression of a template, or a shorter number, is no password.
@@ -16,7 +16,7 @@ const MARK: char = '\u{1}';
 
 /// The passwords of a scenario.
 #[derive(Clone, Debug, Default)]
-pub struct Passwords(pub(crate) firedrill_secrets::Passwords);
+pub struct Passwords(pub(crate) firedrill_files::secrets::Passwords);
 
 impl Passwords {
     /// Finds the passwords in the settings, variables, commands and files of a scenario's system, and in its faults.
@@ -87,7 +87,7 @@ struct Search<'a> {
     settings: &'a Map<String, Value>,
     /// The setting of each expression that was marked.
     used: Vec<&'a Value>,
-    found: firedrill_secrets::Passwords,
+    found: firedrill_files::secrets::Passwords,
 }
 
 impl Search<'_> {

@@ -2,8 +2,8 @@
 //! program and its campaign. A library such as anstream is not enough, because it passes escape sequences on to a
 //! terminal, and commands on to a CI service.
 
+use firedrill_files::secrets::mask;
 use firedrill_reports::text::{Style, harmless};
-use firedrill_secrets::mask;
 use std::io::Write;
 
 /// Writes lines that have no secret, and in which no text from a user's file acts on the terminal or a CI service.

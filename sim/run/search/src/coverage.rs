@@ -214,7 +214,7 @@ impl Coverage {
 mod tests {
     use super::*;
     use firedrill_checkers::record::Sentence;
-    use firedrill_protocols::contract::Op;
+    use firedrill_contract::Op;
 
     #[test]
     fn a_killed_command_is_told_from_one_that_has_crashed_or_was_refused() {

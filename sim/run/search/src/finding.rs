@@ -171,7 +171,7 @@ mod tests {
     use crate::plan::untimed;
     use crate::rule_name::RuleName;
     use crate::rules::Proof;
-    use firedrill_engine::world::FileHarm;
+    use firedrill_simulator::world::FileHarm;
     use serde_json::json;
 
     #[test]

@@ -4,7 +4,7 @@ use crate::finding::Finding;
 use crate::lab::Shown;
 use crate::search::Search;
 use crate::{Error, excuses, page};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Capsule, Job, line_from};
 use firedrill_engine::explore::terse;

@@ -1,6 +1,6 @@
 //! Joins the fields of several files `search.yaml`.
 
-use firedrill_servers::formula::{Formula, Scope};
+use firedrill_gallery::profiles::formula::{Formula, Scope};
 use serde_json::{Map, Value, json};
 
 pub(crate) type Fields = Map<String, Value>;

@@ -1,7 +1,7 @@
 //! Adds what operators do to pods, and the time that Kubernetes needs to bring pods back.
 
 use crate::description::Command;
-use firedrill_engine::systems::kubernetes::PodFacts;
+use firedrill_deployments::kubernetes::PodFacts;
 use serde_json::{Value, json};
 
 /// The kubelet waits up to this many seconds before it restarts a container that keeps failing.
@@ -42,7 +42,8 @@ pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
     let rollout = pods.count as f64 * (pods.grace_period.0.as_secs_f64().min(GRACE_MAX) + ready);
     for (name, more) in [("rejoins", ready), ("recovery", BACK_OFF_MAX + rollout)] {
         description[name] =
-            (firedrill_servers::formula::seconds_in(&description[name]).unwrap_or_default() + more).into();
+            (firedrill_gallery::profiles::formula::seconds_in(&description[name]).unwrap_or_default() + more)
+                .into();
     }
 }
 

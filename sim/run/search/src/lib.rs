@@ -41,7 +41,7 @@ mod variant;
 mod verdict;
 
 pub use finding::Finding;
-pub use firedrill_input::Error;
+pub use firedrill_files::input::Error;
 pub use folder::{Folder, TAG};
 pub use lab::{Lab, Shown, Stopped};
 pub use search::{Search, Strategy};

@@ -4,7 +4,7 @@ use crate::description::Description;
 use crate::excuses::{Excuse, Excuses};
 use crate::plan::Plan;
 use firedrill_checkers::record::{Fact, FaultKind, FaultRecord, Life, Observation, Records, Role};
-use firedrill_servers::Job;
+use firedrill_gallery::profiles::Job;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn a_resharding_is_unfinished_until_its_last_line() {
-        let job = &firedrill_servers::Catalog::built_in().by_id("cluster").unwrap().jobs[0];
+        let job = &firedrill_gallery::profiles::Catalog::built_in().by_id("cluster").unwrap().jobs[0];
         let is_open = |begins_after: &str| {
             let reshard = serde_json::json!({"from": "node-1", "to": "node-2", "first": 0, "last": 1, "begins_after": begins_after});
             let scenario = serde_json::json!({"name": "a", "system": {"cluster": {"reshard": reshard}}, "duration": "5s"});

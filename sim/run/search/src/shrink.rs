@@ -8,7 +8,7 @@ use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule};
 use firedrill_engine::explore::holds;
-use firedrill_engine::faults::{DelayThreads, Fault};
+use firedrill_engine::scenario::faults::{DelayThreads, Fault};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

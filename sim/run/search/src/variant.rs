@@ -8,8 +8,8 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{
     Bursts, LoadError, Scenario, Workload, load_begins, load_text, merge, view_of,
 };
-use firedrill_engine::systems::SystemConfig;
-use firedrill_servers::formula::{Formula, FormulaError, Scope};
+use firedrill_gallery::profiles::formula::{Formula, FormulaError, Scope};
+use firedrill_systems::SystemConfig;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -105,7 +105,7 @@ impl Variant {
                 Vec::new()
             },
             shards: view.shards(),
-            has_primary: firedrill_engine::systems::servers::show_failovers(&scenario.system),
+            has_primary: firedrill_systems::servers::show_failovers(&scenario.system),
             first_fault: load_begins(&scenario).micros() / 1_000,
             background: description.background.clone(),
             ..Variant::default()

@@ -2,13 +2,13 @@
 //! compares them with an objective.
 
 use super::sweep::Format;
-use crate::campaign::{Job, cores, judge, line_without_digest, spread};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{select, stdout};
 use crate::cli::{Cli, Exit, Failure};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::slo::{YEAR, YearEstimate, lost_in_words};
+use firedrill_engine::campaign::{Job, cores, judge, line_without_digest, spread};
 use firedrill_reports::text::printable;
 use serde::Serialize;
 

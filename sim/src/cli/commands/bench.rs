@@ -2,13 +2,13 @@
 //! its target. The benchmarks are in the crate `firedrill-bench`.
 
 use super::report;
-use crate::backends::Backend;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::select;
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::Loaded;
 use clap::ValueEnum;
 use firedrill_bench::{Bench, Section};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::scenario::Loaded;
 use std::path::Path;
 
 /// Arguments of `bench`.

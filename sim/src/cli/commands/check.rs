@@ -1,6 +1,5 @@
 //! Implements `firedrill check`, which checks a recorded history.
 
-use crate::campaign::cores;
 use crate::cli::support::stdout;
 use crate::cli::{Exit, Failure};
 use clap::ValueEnum;
@@ -8,6 +7,7 @@ use firedrill_checkers::import::{self, ImportError, ImportedHistory, Model, Time
 use firedrill_checkers::linear::columns::Columns;
 use firedrill_checkers::linear::{self, Overall, Source};
 use firedrill_checkers::transactions::Report as Transactions;
+use firedrill_engine::campaign::cores;
 use firedrill_reports::result::StoredRun;
 use firedrill_reports::text::{Style, harmless};
 use firedrill_reports::text::{escape, shell_word};
@@ -153,7 +153,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     } else {
         // Read once: of a pipe there is no second time.
         let bytes = import::read(&args.history).map_err(unreadable)?;
-        match crate::campaign::unpack_run(&bytes) {
+        match firedrill_engine::campaign::unpack_run(&bytes) {
             Ok(run) => return judge_kept(args, &run),
             Err(error) if error.kind() != ErrorKind::Unsupported => return Err(torn(args, &error)),
             Err(_) => import::parse(&args.name(), bytes, &args.import()),
@@ -444,7 +444,7 @@ fn with_more(report: &str, level: Option<serde_json::Value>, assumptions: &[Stri
 fn only(columns: Columns, key: &str) -> Result<Columns, Failure> {
     let names: Vec<String> = columns.keys.iter().map(|meta| meta.name.clone()).collect();
     columns.only(key).ok_or_else(|| {
-        let near = crate::nearest::nearest(key, names.iter().map(String::as_str));
+        let near = firedrill_files::input::nearest::nearest(key, names.iter().map(String::as_str));
         let help = match near.filter(|near| !near.is_empty()) {
             Some(near) => format!("; did you mean `{near}`?"),
             None if names.iter().all(String::is_empty) => ": it has only one, without a name".to_owned(),

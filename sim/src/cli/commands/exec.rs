@@ -1,10 +1,10 @@
 //! Implements `firedrill exec`, which runs one command on one simulated machine.
 
-use crate::backends::images::LoneContainer;
-use crate::backends::{activity, installation};
 use crate::cli::support::images::ImageArgs;
 use crate::cli::support::{real, signals, trouble};
 use crate::cli::{Exit, Failure};
+use firedrill_engine::backends::images::LoneContainer;
+use firedrill_engine::backends::{activity, installation};
 use firedrill_reports::text::printable;
 use std::io::{ErrorKind, Write};
 

@@ -3,7 +3,7 @@
 use super::sweep::Format;
 use crate::cli::support::{stdout, terminal};
 use crate::cli::{Exit, Failure};
-use firedrill_engine::images::{Cache, CachedImage, Error};
+use firedrill_deployments::images::{Cache, CachedImage, Error};
 use firedrill_reports::table::Table;
 use firedrill_reports::text::{bytes, plural};
 

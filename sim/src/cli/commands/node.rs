@@ -1,12 +1,12 @@
 //! Implements `firedrill node`, which runs one node of a system as a real server.
 
-use crate::backends::tcp;
 use crate::cli::support::select;
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::Span;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use firedrill_contract::SocketAddrV4;
+use firedrill_engine::backends::tcp;
+use firedrill_engine::scenario::Span;
 use firedrill_node::config::{Config, Data, Role, Scripts, Watch};
-use firedrill_protocols::contract::SocketAddrV4;
 use firedrill_protocols::memgraph::version::Version;
 use firedrill_protocols::redis::config::settings::Durability;
 use firedrill_protocols::redis::persistence::Persistence;

@@ -1,20 +1,20 @@
 //! Implements `firedrill report`, which regenerates the reports of a stored campaign.
 
-use crate::backends::Backend;
-use crate::campaign::{
-    ENGINE, Job, Plan, REPORTS, Runs, adopt_unlisted, open_runs, read_plan, unfinished, warnings,
-};
 use crate::cli::support::conclude::print_runs;
 use crate::cli::support::format::{Format, show};
 use crate::cli::support::keep::{capsule_name, shelf};
 use crate::cli::support::outputs::{file_name, must_be_free};
 use crate::cli::support::seed_choice::Choice;
 use crate::cli::{Exit, Failure};
-use crate::files::{Content, FolderError, Kind, LIST, OutputFolder, VISIBLE_LIST, seal};
-use crate::gallery::RUNS;
-use crate::scenario::load_recorded;
 use clap::ValueEnum;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{
+    ENGINE, Job, Plan, REPORTS, Runs, adopt_unlisted, open_runs, read_plan, unfinished, warnings,
+};
+use firedrill_engine::files::{Content, FolderError, Kind, LIST, OutputFolder, VISIBLE_LIST, seal};
+use firedrill_engine::scenario::load_recorded;
+use firedrill_gallery::RUNS;
 use firedrill_reports::Report;
 use firedrill_reports::result::{Campaign, StoredRun, Verdict};
 use std::io::Write;
@@ -125,7 +125,9 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     }
     let folder = if args.path.is_dir() { args.path.clone() } else { folder_of(&args.path)? };
     let Stored { jobs, mut runs, mut campaign } = stored_campaign(&folder)?;
-    if crate::campaign::read_plan(&folder).is_ok_and(|plan| plan.engine != crate::campaign::ENGINE) {
+    if firedrill_engine::campaign::read_plan(&folder)
+        .is_ok_and(|plan| plan.engine != firedrill_engine::campaign::ENGINE)
+    {
         crate::cli::support::outputs::warn_of_stored_passwords(&jobs);
     }
     if let Some(later) = unfinished(&folder) {
@@ -153,7 +155,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
             write_into(folder, &files)?;
         }
         // The lines of runs were masked when they were stored.
-        Some(path) if form == Form::Jsonl => crate::files::replace_with(path, write)
+        Some(path) if form == Form::Jsonl => firedrill_engine::files::replace_with(path, write)
             .map_err(|source| Failure::Unwritable { path: path.clone(), source })?,
         Some(path) => {
             let mut bytes = Vec::new();
@@ -190,7 +192,8 @@ fn write_file(path: &Path, form: Form, text: String) -> Result<(), Failure> {
             write_into(folder, &[(name.to_owned(), text)])
         }
         _ => {
-            let place = if crate::files::is_device(path) { None } else { form.place_of_checksum() };
+            let place =
+                if firedrill_engine::files::is_device(path) { None } else { form.place_of_checksum() };
             let sealed = place.map(|place| seal::sealed(&text, place));
             crate::cli::write(
                 path,
@@ -290,7 +293,7 @@ pub(super) fn describe_stored(campaign: &mut Campaign, jobs: &[Job], folder: &Pa
                 .summary
                 .failures
                 .iter_mut()
-                .for_each(|it| crate::campaign::RunDigest::name_build(it, engine));
+                .for_each(|it| firedrill_engine::campaign::RunDigest::name_build(it, engine));
             // They follow from the defaults of this build, which need not be those of the runs.
             let warnings = warnings(&job.loaded.scenario);
             result.summary.notes.retain(|note| !warnings.contains(note));
@@ -327,7 +330,7 @@ fn outlines(folder: &Path, scenario: &str) -> Vec<StoredRun> {
     paths
         .iter()
         .filter(|path| named(path))
-        .filter_map(|path| crate::campaign::unpack_outline(&std::fs::read(path).ok()?).ok())
+        .filter_map(|path| firedrill_engine::campaign::unpack_outline(&std::fs::read(path).ok()?).ok())
         .collect()
 }
 

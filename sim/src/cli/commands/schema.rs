@@ -11,6 +11,13 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(args: &Args) -> Exit {
-    print!("{}", if args.settings { firedrill_import::settings_schema() } else { crate::scenario::schema() });
+    print!(
+        "{}",
+        if args.settings {
+            firedrill_import::settings_schema()
+        } else {
+            firedrill_engine::scenario::schema()
+        }
+    );
     Exit::Holds
 }

@@ -1,18 +1,18 @@
 //! Implements `firedrill shrink`, which reduces a failing run to the smallest one that violates the same expectation.
 
-use crate::campaign::{cores, violations};
 use crate::cli::support::failing_run::{Failing, Form};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::signals::StopRequest;
 use crate::cli::support::{failing_run, outputs, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::explore::changes::{Stated, changes};
-use crate::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
-use crate::explore::{Lab, Promise, terse};
-use crate::files::Content;
-use crate::scenario::Scenario;
 use firedrill_checkers::record::{FaultKind, FaultRecord, NodeClass, Records};
+use firedrill_engine::campaign::{cores, violations};
+use firedrill_engine::explore::changes::{Stated, changes};
+use firedrill_engine::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
+use firedrill_engine::explore::{Lab, Promise, terse};
+use firedrill_engine::files::Content;
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::result::Seed;
 use firedrill_reports::shrink::{FaultSpan, Moment, Shrink, Size};
 use firedrill_reports::text::shell_word;
@@ -71,7 +71,7 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     match args.format {
         Form::Human => {
             print!("{}", terminal::fitted(&report.to_text(terminal::style())));
-            let flags = crate::campaign::backend_flags(args.real.backend(), &loaded.scenario);
+            let flags = firedrill_engine::campaign::backend_flags(args.real.backend(), &loaded.scenario);
             println!("\nrun it again  firedrill run {}{flags}", shell_word(&report.file));
             println!("replay it     firedrill replay {}{flags}", shell_word(&report.capsule));
         }

@@ -1,7 +1,5 @@
 //! Implements `firedrill sweep`, which tries several values of settings and names the best ones.
 
-use crate::backends::Backend;
-use crate::campaign::{ENGINE, Interrupt, cores};
 use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::confirm::{self, Confirm};
 use crate::cli::support::progress::ProgressBar;
@@ -9,12 +7,14 @@ use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{failing_run, outputs, select, signals, stdout, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::explore::{Call, Points, Values, race, set, tested, untested};
-use crate::files::Content;
-use crate::scenario::{Loaded, Scenario, Seeds};
-use crate::units::Bytes;
 use clap::ValueEnum;
 use firedrill_checkers::expect;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{ENGINE, Interrupt, cores};
+use firedrill_engine::explore::{Call, Points, Values, race, set, tested, untested};
+use firedrill_engine::files::Content;
+use firedrill_engine::scenario::units::Bytes;
+use firedrill_engine::scenario::{Loaded, Scenario, Seeds};
 use firedrill_import::HelmOptions;
 use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
 use firedrill_reports::text::{count, plural, shell_word};

@@ -3,8 +3,8 @@
 use crate::cli::support::project;
 use crate::cli::support::{compose, select};
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::{Loaded, load};
-use firedrill_compose::settings::is_settings_file;
+use firedrill_containers::compose::settings::is_settings_file;
+use firedrill_engine::scenario::{Loaded, load};
 use firedrill_import::{CheckedSettings, find_deployment};
 use firedrill_reports::text::printable;
 use std::path::Path;
@@ -42,8 +42,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 fn validate_deployment(names: &[String]) -> Result<Exit, Failure> {
     let files = &with_files_of_settings(&project::with_settings(names)?)?;
     let deployment = Vec::from_iter(files.iter().filter(|file| !is_settings_file(Path::new(file))));
-    let text_of =
-        |file: &&String| Some(crate::scenario::decode(&std::fs::read(file).ok()?, file).ok()?.to_string());
+    let text_of = |file: &&String| {
+        Some(firedrill_engine::scenario::decode(&std::fs::read(file).ok()?, file).ok()?.to_string())
+    };
     let texts =
         Vec::from_iter(deployment.iter().filter(|file| Path::new(file).is_file()).filter_map(text_of));
     let has = |keys: &[&str]| {
@@ -56,7 +57,7 @@ fn validate_deployment(names: &[String]) -> Result<Exit, Failure> {
     let warnings = if deployment.is_empty() {
         Vec::new()
     } else if are_yaml && has(&["apiVersion:"]) {
-        let mut config = crate::systems::kubernetes::Config::default();
+        let mut config = firedrill_deployments::kubernetes::Config::default();
         config.files = files.to_vec();
         let (place, hints) = config.validated_hints().map_err(|why| {
             Failure::BadInput(Vec::from_iter(why.to_string().lines().map(printable)).join("\n"))
@@ -80,7 +81,7 @@ fn validate_deployment(names: &[String]) -> Result<Exit, Failure> {
 /// Checks the `firedrill.yaml` among these files, and moves it to their end. If it is the only one, the files that
 /// `firedrill test` would read come before it, if there are any.
 fn with_files_of_settings(names: &[String]) -> Result<Vec<String>, Failure> {
-    let (mut files, Some(file)) = firedrill_compose::settings::separate(names)? else {
+    let (mut files, Some(file)) = firedrill_containers::compose::settings::separate(names)? else {
         return Ok(names.to_vec());
     };
     let settings = CheckedSettings::read(&file.path)?;
@@ -94,13 +95,13 @@ fn with_files_of_settings(names: &[String]) -> Result<Vec<String>, Failure> {
 }
 
 fn warnings_of_project(files: &[String]) -> Result<Vec<String>, Failure> {
-    let project = firedrill_compose::load(&firedrill_compose::Request {
+    let project = firedrill_containers::compose::load(&firedrill_containers::compose::Request {
         files: files.iter().map(Into::into).collect(),
         variables: compose::environment(),
         ..Default::default()
     })?;
-    firedrill_engine::systems::compose::validate_hints(&project)
-        .map_err(|why| firedrill_import::Error::BadInput(printable(&why.to_string())))?;
+    firedrill_deployments::compose::validate_hints(&project)
+        .map_err(|why| firedrill_files::input::Error::BadInput(printable(&why.to_string())))?;
     firedrill_import::check_hints(&project.hints, &format!("{}: x-firedrill", project.hints_place))
         .map_err(|why| Failure::BadInput(project.passwords.hide(&why.to_string())))?;
     let unset =
@@ -116,7 +117,7 @@ fn validate(path: &Path, print: bool) -> Result<(), Failure> {
         return Ok(());
     }
     println!("{}: valid", printable(&path));
-    for warning in crate::campaign::warnings(&scenario) {
+    for warning in firedrill_engine::campaign::warnings(&scenario) {
         eprintln!("{path}: warning: {warning}");
     }
     Ok(())

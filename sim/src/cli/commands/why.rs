@@ -1,18 +1,18 @@
 //! Implements `firedrill why`, which finds the event that decided a failure.
 
-use crate::campaign::{cores, violations};
 use crate::cli::support::failing_run::{Failing, Form};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::signals::StopRequest;
 use crate::cli::support::{failing_run, outputs, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::explore::Lab;
-use crate::explore::shrink::promise_of;
-use crate::explore::turning::{self, Question};
-use crate::files::Content;
-use crate::scenario::{Scenario, Seeds};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
+use firedrill_engine::campaign::{cores, violations};
+use firedrill_engine::explore::Lab;
+use firedrill_engine::explore::shrink::promise_of;
+use firedrill_engine::explore::turning::{self, Question};
+use firedrill_engine::files::Content;
+use firedrill_engine::scenario::{Scenario, Seeds};
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::printable;
 use firedrill_reports::timeline::{Line, Weight, story};
@@ -72,7 +72,7 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
         .map_err(|why| Failure::Usage(format!("{}, seed {seed}: {why}", scenario.name)))?;
     let violations = violations(scenario, &ran.records, &ran.measurement);
     let events = story(&ran.records, Some(&ran.measurement), &violations, true).lines;
-    let begins = crate::scenario::load_begins(scenario).micros();
+    let begins = firedrill_engine::scenario::load_begins(scenario).micros();
     let faults = &ran.records.journal.faults;
     let first_fault = faults.iter().map(|fault| fault.began.at).min();
     let last_heal = faults.iter().map(|fault| fault.healed.map_or(ran.records.end, |healed| healed.at)).max();
@@ -128,7 +128,7 @@ fn cause(
     promise: &str,
 ) -> Option<String> {
     let by_steps = firedrill_reports::why::cause(records, measured, promise);
-    let found = crate::campaign::cause_of(scenario, seed, records, measured, promise);
+    let found = firedrill_engine::campaign::cause_of(scenario, seed, records, measured, promise);
     let by_clues = (!found.clues.is_empty()).then(|| found.sentences().join(" "));
     if records.programs.is_some() { by_clues.or(by_steps) } else { by_steps }
 }

@@ -1,11 +1,11 @@
 //! Applies the risks that the user has accepted, in a hint or with `--accept`.
 
 use super::risk_terms::{Drill, Entry, bound_for, terms};
-use crate::campaign::{Job, judge, read_plan};
 use crate::cli::Failure;
-use crate::scenario::risks::{self, Day, Kind, Risks};
-use crate::scenario::{Loaded, load_recorded};
-use firedrill_engine::reservations::Reservations;
+use firedrill_engine::campaign::{Job, judge, read_plan};
+use firedrill_engine::scenario::reservations::Reservations;
+use firedrill_engine::scenario::risks::{self, Day, Kind, Risks};
+use firedrill_engine::scenario::{Loaded, load_recorded};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cause::{Figure, NamedCause, Symptom};
 use firedrill_reports::result::{Acceptance, Campaign, RunLine, ScenarioResult, ScenarioSummary, Verdict};
@@ -251,6 +251,6 @@ pub(crate) fn note_on_unused(jobs: &[Job], campaign: &Campaign) -> Option<String
 fn are_all_drills(jobs: &[Job]) -> bool {
     let folder = jobs.first().and_then(|job| Path::new(&job.loaded.path).parent());
     let has_run = |path: &Path| jobs.iter().any(|job| Path::new(&job.loaded.path) == path);
-    let written = folder.map(crate::gallery::scenarios).unwrap_or_default();
+    let written = folder.map(firedrill_gallery::scenarios).unwrap_or_default();
     !written.is_empty() && written.iter().all(|path| has_run(path))
 }

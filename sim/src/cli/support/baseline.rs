@@ -4,11 +4,11 @@
 use super::accept::Accepted;
 use super::select::present_name;
 use super::{progress, signals};
-use crate::backends::activity;
-use crate::campaign::{Job, Runs, checked_replay, judge, line_of, spread};
 use crate::cli::Failure;
-use crate::files::replace_with;
-use crate::scenario::decode;
+use firedrill_engine::backends::activity;
+use firedrill_engine::campaign::{Job, Runs, checked_replay, judge, line_of, spread};
+use firedrill_engine::files::replace_with;
+use firedrill_engine::scenario::decode;
 use firedrill_import::detection_of_run;
 use firedrill_reports::compare::{Change, Comparison, Gate, compare_with_more};
 use firedrill_reports::json::{read_lines, write_line};
@@ -276,7 +276,8 @@ mod tests {
 
     fn one_job() -> [Job; 1] {
         let loaded =
-            crate::scenario::load_text(r#"{"name": "a", "system": {"raft": {}}}"#, "a.json").unwrap();
+            firedrill_engine::scenario::load_text(r#"{"name": "a", "system": {"raft": {}}}"#, "a.json")
+                .unwrap();
         [Job { loaded, seeds: Vec::new(), own_seeds: true, backend: Default::default() }]
     }
 

@@ -1,8 +1,8 @@
 //! Implements `run --for TIME`, which runs new seeds after the requested ones until the time is up.
 
 use super::select;
-use crate::campaign::{Job, Runs, Task};
-use crate::scenario::Span;
+use firedrill_engine::campaign::{Job, Runs, Task};
+use firedrill_engine::scenario::Span;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 

@@ -3,12 +3,12 @@
 use super::compose::environment;
 use super::cover::as_sentence;
 use super::real::warn_once;
-use crate::campaign::{Job, Setup};
 use crate::cli::Failure;
-use crate::scenario::{Loaded, Scenario};
-use crate::systems::SystemConfig;
-use crate::systems::compose::{MODE, SHELL};
+use firedrill_deployments::compose::{MODE, SHELL};
+use firedrill_engine::campaign::{Job, Setup};
+use firedrill_engine::scenario::{Loaded, Scenario};
 use firedrill_reports::text::printable;
+use firedrill_systems::SystemConfig;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
@@ -31,7 +31,7 @@ pub(crate) fn must_be_current(jobs: &[Job]) -> Result<Vec<String>, Failure> {
 pub(crate) fn render_withheld(system: &SystemConfig) -> Result<(), Failure> {
     let SystemConfig::Kubernetes(config) = system else { return Ok(()) };
     let mut files = config.files.iter().chain(&config.upgrade_files).map(Path::new);
-    let missing = files.find(|path| firedrill_import::withheld::is_missing(path));
+    let missing = files.find(|path| firedrill_files::input::withheld::is_missing(path));
     let Some(drills) = missing.and_then(Path::parent).and_then(Path::parent) else { return Ok(()) };
     firedrill_import::render_again(drills).map_err(|error| {
         Failure::BadInput(format!(
@@ -64,7 +64,7 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
         }
     }
     let only_in = |one: &BTreeMap<String, String>, other: &BTreeMap<String, String>| {
-        let own = one.keys().filter(|path| path.starts_with(firedrill_servers::OWN_FOLDERS));
+        let own = one.keys().filter(|path| path.starts_with(firedrill_gallery::profiles::OWN_FOLDERS));
         Vec::from_iter(own.filter(|path| !other.contains_key(*path)).cloned())
     };
     changed.extend(only_in(&now, &earlier).into_iter().map(Change::Added));

@@ -3,13 +3,15 @@
 use super::drills_folder::DrillsFolder;
 use super::images::ImageArgs;
 use super::real::{BackendArgs, check_host};
-use crate::backends::host::{Trouble, in_file};
-use crate::backends::{Backend, binary};
 use crate::cli::Failure;
-use crate::files::{FolderError, TemporaryFolder};
-use crate::scenario::Span;
-use crate::units::Bytes;
-use firedrill_import::{ByteRate, ChartVersion, Error, Options, Renderer, Report, ServerVersion};
+use firedrill_deployments::size::ByteRate;
+use firedrill_engine::backends::host::{Trouble, in_file};
+use firedrill_engine::backends::{Backend, binary};
+use firedrill_engine::files::{FolderError, TemporaryFolder};
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::units::Bytes;
+use firedrill_files::input::Error;
+use firedrill_import::{ChartVersion, Options, Renderer, Report, ServerVersion};
 use firedrill_reports::result::RunLine;
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::BTreeMap;
@@ -274,7 +276,8 @@ impl ComposeArgs {
             return Ok(vec![folder.display().to_string()]);
         }
         let stem = |path: PathBuf| Some(path.file_stem()?.to_str()?.to_owned());
-        let written: Vec<String> = crate::gallery::scenarios(folder).into_iter().filter_map(stem).collect();
+        let written: Vec<String> =
+            firedrill_gallery::scenarios(folder).into_iter().filter_map(stem).collect();
         if let Some(unknown) = self.drill.iter().find(|name| !written.contains(name)) {
             let reason = report.and_then(|report| report.reason_to_omit(unknown));
             return Err(Failure::Usage(format!(
@@ -346,7 +349,7 @@ fn must_be_one_deployment(first: &str, names: &[String]) -> Result<(), Failure> 
         is_deployment_file(name)
             || is_pipe(name)
             || Renderer::of(Path::new(name)).is_some()
-            || Path::new(name).is_file() && crate::scenario::load(Path::new(name)).is_err()
+            || Path::new(name).is_file() && firedrill_engine::scenario::load(Path::new(name)).is_err()
     };
     if let Some(other) = names.iter().find(|name| !may_belong(name)) {
         return Err(Failure::Usage(format!(
@@ -371,10 +374,12 @@ pub(crate) fn is_deployment_file(name: &str) -> bool {
     if Renderer::of(path).is_some() {
         // A folder with scenarios stands for those, even if it is also a chart.
         return !path.is_dir()
-            || crate::gallery::scenarios(path).iter().all(|it| crate::scenario::load(it).is_err());
+            || firedrill_gallery::scenarios(path)
+                .iter()
+                .all(|it| firedrill_engine::scenario::load(it).is_err());
     }
     if has_extension(path, &["yaml", "yml", "conf", "cfg"]) {
-        return is_pipe(name) || (!path.is_dir() && crate::scenario::load(path).is_err());
+        return is_pipe(name) || (!path.is_dir() && firedrill_engine::scenario::load(path).is_err());
     }
     let beginning = first_bytes(name);
     let is_binary =
@@ -402,7 +407,7 @@ fn first_bytes(name: &str) -> Vec<u8> {
     const LENGTH: u64 = 4_096;
     let path = Path::new(name);
     let mut bytes = Vec::new();
-    if let Some(piped) = firedrill_import::piped(path) {
+    if let Some(piped) = firedrill_files::input::text::piped(path) {
         bytes = piped;
     } else if name == "-" {
         // The bytes stay in the buffer for their reader.

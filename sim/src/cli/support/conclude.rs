@@ -4,12 +4,12 @@
 use super::format::{Format, show_up_to_verdict};
 use super::keep::{RunArchive, shelf};
 use super::{last_line, signals};
-use crate::backends::Backend;
-use crate::campaign::{COVER, Job, Keep, REPORTS, Runs, Store, checked_replay, replay_command};
-use crate::campaign::{PATCH, ROLLOUT_SCRIPT};
 use crate::cli::Failure;
-use crate::files::Content;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{COVER, Job, Keep, REPORTS, Runs, Store, checked_replay, replay_command};
+use firedrill_engine::campaign::{PATCH, ROLLOUT_SCRIPT};
+use firedrill_engine::files::Content;
 use firedrill_reports::Report;
 use firedrill_reports::json::write_line;
 use firedrill_reports::result::rehearsal;
@@ -49,7 +49,7 @@ pub(crate) fn judge_campaign(
             Failure::Missing(format!("the results of {} cannot be read: {error}", job.loaded.scenario.name))
         })?;
         for example in summary.transactions.iter_mut().flat_map(|it| &mut it.anomalies) {
-            example.replay = crate::campaign::replay_command(job, example.seed.0);
+            example.replay = firedrill_engine::campaign::replay_command(job, example.seed.0);
         }
         campaign.scenarios.push(ScenarioResult { summary, ..ScenarioResult::default() });
     }
@@ -212,7 +212,7 @@ fn write_reports(
     mut campaign: Campaign,
     threads: usize,
 ) -> Result<(), Failure> {
-    campaign.heading = heading(crate::campaign::ENGINE, &campaign);
+    campaign.heading = heading(firedrill_engine::campaign::ENGINE, &campaign);
     if campaign.partial || jobs.iter().any(|job| job.backend == Backend::Binary) {
         // Write the reports first. A user who interrupted the campaign may not wait for its capsules, and a CI service
         // may kill the job during the replays of real programs, which can take minutes.

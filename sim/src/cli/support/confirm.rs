@@ -2,11 +2,11 @@
 
 use super::progress::ProgressBar;
 use super::real::BackendArgs;
-use crate::backends::{Backend, activity};
-use crate::campaign::{Interrupt, Job, judge, line_of, spread};
 use crate::cli::{Exit, Failure};
-use crate::scenario::{Loaded, Scenario};
 use firedrill_checkers::measure::Measurement;
+use firedrill_engine::backends::{Backend, activity};
+use firedrill_engine::campaign::{Interrupt, Job, judge, line_of, spread};
+use firedrill_engine::scenario::{Loaded, Scenario};
 use firedrill_reports::confirmation::{Confirmation, agreement};
 use firedrill_reports::result::{Judgement, RunLine};
 use std::sync::Mutex;

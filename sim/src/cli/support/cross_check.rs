@@ -2,9 +2,9 @@
 //! updates the comparison table in the docs.
 
 use super::page::Place;
-use crate::backends::Backend;
-use crate::campaign::{ENGINE, Interrupt, Job, Runs, cross_check};
 use crate::cli::Failure;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{ENGINE, Interrupt, Job, Runs, cross_check};
 use firedrill_reports::result::{Campaign, CrossCheck, RunLine, Verdict};
 use firedrill_reports::text::{count, plural};
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Guards the folder into which a command writes the drills for its own runs.
 
 use crate::cli::Failure;
-use crate::files::{OutputFolder, Snapshot, TemporaryFolder};
 use firedrill_drills::open_folder;
+use firedrill_engine::files::{OutputFolder, Snapshot, TemporaryFolder};
 use std::path::{Path, PathBuf};
 
 /// Unless it is [kept](Self::keep), the folder becomes what it was before when this is dropped. So a command that is refused
@@ -39,7 +39,7 @@ impl DrillsFolder {
             DrillsFolder::Temporary(folder) => drop(folder.take().map(TemporaryFolder::keep)),
             DrillsFolder::OfResults { before, .. } => {
                 *before = None;
-                if let Err(error) = firedrill_import::withheld::save_pending() {
+                if let Err(error) = firedrill_files::input::withheld::save_pending() {
                     eprintln!(
                         "warning: a replay may fail, because the rendered manifests cannot be saved outside the results: {error}"
                     );

@@ -1,10 +1,10 @@
 //! Defines the exit codes and the errors that lead to them.
 
-use crate::backends::Unsupported;
-use crate::campaign::{CapsuleError, StoreError};
-use crate::files::FolderError;
-use crate::scenario::{LoadError, SeedsError};
 use firedrill_calibration::measured::ReadError;
+use firedrill_engine::backends::Unsupported;
+use firedrill_engine::campaign::{CapsuleError, StoreError};
+use firedrill_engine::files::FolderError;
+use firedrill_engine::scenario::{LoadError, SeedsError};
 use std::io::ErrorKind;
 
 /// Every exit code with its short name and its meaning, for the help and the manual.

@@ -1,8 +1,8 @@
 //! Recognises the drills of a model that run on real programs, and has them made cheaper.
 
-use crate::backends::Backend;
-use crate::campaign::Job;
-use crate::scenario::{Loaded, Seeds};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::Job;
+use firedrill_engine::scenario::{Loaded, Seeds};
 
 use firedrill_import::model_on_programs;
 use firedrill_reports::summarise::recovery_target;

@@ -1,7 +1,7 @@
 //! Holds the options that say where container images come from.
 
 use super::progress;
-use firedrill_engine::images;
+use firedrill_deployments::images;
 use firedrill_reports::text::printable;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};

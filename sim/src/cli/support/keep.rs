@@ -3,15 +3,15 @@
 use super::outputs::file_name;
 use super::progress::{self, ProgressBar};
 use super::signals;
-use crate::backends::{Backend, activity};
-use crate::campaign::{
+use crate::cli::Failure;
+use firedrill_checkers::record::{Fact, NodeIndex, Records};
+use firedrill_engine::backends::{Backend, activity};
+use firedrill_engine::campaign::{
     Capsule, Job, Keep, MadeRuns, PACKED, RunDigest, SAMPLE, Store, StoreError, checked_replay, line_from,
     pack_run, record_of, runs_to_keep, unpack_run, whole_run,
 };
-use crate::cli::Failure;
-use crate::files::Content;
-use crate::run::{Detail, Outcome, measure};
-use firedrill_checkers::record::{Fact, NodeIndex, Records};
+use firedrill_engine::files::Content;
+use firedrill_engine::run::{Detail, Outcome, measure};
 use firedrill_reports::lanes::node_name;
 use firedrill_reports::result::{FailureLine, ScenarioResult, ScenarioSummary, Seed, Shelf, StoredRun};
 use firedrill_reports::text::printable;

@@ -4,12 +4,12 @@
 use super::outputs::file_name;
 use super::outputs::numbered;
 use super::select::present_name;
-use crate::campaign::{Capsule, Job, MadeRuns, Task, line_from, whole_run};
 use crate::cli::Failure;
-use crate::files::{Content, Kind};
-use crate::run::{Detail, measure};
-use crate::scenario::Scenario;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::campaign::{Capsule, Job, MadeRuns, Task, line_from, whole_run};
+use firedrill_engine::files::{Content, Kind};
+use firedrill_engine::run::{Detail, measure};
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::result::{Campaign, Seed};
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::{BTreeMap, BTreeSet};
@@ -128,7 +128,7 @@ fn keep(folder: &Path, job: &Job, seed: Seed, now: &str, made: &MadeRuns) -> Res
     let path = names.find(|path| path.symlink_metadata().is_err()).unwrap_or_default();
     let unwritable = |source| Failure::Unwritable { path: path.clone(), source };
     std::fs::create_dir_all(folder).map_err(unwritable)?;
-    crate::files::replace(&path, Content::Exact(text.as_bytes())).map_err(unwritable)?;
+    firedrill_engine::files::replace(&path, Content::Exact(text.as_bytes())).map_err(unwritable)?;
     Ok(())
 }
 

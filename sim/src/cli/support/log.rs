@@ -4,8 +4,8 @@
 //! For the drills of a deployment, `-v` shows the details of the discovery and of each drill instead, and the log begins
 //! with `-vv`. Its dozens of lines for each run would bury those details.
 
+use firedrill_files::secrets::{mask, run};
 use firedrill_reports::text::{Style, harmless, printable};
-use firedrill_secrets::{mask, run};
 use std::fmt::{self, Write as _};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use tracing::field::{Field, Visit};

@@ -1,10 +1,12 @@
 //! Checks the output paths of commands, so that no command overwrites a file that the user may still want.
 
 use crate::cli::Failure;
-use crate::files::{Content, FolderError, Kind, OutputFolder, State, is_device, must_be_replaceable, seal};
+use firedrill_engine::files::{
+    Content, FolderError, Kind, OutputFolder, State, is_device, must_be_replaceable, seal,
+};
 use std::path::{Path, PathBuf};
 
-pub(crate) use crate::campaign::stem_of as file_name;
+pub(crate) use firedrill_engine::campaign::stem_of as file_name;
 
 /// Refuses a path that holds something else than an earlier file of this kind, such as the scenario in
 /// `run --save-baseline a.json b.json`, and one that cannot be written.
@@ -94,9 +96,9 @@ pub(crate) fn write_result(path: &Path, files: &[(&str, Content<'_>)]) -> Result
 }
 
 /// Warns that the results of another build may show passwords, because they are hidden while a run is recorded.
-pub(crate) fn warn_of_stored_passwords(jobs: &[crate::campaign::Job]) {
-    let has_password = |job: &&crate::campaign::Job| {
-        !crate::campaign::fields_with_passwords(&job.loaded.scenario.to_value()).is_empty()
+pub(crate) fn warn_of_stored_passwords(jobs: &[firedrill_engine::campaign::Job]) {
+    let has_password = |job: &&firedrill_engine::campaign::Job| {
+        !firedrill_engine::campaign::fields_with_passwords(&job.loaded.scenario.to_value()).is_empty()
     };
     if let Some(job) = jobs.iter().find(has_password) {
         eprintln!(

@@ -2,7 +2,7 @@
 //! unchanged.
 
 use crate::cli::{Failure, write};
-use crate::files::Content;
+use firedrill_engine::files::Content;
 use std::path::Path;
 
 /// The place of a table: `<!-- NAME -->` and `<!-- end of NAME -->`, each on a line of its own.

@@ -2,8 +2,8 @@
 //! doing. A terminal gets a bar that is redrawn, and a log gets plain lines.
 
 use super::log;
-use crate::backends::activity::{self, Activity, Phase};
-use crate::scenario::Span;
+use firedrill_engine::backends::activity::{self, Activity, Phase};
+use firedrill_engine::scenario::Span;
 use firedrill_reports::text::{plural, printable};
 use indicatif::{HumanDuration, ProgressStyle};
 use std::io::IsTerminal;
@@ -224,7 +224,7 @@ pub(crate) fn say_if_due(line: &str) {
 /// Says how far a run is, as `etcd/leader-killed seed 1: workload, 12.3 s of 60 s simulated`.
 fn described(run: &Activity) -> String {
     let time = format!("{:.1} s", run.time.as_secs_f64());
-    let simulated = if crate::backends::docker::is_busy() { "" } else { " simulated" };
+    let simulated = if firedrill_engine::backends::docker::is_busy() { "" } else { " simulated" };
     let what = match &run.phase {
         Phase::Preparing => "preparing the machines".to_owned(),
         Phase::Command(command) => format!("running `{command}`, {time} simulated"),

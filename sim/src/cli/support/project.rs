@@ -3,7 +3,7 @@
 use super::compose::is_deployment_file;
 use super::real::BackendArgs;
 use crate::cli::Failure;
-use firedrill_compose::settings::{FILE_NAME, is_settings_file, misnamed_beside};
+use firedrill_containers::compose::settings::{FILE_NAME, is_settings_file, misnamed_beside};
 use firedrill_reports::text::printable;
 use std::path::{Path, PathBuf};
 
@@ -35,7 +35,7 @@ pub(crate) fn with_settings(names: &[String]) -> Result<Vec<String>, Failure> {
 
 /// Returns the `firedrill.yaml` among the names, or else that of the working folder, or else the one in `folder` or beside the first name.
 pub(crate) fn settings_file(names: &[String], folder: Option<&Path>) -> Result<Option<PathBuf>, Failure> {
-    let (_, named) = firedrill_compose::settings::separate(names)?;
+    let (_, named) = firedrill_containers::compose::settings::separate(names)?;
     let beside = match (folder, names.first().map(Path::new)) {
         (Some(folder), _) => Some(folder.join(FILE_NAME)),
         (None, Some(first)) if first.is_dir() => Some(first.join(FILE_NAME)),

@@ -3,12 +3,12 @@
 
 use super::changes;
 use super::images::ImageArgs;
-use crate::backends::{Backend, installation};
-use crate::campaign::{Capsule, backend_flags};
 use crate::cli::Failure;
-use crate::scenario::{Loaded, Scenario};
 use clap::ValueEnum;
 use firedrill_checkers::record::programs::Programs;
+use firedrill_engine::backends::{Backend, installation};
+use firedrill_engine::campaign::{Capsule, backend_flags};
+use firedrill_engine::scenario::{Loaded, Scenario};
 use firedrill_reports::text::printable;
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,9 +1,9 @@
 //! Decides whether a failure stays within the terms on which the user has accepted a risk.
 
 use super::accept::drill_name;
-use crate::faults::Fault;
-use crate::scenario::risks::{Bound, Day, Kind, Risk};
-use crate::scenario::{At, Scenario};
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::risks::{Bound, Day, Kind, Risk};
+use firedrill_engine::scenario::{At, Scenario};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cause::{Figure, Harm, NamedCause, Symptom};
 use firedrill_reports::text::ms;

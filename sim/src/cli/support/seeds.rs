@@ -2,7 +2,7 @@
 
 use super::select;
 use crate::cli::Failure;
-use crate::scenario::Seeds;
+use firedrill_engine::scenario::Seeds;
 use std::sync::Once;
 
 /// Which runs to make.

@@ -1,10 +1,11 @@
 //! Resolves the files, folders, names and patterns on a command line to scenarios.
 
-use crate::backends::Backend;
-use crate::campaign::Job;
 use crate::cli::{Cli, Failure};
-use crate::gallery::{self, scenarios as folder};
-use crate::scenario::{Loaded, Seeds, decode, load};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::Job;
+use firedrill_engine::scenario::{Loaded, Seeds, decode, load};
+use firedrill_gallery as gallery;
+use firedrill_gallery::scenarios as folder;
 use std::path::{Path, PathBuf};
 
 /// The folder of the known bugs.
@@ -243,7 +244,7 @@ fn by_name(root: &Path, name: &str) -> Result<PathBuf, Failure> {
     if let Some((_, path)) = known.iter().find(|(known, _)| known == name) {
         return Ok(path.clone());
     }
-    match crate::nearest::nearest(name, known.iter().map(|(name, _)| name.as_str())) {
+    match firedrill_files::input::nearest::nearest(name, known.iter().map(|(name, _)| name.as_str())) {
         Some(near) => Err(Failure::Nothing(format!("`{name}`; did you mean `{near}`?"))),
         None => Err(Failure::Nothing(format!("`{name}`"))),
     }
@@ -291,7 +292,7 @@ pub(crate) fn skip_or_refuse_unsupported(jobs: Vec<Job>) -> Result<Vec<Job>, Fai
 /// Whether the job is meant for its backend: on `binary` it has no model, or on Docker it is of a kind that Docker runs.
 fn must_not_be_skipped(job: &Job) -> bool {
     match job.backend {
-        Backend::Docker => crate::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
+        Backend::Docker => firedrill_engine::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
         other => other == Backend::Binary && !has_model(job),
     }
 }

@@ -3,9 +3,9 @@
 //! ends the program at once.
 
 use super::progress;
-use crate::backends::activity;
-use crate::campaign::Interrupt;
 use crate::cli::Exit;
+use firedrill_engine::backends::activity;
+use firedrill_engine::campaign::Interrupt;
 use rustix::process::{Pid, kill_process};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Output, Stdio};
@@ -82,10 +82,10 @@ fn hear(number: u8) {
         std::thread::sleep(Duration::from_millis(10));
     }
     // Docker needs some seconds to remove containers, and a second signal cannot arrive while this one is handled.
-    while crate::backends::docker::is_busy() && first.elapsed() < DOCKER_WITHIN {
+    while firedrill_engine::backends::docker::is_busy() && first.elapsed() < DOCKER_WITHIN {
         std::thread::sleep(Duration::from_millis(10));
     }
-    crate::backends::binary::drop_snapshots();
+    firedrill_engine::backends::binary::drop_snapshots();
     quit();
 }
 

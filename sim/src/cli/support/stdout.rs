@@ -5,8 +5,8 @@
 
 use super::exit::{Exit, Failure};
 use super::terminal;
+use firedrill_files::secrets::mask;
 use firedrill_reports::text::harmless;
-use firedrill_secrets::mask;
 use std::io::{self, Write};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -4,12 +4,12 @@
 use super::failing_run::{self, Replayed};
 use super::signals::StopRequest;
 use super::stdout;
-use crate::backends::activity;
-use crate::campaign::{Capsule, Job, line_from};
 use crate::cli::{Exit, Failure};
-use crate::explore::Lab;
-use crate::run::Outcome;
-use crate::scenario::{Loaded, Scenario};
+use firedrill_engine::backends::activity;
+use firedrill_engine::campaign::{Capsule, Job, line_from};
+use firedrill_engine::explore::Lab;
+use firedrill_engine::run::Outcome;
+use firedrill_engine::scenario::{Loaded, Scenario};
 
 /// Repeats a run of the search with all that its capsule needs, or takes the recorded run if that is stopped.
 pub(crate) fn replayed(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Replayed {
@@ -17,7 +17,7 @@ pub(crate) fn replayed(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Replaye
         let outcome = outcome(lab, scenario, seed);
         let loaded = Loaded { scenario: scenario.clone(), path: String::new(), text: String::new() };
         let job = Job { loaded, seeds: vec![seed], own_seeds: true, backend: lab.backend() };
-        let measurement = crate::run::measure(scenario, &outcome.records);
+        let measurement = firedrill_engine::run::measure(scenario, &outcome.records);
         let line = line_from(&job, seed, &outcome, measurement.clone());
         let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json();
         Replayed { records: outcome.records, measurement, capsule }

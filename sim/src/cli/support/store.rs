@@ -1,8 +1,8 @@
 //! Opens the folder of a campaign, and checks that the runs in it belong to that campaign.
 
-use crate::campaign::{Job, Plan, Runs, Store};
 use crate::cli::Failure;
-use crate::files::OutputFolder;
+use firedrill_engine::campaign::{Job, Plan, Runs, Store};
+use firedrill_engine::files::OutputFolder;
 use std::path::Path;
 use std::sync::Arc;
 

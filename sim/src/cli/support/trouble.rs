@@ -1,8 +1,8 @@
 //! Ends a command when the host has trouble, such as a full temporary folder. As after Ctrl-C, the finished runs are kept.
 
 use super::signals;
-use crate::backends::host::{self, Trouble};
 use crate::cli::Exit;
+use firedrill_engine::backends::host::{self, Trouble};
 use firedrill_reports::text::printable;
 use std::sync::OnceLock;
 

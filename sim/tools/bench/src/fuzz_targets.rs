@@ -6,19 +6,19 @@
 
 use bytes::BytesMut;
 use firedrill_checkers::import;
+use firedrill_contract::{Random, System, stream};
+use firedrill_driver::disk::{read_records, write_record};
+use firedrill_driver::driver::{Codec, Framed, Side, Wire};
 use firedrill_engine::campaign::Capsule;
-use firedrill_engine::gallery::{BUILT_IN, read};
 use firedrill_engine::scenario::load_text;
+use firedrill_gallery::{BUILT_IN, read};
 use firedrill_node::bolt::MemgraphWire;
 use firedrill_node::bolt::packstream::Value;
 use firedrill_node::cluster_bus::ClusterWire;
-use firedrill_node::disk::{read_records, write_record};
-use firedrill_node::driver::{Codec, Framed, Side, Wire};
 use firedrill_node::resp::Resp;
 use firedrill_protocols::cluster::bus::{Body, Entry, Flags, Header, NodeId, Packet, ShardId};
 use firedrill_protocols::cluster::slots::SlotSet;
 use firedrill_protocols::cluster::{self, Cluster};
-use firedrill_protocols::contract::{Random, System, stream};
 use firedrill_protocols::graph::Vertex;
 use firedrill_protocols::memgraph::message::{Answer, Bolt, Message as Graph, Query, Table};
 use firedrill_protocols::memgraph::state::Address;

@@ -5,7 +5,7 @@
 use super::figure::{Bar, Table};
 use super::live::Node;
 use super::{Bench, Error};
-use firedrill_protocols::contract::{Random, stream};
+use firedrill_contract::{Random, stream};
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::time::Duration;

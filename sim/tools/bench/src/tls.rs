@@ -3,13 +3,13 @@
 
 use super::figure::{Bar, Table, median};
 use super::{Bench, Error};
+use firedrill_contract::{Ipv4Addr, SocketAddrV4, WallTime};
+use firedrill_driver::certificates::{Authority, Validity, put_identity, put_trust};
+use firedrill_driver::driver::{Listener, Net, Opening, Side, TokioNet};
+use firedrill_driver::tls::{Tls, TlsNet};
 use firedrill_engine::files::TemporaryFolder;
 use firedrill_engine::run::{Detail, measure as judge, run};
 use firedrill_engine::scenario::{Scenario, Tls as Encrypted};
-use firedrill_node::certificates::{Authority, Validity, put_identity, put_trust};
-use firedrill_node::driver::{Listener, Net, Opening, Side, TokioNet};
-use firedrill_node::tls::{Tls, TlsNet};
-use firedrill_protocols::contract::{Ipv4Addr, SocketAddrV4, WallTime};
 use std::io::{self, Write};
 use std::rc::Rc;
 use std::time::{Duration, Instant};

@@ -7,7 +7,7 @@
 use super::UnusableSet;
 use super::measured::{Disk, Noise, Set};
 use firedrill_engine::scenario::{Loaded, Scenario, load_text};
-use firedrill_engine::systems::SystemConfig;
+use firedrill_systems::SystemConfig;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -556,7 +556,7 @@ mod tests {
             ("2 min", 120_000),
         ] {
             let made = made("x", &format!("Redis with sentinels, fault kill, down-after {said}"));
-            let firedrill_engine::systems::SystemConfig::Sentinel(system) = &made.system else {
+            let firedrill_systems::SystemConfig::Sentinel(system) = &made.system else {
                 panic!("{:?}", made.system)
             };
             assert_eq!(
@@ -573,7 +573,7 @@ mod tests {
             "sentinel-kill-da5000",
             "Redis 7.0.15, 1 primary + 1 replica + 5 sentinels, quorum 3, fault kill, down-after 5000 ms, failover-timeout 20000 ms",
         );
-        let firedrill_engine::systems::SystemConfig::Sentinel(system) = &made.system else {
+        let firedrill_systems::SystemConfig::Sentinel(system) = &made.system else {
             panic!("{:?}", made.system)
         };
         assert_eq!((system.replicas, system.sentinels, system.quorum), (1, 5, Some(3)));
@@ -615,7 +615,7 @@ mod tests {
         assert_eq!(slow.disk(), Some(Disk { file: (0.005, 0.009), folder: 0.003 }));
         let made = scenario(&slow, &Noise::default()).expect("it states everything").scenario;
         assert_eq!(made.disk.sync.p50, firedrill_engine::scenario::Span::millis(5));
-        let firedrill_engine::systems::SystemConfig::Cluster(system) = &made.system else {
+        let firedrill_systems::SystemConfig::Cluster(system) = &made.system else {
             panic!("{:?}", made.system)
         };
         assert_eq!(system.options.config_save, firedrill_engine::scenario::Span::millis(3));

@@ -1,6 +1,6 @@
 //! Decides whether the model agrees with the measurements, and provides the statistics for that decision.
 
-use firedrill_protocols::contract::{Random, stream};
+use firedrill_contract::{Random, stream};
 
 /// Below this many measured samples the whole distribution is compared and not the median.
 const MEDIAN_MIN: usize = 8;

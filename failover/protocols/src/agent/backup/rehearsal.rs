@@ -6,7 +6,7 @@ use crate::agent::wal::{Content, Entry, Lsn, Term, WalRecord};
 use crate::contract::{Random, stream};
 use crate::graph::{Change, Graph, ITEMS, Transaction, VALUE, Vertex};
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// Purpose number of the random stream.
 const PURPOSE: u16 = 90;

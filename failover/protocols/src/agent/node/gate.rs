@@ -6,7 +6,7 @@
 use super::*;
 use crate::agent::settings::{CaptureBy, Consistency, LeaseCheck, Replication};
 use crate::agent::wal::point_number;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 impl DataNode {
     /// How far entries may be acknowledged at this moment.

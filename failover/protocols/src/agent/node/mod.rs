@@ -229,9 +229,9 @@ impl DataNode {
         if to != self.state {
             cx.note(|| {
                 let (from, to, event) = (
-                    firedrill_terms::in_words(&self.state),
-                    firedrill_terms::in_words(&to),
-                    firedrill_terms::in_words(&event),
+                    firedrill_contract::terms::in_words(&self.state),
+                    firedrill_contract::terms::in_words(&to),
+                    firedrill_contract::terms::in_words(&event),
                 );
                 alloc::format!("changes from {from} to {to} in term {} ({event})", self.term.0)
             });
@@ -496,7 +496,7 @@ impl DataNode {
         cx.note(|| {
             alloc::format!(
                 "denies a request that its sender may not make: {}",
-                firedrill_terms::in_words(message)
+                firedrill_contract::terms::in_words(message)
             )
         });
         cx.observe(Observation::Gauge { name: "denied", value: self.denied });

@@ -36,7 +36,7 @@ use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use pool::{Borrower, Pools};
 use retries::{AttemptTimes, NewMap, Problem, Redials, Retries, Tries};
 use stale_map::FailingWrites;

@@ -64,7 +64,7 @@ impl ClusterNode {
         if self.settings.rules.manual_resets_election {
             self.election = Election::default();
         }
-        cx.note(|| format!("manual failover ({})", firedrill_terms::in_words(&form)));
+        cx.note(|| format!("manual failover ({})", firedrill_contract::terms::in_words(&form)));
         match form {
             TakeOver::Agreed => self.send_link(cx, primary, Body::ManualStart),
             TakeOver::Force => {

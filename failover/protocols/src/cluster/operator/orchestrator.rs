@@ -115,7 +115,7 @@ impl Orchestrator {
 
     fn act(&self, cx: &mut Ctx<'_>, target: u16, action: Orchestration) {
         let Some(&address) = self.settings.targets.get(usize::from(target)) else { return };
-        cx.note(|| format!("{} {address}", firedrill_terms::in_words(&action)));
+        cx.note(|| format!("{} {address}", firedrill_contract::terms::in_words(&action)));
         cx.orchestrate(address, action);
     }
 }

@@ -247,7 +247,7 @@ impl Node<Cluster> for Resharder {
     }
 
     fn on_close(&mut self, cx: &mut Ctx<'_>, _session: SessionId, why: Closed) {
-        self.give_up(cx, &format!("connection lost ({})", firedrill_terms::in_words(&why)));
+        self.give_up(cx, &format!("connection lost ({})", firedrill_contract::terms::in_words(&why)));
     }
 
     fn unfinished(&self) -> Vec<Unfinished> {

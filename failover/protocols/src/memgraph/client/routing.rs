@@ -1,7 +1,7 @@
 //! This module fetches the routing table from routers and removes failed servers from it.
 
 use super::*;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// Promotions take no longer, even with a dead MAIN among the new one's replicas.
 const PROMOTION: Duration = Duration::from_secs(15);

@@ -5,7 +5,7 @@ use super::super::state::{Address, Mode, Status as InstanceStatus};
 use super::*;
 use alloc::format;
 use alloc::string::{String, ToString};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 const NO_INSTANCE: &str = "no instance of this name is registered";
 

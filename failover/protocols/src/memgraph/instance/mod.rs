@@ -52,7 +52,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use commit::Commits;
 use databases::SystemChange;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use main_side::{ReplicaClient, ReplicaState};
 use management::Promotion;
 use snapshots::Restoration;

@@ -4,7 +4,7 @@ use crate::redis::wire::message::{Command, Error, Reply};
 use alloc::sync::Arc;
 
 /// Options of data nodes and sentinels whose value is a password.
-pub const OPTIONS: &[&str] = firedrill_terms::REDIS_PASSWORD_OPTIONS;
+pub const OPTIONS: &[&str] = firedrill_contract::terms::REDIS_PASSWORD_OPTIONS;
 
 /// The login that starts a connection: the name of a user, if it is not the default one, and a password. Without a password
 /// they say nothing.

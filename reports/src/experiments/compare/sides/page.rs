@@ -5,7 +5,7 @@ use super::standing::Standing;
 use super::{SideMetric, Sides};
 use crate::formats::html::document;
 use crate::text::count;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use maud::{Markup, PreEscaped, html};
 
 const STYLE: &str = include_str!("page.css");

@@ -12,8 +12,8 @@ use super::names::Names;
 use super::verdict::Verdict;
 use crate::result::StoredRun;
 use crate::result::cause::Symptom;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Operation;
+use firedrill_contract::terms::CompactSort;
 
 /// Returns the findings in order of time, and the position of the decisive one.
 pub(super) fn of(

@@ -10,9 +10,9 @@ use crate::run::clues::pods::cluster_of;
 use crate::run::clues::{Scene, clue, time};
 use crate::run::lanes::Absence;
 use crate::text::count;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::cluster::{FailedLookups, LookupFailure};
 use firedrill_checkers::record::{NodeClass, SimTime};
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A resolver waits this long for an answer by default.

@@ -8,9 +8,9 @@ use crate::run::clues::outage::Outage;
 use crate::run::clues::pods::InPod;
 use crate::run::clues::{Scene, clue, terms, time};
 use crate::run::lanes::Lane;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::data::{Work, WorkKind};
 use firedrill_checkers::record::{NodeClass, Role, SimTime};
+use firedrill_contract::terms::CompactSort;
 
 /// A primary may delay a copy that a replica has asked for. A copy that begins later than this has another reason.
 const COPY_BEGINS_WITHIN_US: u64 = 15 * SECOND_US;

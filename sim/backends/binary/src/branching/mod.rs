@@ -10,7 +10,7 @@ mod tape;
 
 use crate::world::{Clients, Discovered, Servers, Snapshot};
 use crate::{Branching, Error, ProgramWorld, Report};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use player::Player;
 use std::rc::{Rc, Weak};
 use tape::{Input, Tape};

@@ -42,7 +42,7 @@ pub fn examine() -> Vec<Check> {
         }
         Err(_) => return vec![check("the platform", vec![obstacle(Trouble::other_platform())])],
     };
-    let cache = match firedrill_images::Cache::of_user() {
+    let cache = match firedrill_containers::images::Cache::of_user() {
         Ok(cache) => folder(cache.folder(), true),
         Err(_) => vec![obstacle(Trouble::new("there is no home folder", "set FIREDRILL_CACHE to a folder"))],
     };
@@ -73,8 +73,11 @@ fn folder(path: &Path, is_cache: bool) -> Vec<Finding> {
         }
         Err(error) => Some(obstacle(Trouble::of_unusable(path, &error))),
     };
-    let has_images =
-        || firedrill_images::Cache::of_user().and_then(|it| it.images()).is_ok_and(|all| !all.is_empty());
+    let has_images = || {
+        firedrill_containers::images::Cache::of_user()
+            .and_then(|it| it.images())
+            .is_ok_and(|all| !all.is_empty())
+    };
     noexec
         .into_iter()
         .chain(room.map(|it| if is_cache && has_images() { warning(it.trouble) } else { it }))

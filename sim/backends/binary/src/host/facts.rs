@@ -80,7 +80,7 @@ pub fn architecture_in(surroundings: &BTreeMap<String, String>) -> &str {
 /// The architecture and further properties, by their names. No run should depend on the latter, but they are the first suspects if one differs.
 pub fn surroundings() -> &'static BTreeMap<String, String> {
     static ALL: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
-        let cache = firedrill_images::Cache::of_user().ok().and_then(|it| mount_of(it.folder()));
+        let cache = firedrill_containers::images::Cache::of_user().ok().and_then(|it| mount_of(it.folder()));
         let all = [
             (ARCHITECTURE, Some(std::env::consts::ARCH.to_owned())),
             ("the seccomp filter", Some(if has("Seccomp:") { "on" } else { "off" }.to_owned())),

@@ -55,7 +55,7 @@ pub fn in_file(path: &Path) -> impl Fn(io::Error) -> io::Error {
 /// Describes the folder of a real file, and the way to choose another one.
 fn folder_of(path: &Path) -> (String, &'static str) {
     let temporary = std::env::temp_dir();
-    let cache = firedrill_images::Cache::of_user();
+    let cache = firedrill_containers::images::Cache::of_user();
     let is_of_run =
         |rest: &Path| rest.iter().next().is_none_or(|it| it.to_string_lossy().starts_with("firedrill-"));
     match cache.ok().filter(|cache| path.starts_with(cache.folder())) {
@@ -184,7 +184,8 @@ impl Trouble {
             Errno::NOSPC | Errno::DQUOT => Trouble::of_folder(path, "is full"),
             Errno::ROFS | Errno::IO => Trouble::of_folder(path, &format!("cannot be used: {error}")),
             Errno::NOENT
-                if firedrill_images::Cache::of_user().is_ok_and(|it| path.starts_with(it.folder())) =>
+                if firedrill_containers::images::Cache::of_user()
+                    .is_ok_and(|it| path.starts_with(it.folder())) =>
             {
                 Trouble::vanished(path)
             }

@@ -2,7 +2,7 @@
 
 use super::table::cases;
 use super::{Event, Linux};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_simulator::shared::net::{PREFIX, host_bits};
 use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::netlink::{IFA_F_NOPREFIXROUTE, IFA_F_PERMANENT, IFA_F_SECONDARY};

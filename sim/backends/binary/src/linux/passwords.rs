@@ -6,7 +6,7 @@
 use super::Linux;
 use super::exec::Exec;
 use crate::orchestration::VolumeFile;
-use firedrill_secrets::run::with_passwords;
+use firedrill_files::secrets::run::with_passwords;
 
 impl Linux {
     pub(super) fn learn_passwords_of(&self, exec: &Exec) {

@@ -5,7 +5,7 @@ use super::calls::arguments::Type;
 use super::calls::table::types_of;
 use super::{Linux, ThreadId};
 use crate::guest::Sysno;
-use firedrill_secrets::{CUT, MASK};
+use firedrill_files::secrets::{CUT, MASK};
 use firedrill_simulator::trace::StableHasher;
 
 /// Codes of traced events. The world's own have other numbers.
@@ -73,7 +73,7 @@ impl Linux {
             micros,
             node = self.nodes[node].name,
             "[{tid}] {}",
-            firedrill_secrets::run::mask(text)
+            firedrill_files::secrets::run::mask(text)
         );
     }
 }

@@ -5,7 +5,7 @@ use super::plan::Plan;
 use crate::discovery::path::Dependency;
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
-use firedrill_compose::{NetworkMode, Restart, Service};
+use firedrill_containers::compose::{NetworkMode, Restart, Service};
 use firedrill_contract::units::Span;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

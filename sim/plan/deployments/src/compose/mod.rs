@@ -70,8 +70,9 @@ impl Config {
 
     /// Returns the files for `docker compose`, which cannot read `firedrill.yaml`.
     pub fn compose_files(&self) -> Vec<String> {
-        let is_settings =
-            |file: &str| firedrill_compose::settings::is_settings_file(std::path::Path::new(file));
+        let is_settings = |file: &str| {
+            firedrill_containers::compose::settings::is_settings_file(std::path::Path::new(file))
+        };
         self.files.iter().filter(|file| !is_settings(file)).cloned().collect()
     }
 
@@ -121,7 +122,8 @@ impl Config {
     /// The time after which Docker begins to restart a container whose process was killed, if its policy asks for that.
     pub fn restart_time(&self, node: NodeIndex) -> Option<Span> {
         let service = &self.containers.get(usize::from(node.0))?.service;
-        let restarts = plan::load(self).ok()?.service(service)?.restart != firedrill_compose::Restart::No;
+        let restarts =
+            plan::load(self).ok()?.service(service)?.restart != firedrill_containers::compose::Restart::No;
         restarts.then_some(Span(Container::FIRST_BACK_OFF))
     }
 

@@ -6,7 +6,7 @@ use crate::RealPrograms;
 use crate::error::EngineError;
 use firedrill_binary::Running;
 use firedrill_contract::Ipv4Addr;
-use firedrill_servers::{Catalog, Purpose};
+use firedrill_gallery::profiles::{Catalog, Purpose};
 use std::collections::BTreeMap;
 
 impl Config {

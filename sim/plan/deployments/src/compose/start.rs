@@ -8,7 +8,7 @@ use crate::discovery::watch::{self, Memory, Services, Watch};
 use crate::discovery::{Instance, Presence, Subject};
 use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
-use firedrill_compose::{Restart, Service};
+use firedrill_containers::compose::{Restart, Service};
 use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;

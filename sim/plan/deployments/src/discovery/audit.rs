@@ -3,8 +3,8 @@
 
 use super::certificates::Texts;
 use firedrill_checkers::text::listed;
-use firedrill_servers::{HELP, Product};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_gallery::profiles::{HELP, Product};
 use regex_lite::Regex;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -231,7 +231,7 @@ mod tests {
     }
 
     fn audit(folder: &str) -> Audit {
-        Audit::of(firedrill_servers::Catalog::built_in().by_id(folder).unwrap()).unwrap()
+        Audit::of(firedrill_gallery::profiles::Catalog::built_in().by_id(folder).unwrap()).unwrap()
     }
 
     #[test]

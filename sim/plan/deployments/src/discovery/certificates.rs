@@ -3,7 +3,7 @@
 use super::HOW_TO_UPDATE;
 use firedrill_binary::orchestration::EPOCH;
 use firedrill_clients::tls::{Certificate, Identity, PrivateKey, Tls};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::sync::Arc;
 use std::time::Duration;
 

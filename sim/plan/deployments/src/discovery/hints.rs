@@ -8,10 +8,10 @@ use crate::programs::application::TestedApplication;
 use crate::programs::choices::{ClientChoices, WrittenChoices};
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use crate::settings_hints::{is_about_cluster, joined_hints};
-use firedrill_compose::settings::{Settings, override_hints};
-use firedrill_compose::{Place, Project};
+use firedrill_containers::compose::settings::{Settings, override_hints};
+use firedrill_containers::compose::{Place, Project};
 use firedrill_contract::units::Span;
-use firedrill_input::nearest::is_misspelling;
+use firedrill_files::input::nearest::is_misspelling;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -255,7 +255,7 @@ impl ProjectHints {
         for text in client.files.values_mut() {
             if let Text::File { from } = text {
                 let path = Self::path_of(self.settings.as_ref(), |it| it.contains_key("client"), files, from);
-                let content = firedrill_input::text::read(&Default::default(), &path);
+                let content = firedrill_files::input::text::read(&Default::default(), &path);
                 *text = Text::Whole(content.map_err(|why| format!("{place}: {key}.client: {why}"))?);
             }
         }

@@ -24,7 +24,7 @@ use crate::programs::application::TestedApplication;
 use crate::slots::Shards;
 use firedrill_binary::{Command, Startup};
 use firedrill_contract::Ipv4Addr;
-use firedrill_servers::Catalog;
+use firedrill_gallery::profiles::Catalog;
 use hints::{ProjectHints, ServiceHints};
 use nodes::{Node, NodeRole};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Describes the custom resource from which an operator has made the database. Its fields are the settings of that operator's profile.
 
+use firedrill_gallery::profiles::{Catalog, Product};
 use firedrill_kubelet::object::Object;
-use firedrill_servers::{Catalog, Product};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 

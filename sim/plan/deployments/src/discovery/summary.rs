@@ -8,7 +8,7 @@ use crate::programs::choices::present_values;
 use crate::programs::description::ClientOperation;
 use firedrill_checkers::text::plural;
 use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
-use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
+use firedrill_gallery::profiles::{OWN_FOLDERS, Product, Protocol, Purpose};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 

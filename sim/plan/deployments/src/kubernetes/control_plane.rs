@@ -5,7 +5,7 @@ use super::manifests::Manifests;
 use super::placement::scheduler;
 use crate::installed::Installed;
 use firedrill_binary::{Command, PATH, Program};
-use firedrill_images::{Image, Kind};
+use firedrill_containers::images::{Image, Kind};
 use firedrill_kubelet::control_plane::{self, KUBECTL, PROCESSES, SCHEDULER};
 use std::collections::BTreeMap;
 use std::path::PathBuf;

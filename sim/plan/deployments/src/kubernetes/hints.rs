@@ -7,9 +7,9 @@ use crate::discovery::hints::{ProjectHints, ServiceHints};
 use crate::error::InputError;
 use crate::programs::application::TestedApplication;
 use crate::settings_hints::{DNS_PODS, OF_CLUSTER, is_about_cluster, joined_hints};
-use firedrill_compose::settings::Settings;
-use firedrill_input::nearest::is_misspelling;
-use firedrill_input::{Ledger, Place, yaml};
+use firedrill_containers::compose::settings::Settings;
+use firedrill_files::input::nearest::is_misspelling;
+use firedrill_files::input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
 use serde_json::{Map, Value, json};
 
@@ -20,7 +20,7 @@ const ONLY_FOR_COMPOSE: [&str; 4] = ["host_address", "start_time", "failed_look_
 #[derive(Default)]
 pub(super) struct Hints {
     pub(super) project: ProjectHints,
-    pub(super) place: firedrill_compose::Place,
+    pub(super) place: firedrill_containers::compose::Place,
     fields: Map<String, Value>,
 }
 
@@ -76,7 +76,7 @@ pub(super) fn of_container(pod: &Value, container: &Value) -> Result<ServiceHint
     }
     ServiceHints::read(
         &fields.into(),
-        &firedrill_compose::Place { file: format!("the pod {}", pod.name()), line: 0 },
+        &firedrill_containers::compose::Place { file: format!("the pod {}", pod.name()), line: 0 },
         Wording::Manifests,
     )
 }
@@ -103,7 +103,11 @@ impl Config {
 }
 
 impl Hints {
-    pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
+    pub(super) fn add(
+        &mut self,
+        object: &Value,
+        place: &firedrill_containers::compose::Place,
+    ) -> Result<(), String> {
         let fields = annotation(object, HINTS)?;
         if ObjectKind::of(object) != ObjectKind::Pod && !fields.is_empty() {
             if let Some(key) = ONLY_FOR_COMPOSE.iter().find(|key| fields.contains_key(**key)) {

@@ -10,12 +10,12 @@ use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
 use crate::error::InputError;
-use firedrill_input::secrets::{Passwords, remember};
-use firedrill_input::{Ledger, Place, text, withheld, yaml};
+use firedrill_files::input::secrets::{Passwords, remember};
+use firedrill_files::input::{Ledger, Place, text, withheld, yaml};
+use firedrill_gallery::profiles::Catalog;
 use firedrill_kubelet::object::{Object, containers_of, data_of};
 use firedrill_kubelet::release::{Action, Step, Upgrade};
 use firedrill_kubelet::storage_class;
-use firedrill_servers::Catalog;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -169,7 +169,7 @@ impl Manifests {
     pub(super) fn read(config: &Config) -> Result<Manifests, InputError> {
         let ledger = Ledger::default();
         let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };
-        let (files, settings) = firedrill_compose::settings::separate(&config.files)
+        let (files, settings) = firedrill_containers::compose::settings::separate(&config.files)
             .map_err(|why| InputError::Files(why.to_string()))?;
         let later: &[&str] = if config.upgrade_files.is_empty() { &[] } else { &helm::ROLLBACK };
         if !config.upgrade_files.is_empty() {
@@ -232,13 +232,13 @@ impl Manifests {
         })?;
         let text = withheld::resolved(text)
             .ok_or_else(|| format!("the results do not store the text of {}", path.display()))?;
-        ledger.secrets().add_all(&firedrill_input::secrets::listed_in(&text));
+        ledger.secrets().add_all(&firedrill_files::input::secrets::listed_in(&text));
         for document in documents_in(ledger, &text, &Place::of(path))? {
             // The import turns these into drills.
             if document.object["apiVersion"].text().starts_with("chaos-mesh.org/") {
                 continue;
             }
-            let place = firedrill_compose::Place {
+            let place = firedrill_containers::compose::Place {
                 file: path.file_name().unwrap_or_default().display().to_string(),
                 line: document.line,
             };

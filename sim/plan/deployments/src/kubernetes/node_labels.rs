@@ -2,10 +2,10 @@
 
 use super::Config;
 use super::kind::ObjectKind;
+use firedrill_contract::terms::CompactSort;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::selector::meets;
 use firedrill_kubelet::standard_labels;
-use firedrill_terms::CompactSort;
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -5,9 +5,9 @@ use super::manifests::Manifests;
 use super::{Config, Container, programs};
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::application::ManagedDatabase;
+use firedrill_gallery::profiles::Standby;
 use firedrill_kubelet::Cluster;
 use firedrill_kubelet::object::Object;
-use firedrill_servers::Standby;
 use serde_json::{Value, json};
 
 const LABEL: &str = "firedrill/standby";

@@ -4,8 +4,8 @@ use super::description::{Process, ProcessRole};
 use super::{Config, Mistake};
 use crate::slots::{Shards, shard_with};
 use firedrill_binary::{Monitor, Program};
+use firedrill_contract::terms::CompactSort;
 use firedrill_contract::{Observation, Shard};
-use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;
 
 /// The number of slots in a Redis cluster.

@@ -2,7 +2,7 @@
 
 use super::mistake::Mistake;
 use super::templates::Variables;
-use firedrill_input::nearest::nearest;
+use firedrill_files::input::nearest::nearest;
 use minijinja::{Environment, Error, ErrorKind};
 use serde_json::Value;
 use std::collections::BTreeSet;

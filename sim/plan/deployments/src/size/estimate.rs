@@ -6,7 +6,7 @@ use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{Limit, WorkKind};
 use firedrill_checkers::text::{data_size, ms};
 use firedrill_contract::units::{Bytes, Span};
-use firedrill_servers::formula::{Formula, FormulaError, Scope};
+use firedrill_gallery::profiles::formula::{Formula, FormulaError, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -278,7 +278,7 @@ impl Estimate<'_> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use firedrill_servers::Catalog;
+    use firedrill_gallery::profiles::Catalog;
 
     /// Gives `ask` the estimate for one node of a built-in server.
     pub fn with_estimate<T>(

@@ -2,8 +2,8 @@
 
 use super::Rates;
 use firedrill_checkers::record::data::WorkKind;
-use firedrill_servers::formula::Formula;
-use firedrill_servers::{Catalog, HELP, Product};
+use firedrill_gallery::profiles::formula::Formula;
+use firedrill_gallery::profiles::{Catalog, HELP, Product};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 

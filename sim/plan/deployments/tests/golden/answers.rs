@@ -2,7 +2,7 @@
 
 use firedrill_binary::{ContainerState, Exit, Running};
 use firedrill_clients::{Cause, Failure, Reply, Role, TlsProblem};
-use firedrill_images::{Entry, Image, Kind};
+use firedrill_containers::images::{Entry, Image, Kind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -25,15 +25,21 @@ pub struct ImageDefaults {
 
 impl From<&Image> for ImageDefaults {
     fn from(image: &Image) -> ImageDefaults {
-        let firedrill_images::Config { entrypoint, command, environment, volumes, stop_signal, .. } =
-            image.config.clone();
+        let firedrill_containers::images::Config {
+            entrypoint,
+            command,
+            environment,
+            volumes,
+            stop_signal,
+            ..
+        } = image.config.clone();
         ImageDefaults { entrypoint, command, environment, volumes, stop_signal }
     }
 }
 
 impl From<ImageDefaults> for Image {
     fn from(stored: ImageDefaults) -> Image {
-        let mut config = firedrill_images::Config::default();
+        let mut config = firedrill_containers::images::Config::default();
         config.entrypoint = stored.entrypoint;
         config.command = stored.command;
         config.environment = stored.environment;

@@ -4,9 +4,9 @@ use crate::answers::ImageDefaults;
 use crate::recording::{Exchange, Player, START, STOP};
 use crate::startup::{RecordedStartup, Source};
 use firedrill_binary::{Deployment, Error, Report, TwoWatchers};
+use firedrill_containers::images::{Image, Store};
 use firedrill_deployments::error::HostError;
 use firedrill_deployments::runtime::{ContainerRuntime, Simulation};
-use firedrill_images::{Image, Store};
 use firedrill_simulator::layout::NoModel;
 use firedrill_simulator::world::Layout;
 use serde::Deserialize;
@@ -49,7 +49,7 @@ impl Recorder {
 }
 
 impl ContainerRuntime for Recorder {
-    fn image(&self, store: &Store, name: &str) -> Result<Arc<Image>, firedrill_images::Error> {
+    fn image(&self, store: &Store, name: &str) -> Result<Arc<Image>, firedrill_containers::images::Error> {
         let image = Simulation.image(store, name)?;
         self.note(image_request(name), json!(ImageDefaults::from(&*image)));
         Ok(image)
@@ -96,7 +96,7 @@ impl Replay {
 }
 
 impl ContainerRuntime for Replay {
-    fn image(&self, _: &Store, name: &str) -> Result<Arc<Image>, firedrill_images::Error> {
+    fn image(&self, _: &Store, name: &str) -> Result<Arc<Image>, firedrill_containers::images::Error> {
         let answer = self.player.borrow_mut().answer(&image_request(name));
         Ok(Arc::new(ImageDefaults::deserialize(answer).expect("the answer is an image").into()))
     }

@@ -11,8 +11,8 @@ use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::{DnsHarm, Failover, Idle, OldPrimary, Reset, Terminate};
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::{DnsHarm, Failover, Idle, OldPrimary, Reset, Terminate};
 use serde_json::json;
 
 /// This client meets each fault of the application's network too. The fault then has an effect even on an application that is immune.

@@ -10,8 +10,8 @@ use crate::model::{DiskTest, ModelFacts, ModelKind};
 use crate::platform::models::{LATEST_START_MS, Models};
 use crate::platform::{Injection, Victim};
 use crate::standard::{RESTART_MS, in_words};
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::DiskHarm;
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::DiskHarm;
 
 /// All disks of a model are slow from this time on, which is before the other fault of the drill.
 const SLOW_FROM_MS: u64 = 15_000;

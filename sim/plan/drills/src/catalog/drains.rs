@@ -4,7 +4,7 @@ use crate::fault::Target;
 use crate::fit::Fit;
 use crate::platform::Reason;
 use crate::standard::ms;
-use firedrill_scenario::faults::Runbook;
+use firedrill_engine::scenario::faults::Runbook;
 
 pub(super) const DRAIN: &str = "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force";
 

@@ -12,7 +12,7 @@ use crate::fit::{Fit, Plan};
 use crate::platform::kubernetes::DELETE;
 use crate::platform::{Injection, Reason, Victim};
 use crate::standard::in_words;
-use firedrill_scenario::faults::DnsHarm;
+use firedrill_engine::scenario::faults::DnsHarm;
 
 pub(super) const GROUP: Group = Group {
     title: "Kubernetes",

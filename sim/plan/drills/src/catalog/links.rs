@@ -12,8 +12,8 @@ use crate::profile::millis;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::{Cut, Direction};
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::{Cut, Direction};
 
 /// A link that flaps fails at least this often.
 const FLAPS_MIN: u64 = 4;

@@ -17,7 +17,7 @@ use crate::standard::in_words;
 use firedrill_checkers::text::data_size;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::size::LogAdvance;
-use firedrill_scenario::faults::{Command, Keeps, Reset};
+use firedrill_engine::scenario::faults::{Command, Keeps, Reset};
 
 pub(super) const GROUP: Group = Group {
     title: "The other members",
@@ -350,6 +350,6 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
         let plan = fit.plan(&description, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
-        Ok(Plan { tags: &[firedrill_scenario::CERTIFICATE_EXPIRES], ..plan })
+        Ok(Plan { tags: &[firedrill_engine::scenario::CERTIFICATE_EXPIRES], ..plan })
     }),
 };

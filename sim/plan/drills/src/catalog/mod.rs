@@ -34,8 +34,8 @@ use crate::fit::{Fit, Plan};
 use crate::model::ModelFacts;
 use crate::platform::Reason;
 use firedrill_checkers::symptoms::Topic;
-use firedrill_scenario::Evidence;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::scenario::Evidence;
 use needs::Need;
 use serde::{Deserialize, Serialize};
 

@@ -10,7 +10,7 @@ use crate::fit::Plan;
 use crate::model::{DiskTest, ModelFacts};
 use crate::platform::Victim;
 use crate::standard::{SHORT_MS, in_words};
-use firedrill_scenario::faults::Keeps;
+use firedrill_engine::scenario::faults::Keeps;
 
 /// Large processes stop for this long when they fork, and virtual machines when they are moved. A shorter detection time takes that
 /// for a failure.

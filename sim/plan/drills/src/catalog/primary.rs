@@ -13,7 +13,7 @@ use crate::profile::{Switchover, millis};
 use crate::standard::{SHORT_MS, in_words};
 use firedrill_deployments::topology::Route;
 
-use firedrill_scenario::faults::{Cut, Hang};
+use firedrill_engine::scenario::faults::{Cut, Hang};
 
 pub(super) const GROUP: Group = Group {
     title: "The primary",

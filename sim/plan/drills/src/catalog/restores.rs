@@ -9,8 +9,8 @@ use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::{DiskHarm, Restore, Runbook};
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::{DiskHarm, Restore, Runbook};
 
 /// A drill leaves the commands of a restore this many ms.
 const COMMANDS_WITHIN_MS: u64 = 1_000_000;

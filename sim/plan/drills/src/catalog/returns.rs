@@ -4,7 +4,7 @@ use crate::fault::Fault;
 use crate::fit::Fit;
 use crate::platform::Injection;
 use crate::standard::in_words;
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
 
 /// This outlasts the usual timeouts after which members give up on an absent one.
 const SPREAD_MAX_MS: u64 = 20_000;

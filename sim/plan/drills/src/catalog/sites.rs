@@ -11,7 +11,7 @@ use crate::profile::disasters::Sites;
 use crate::profile::millis;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
-use firedrill_scenario::faults::Runbook;
+use firedrill_engine::scenario::faults::Runbook;
 
 pub(super) const GROUP: Group = Group {
     title: "Sites",

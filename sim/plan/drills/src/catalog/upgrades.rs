@@ -9,7 +9,7 @@ use crate::fit::{Fit, Plan, SequenceStep};
 use crate::platform::{Reason, Rollout, Victim};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{Direction, HOOK_TIMEOUT, OPERATOR_QUIET};
-use firedrill_scenario::faults::Runbook;
+use firedrill_engine::scenario::faults::Runbook;
 use std::time::Duration;
 
 pub(super) const GROUP: Group = Group {

@@ -1,7 +1,7 @@
 //! Builds the start of a fault. All times are in ms.
 
-use firedrill_scenario::units::{BEGAN, HEALED, Trigger, WHOLE};
-use firedrill_scenario::{At, Length, Span};
+use firedrill_engine::scenario::units::{BEGAN, HEALED, Trigger, WHOLE};
+use firedrill_engine::scenario::{At, Length, Span};
 
 pub(crate) fn time(time: u64) -> At {
     At::Time(Span::millis(time))

@@ -6,15 +6,15 @@ pub(crate) mod at;
 mod spelling;
 mod target;
 
-pub(crate) use firedrill_scenario::faults::Fault;
+pub(crate) use firedrill_engine::scenario::faults::Fault;
 pub(crate) use spelling::to_json;
 pub(crate) use target::Target;
 
-use firedrill_scenario::faults::{
+use firedrill_engine::scenario::faults::{
     Clock, Command, Crash, Cut, Direction, Disk, DiskHarm, Dns, DnsHarm, HostCrash, Keeps, Pause, Shape,
     Terminate,
 };
-use firedrill_scenario::{At, Length, Span};
+use firedrill_engine::scenario::{At, Length, Span};
 
 pub(crate) trait Timed: Into<Fault> {
     fn starting(self, at: At) -> Fault {

@@ -1,8 +1,8 @@
 //! Writes a fault as a person would write it in a scenario. Users have stored their drills, so an update must spell them as before.
 
 use crate::standard::ms;
-use firedrill_scenario::Span;
-use firedrill_scenario::faults::{Direction, Fault, Keeps, Shape};
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::{Direction, Fault, Keeps, Shape};
 use serde_json::{Map, Value, json};
 
 /// The fields that hold a time or a range. A drill writes 2 minutes there as `120s`, where a `Span` would write `2m`.

@@ -3,8 +3,8 @@
 use super::{Fit, Load};
 use crate::platform::Reason;
 use crate::profile::Workload;
-use firedrill_input::Error;
-use firedrill_scenario::{Bursts, merge};
+use firedrill_engine::scenario::{Bursts, merge};
+use firedrill_files::input::Error;
 use serde_json::{Value, json};
 
 /// The size of the one burst of the drill `contention`, whose transactions the profile counts.

@@ -22,7 +22,7 @@ use crate::platform::{Platform, Reason, Setting, Victim};
 use crate::profile::{Profile, millis};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Topology;
-use firedrill_scenario::At;
+use firedrill_engine::scenario::At;
 
 /// The load runs for at most this long before the first fault, however much loss the objective allows.
 const HISTORY_MAX_MS: u64 = 300_000;

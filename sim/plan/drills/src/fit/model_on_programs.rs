@@ -4,8 +4,8 @@
 use super::model_scenario::SEEDS_OF_MODELS;
 use crate::platform::models::GONE_MS;
 use crate::standard::in_words;
-use firedrill_scenario::faults::Fault;
-use firedrill_scenario::{Scenario, Seeds, Span, reread};
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::{Scenario, Seeds, Span, reread};
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -6,7 +6,7 @@ use crate::platform::{Injection, Victim};
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{Member, Route};
-use firedrill_scenario::faults::Cut;
+use firedrill_engine::scenario::faults::Cut;
 
 impl<'a> Fit<'a> {
     /// Returns the data nodes and the arbiters.

@@ -26,13 +26,13 @@ pub(crate) struct Plan {
     pub lasts: u64,
     pub expect: Vec<Expect>,
     /// The catalogue adds the evidence of the plan's entry.
-    pub evidence: Vec<firedrill_scenario::Evidence>,
+    pub evidence: Vec<firedrill_engine::scenario::Evidence>,
     /// Whether a restart loop or a further outage can follow the recovery. The catalogue sets this from the plan's entry.
     pub can_fail_late: bool,
     /// Whether the fault of `machine-lost` follows its own faults.
     pub has_final_failover: bool,
     /// The comparison of the other containers. The catalogue sets this from the plan's entry.
-    pub steady_state: Option<firedrill_scenario::SteadyState>,
+    pub steady_state: Option<firedrill_engine::scenario::SteadyState>,
     /// Whether its cut takes the victim from all writers. Another variant must then test a writer.
     pub lacks_writer: bool,
     pub load: Load,

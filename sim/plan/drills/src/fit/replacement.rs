@@ -7,7 +7,7 @@ use crate::platform::{Reason, Rollout};
 use crate::profile::{OperatorCommands, Switchover};
 use crate::standard::ms;
 use firedrill_deployments::compose::NodeRole;
-use firedrill_scenario::faults::Runbook;
+use firedrill_engine::scenario::faults::Runbook;
 
 const IDENTIFIER: &str = "--ignore-not-found --output jsonpath='{.metadata.uid}{\"\\n\"}'";
 /// The commands of a profile write this for the image of an upgrade.

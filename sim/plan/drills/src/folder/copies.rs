@@ -2,7 +2,7 @@
 
 use super::record::Record;
 use super::{Changes, Copies, read_text};
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 use serde_json::Value;
 use std::path::Path;
 

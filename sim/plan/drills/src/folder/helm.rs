@@ -1,7 +1,7 @@
 //! Holds the options for a chart, and keeps the secrets of `--set` out of the record of an import.
 
-use firedrill_input::secrets::{Passwords, Secrets, is_secret_name, known};
-use firedrill_input::{Error, withheld};
+use firedrill_files::input::secrets::{Passwords, Secrets, is_secret_name, known};
+use firedrill_files::input::{Error, withheld};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 

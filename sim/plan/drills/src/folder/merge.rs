@@ -1,8 +1,8 @@
 //! Merges a newly generated file with the edits that the user made to the previous one.
 
-use firedrill_scenario::NOT_SIMULATED;
-use firedrill_scenario::reservations::RESERVATIONS;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::scenario::NOT_SIMULATED;
+use firedrill_engine::scenario::reservations::RESERVATIONS;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 

@@ -10,11 +10,11 @@ pub(crate) use copies::write_privately;
 pub(crate) use ownership::must_be_usable;
 pub use ownership::open_folder;
 
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::scenario::reservations::RESERVATIONS;
+use firedrill_engine::scenario::{NOT_SIMULATED, decode, load_text};
+use firedrill_files::input::Error;
 use firedrill_gallery::DEPLOYMENT;
-use firedrill_input::Error;
-use firedrill_scenario::reservations::RESERVATIONS;
-use firedrill_scenario::{NOT_SIMULATED, decode, load_text};
-use firedrill_terms::CompactSort;
 use merge::Merge;
 use record::{RECORD, Record};
 use serde_json::Value;
@@ -259,7 +259,7 @@ fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
             .is_some_and(|from| from == DEPLOYMENT)
         {
             copies::insert_texts(&mut own, folder, copies)?;
-            firedrill_scenario::merge(&mut whole["system"], &own);
+            firedrill_engine::scenario::merge(&mut whole["system"], &own);
         } else if own != DEPLOYMENT {
             continue;
         }

@@ -3,9 +3,9 @@
 use super::record::{RECORD, Record, WrittenBy};
 use super::{COPIES, Changes};
 use crate::Request;
+use firedrill_files::input::Error;
 use firedrill_files::{Content, FolderError, OutputFolder, State};
 use firedrill_gallery::DEPLOYMENT;
-use firedrill_input::Error;
 use std::path::Path;
 
 /// Locks a folder of drills. If an earlier release has written it, its record shows which files are Firedrill's.

@@ -3,10 +3,10 @@
 
 use crate::folder::COPIES;
 use crate::folder::helm::HelmOptions;
+use firedrill_engine::scenario::decode;
+use firedrill_files::input::Error;
+use firedrill_files::input::text::normalized;
 use firedrill_gallery::DEPLOYMENT;
-use firedrill_input::Error;
-use firedrill_input::text::normalized;
-use firedrill_scenario::decode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -12,9 +12,9 @@ use crate::folder::helm::PRIVATE_VALUES;
 use crate::folder::record::WrittenBy;
 use crate::request::is_pipe;
 use firedrill_deployments::kubernetes::split_off_secrets;
-use firedrill_input::secrets::{Passwords, Secrets, as_comments, remember};
-use firedrill_input::text::with_line_feeds;
-use firedrill_input::{Error, Ledger, withheld};
+use firedrill_files::input::secrets::{Passwords, Secrets, as_comments, remember};
+use firedrill_files::input::text::with_line_feeds;
+use firedrill_files::input::{Error, Ledger, withheld};
 use std::path::{Path, PathBuf};
 
 /// These files lie below the folder of the copies. Git ignores those whose names begin with that of the Secrets.

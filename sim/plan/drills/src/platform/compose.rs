@@ -6,8 +6,8 @@ use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::{Config, NodeRole};
 use firedrill_deployments::topology::Member;
-use firedrill_input::Error;
-use firedrill_scenario::faults::{Crash, Keeps, Terminate};
+use firedrill_engine::scenario::faults::{Crash, Keeps, Terminate};
+use firedrill_files::input::Error;
 use serde_json::Value;
 use std::collections::BTreeMap;
 

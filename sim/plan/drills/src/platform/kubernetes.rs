@@ -6,8 +6,8 @@ use crate::profile::{Upgrade, millis};
 use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words, ms};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
-use firedrill_input::Error;
-use firedrill_scenario::faults::{Command, Runbook};
+use firedrill_engine::scenario::faults::{Command, Runbook};
+use firedrill_files::input::Error;
 use serde_json::Value;
 
 /// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.

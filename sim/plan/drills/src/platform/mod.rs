@@ -10,9 +10,9 @@ use crate::profile::Upgrade;
 use crate::standard::{BEYOND_RECOVERY_MS, RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::{PlatformKind, Topology};
-use firedrill_input::Error;
-use firedrill_scenario::faults::{self as faults, Crash, Keeps};
-use firedrill_scenario::{At, Span};
+use firedrill_engine::scenario::faults::{self, Crash, Keeps};
+use firedrill_engine::scenario::{At, Span};
+use firedrill_files::input::Error;
 use serde_json::Value;
 
 /// The reason why a deployment does not get a drill, in words for the user.

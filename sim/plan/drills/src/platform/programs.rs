@@ -4,7 +4,7 @@ use super::{Injection, Platform, Setting, Victim, refused_upgrade, with_release}
 use crate::fault::{self, Target};
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::programs::Config;
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 use serde_json::Value;
 
 const GRACE_MS: u64 = 30_000;

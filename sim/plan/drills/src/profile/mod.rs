@@ -4,14 +4,14 @@ pub(crate) mod disasters;
 pub(crate) mod risks;
 
 use disasters::{Restore, Sites};
-use firedrill_scenario::risks::Risks;
-use firedrill_scenario::{ConsistencyModel, Promise, Span};
+use firedrill_engine::scenario::risks::Risks;
+use firedrill_engine::scenario::{ConsistencyModel, Promise, Span};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-pub(crate) const HELP: &str = firedrill_servers::HELP;
+pub(crate) const HELP: &str = firedrill_gallery::profiles::HELP;
 
 /// The content of a `server.yaml`. Drills are named as in `firedrill manual drills`.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]

@@ -1,6 +1,6 @@
 //! Describes the accepted risks in the schema of the hints.
 
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::json;
 

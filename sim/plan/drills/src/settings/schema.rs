@@ -2,7 +2,7 @@
 
 use crate::profile::{Profile, risks};
 use firedrill_deployments::settings_file::schemas_of_hints;
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
 use schemars::Schema;
 use schemars::generate::SchemaSettings;
 use serde_json::{Value, json};

@@ -1,9 +1,9 @@
 //! Finds the keys of a `firedrill.yaml` that its schema or the catalogue of drills lacks.
 
 use crate::catalog::{is_standard, standard_names};
-use firedrill_compose::settings::{HELP, Settings};
-use firedrill_input::Error;
-use firedrill_input::nearest::nearest;
+use firedrill_containers::compose::settings::{HELP, Settings};
+use firedrill_files::input::Error;
+use firedrill_files::input::nearest::nearest;
 use serde_json::Value;
 
 /// The keys of these mappings are the names of standard drills.
@@ -15,7 +15,7 @@ pub(super) fn check(file: &Settings) -> Result<(), Error> {
     check_value(file, &top, &[], &[&super::schema::form()])?;
     check_names_of_drills(file, &top)?;
     for (drill, patch) in top["drills"]["drills"].as_object().into_iter().flatten() {
-        check_patch(file, patch, &["drills", "drills", drill], firedrill_scenario::form::form())?;
+        check_patch(file, patch, &["drills", "drills", drill], firedrill_engine::scenario::form::form())?;
     }
     Ok(())
 }
@@ -57,7 +57,7 @@ fn check_patch(file: &Settings, patch: &Value, path: &[&str], form: &'static Val
             check_patch(file, item, &[path, &[index.to_string().as_str()]].concat(), form)?;
         }
     }
-    let keys = firedrill_scenario::form::keys(form);
+    let keys = firedrill_engine::scenario::form::keys(form);
     let names = Vec::from_iter(keys.iter().map(|key| key.name));
     for (name, field) in patch.as_object().into_iter().flatten().filter(|(name, _)| *name != "system") {
         let path = [path, &[name.as_str()]].concat();
@@ -85,7 +85,7 @@ fn check_names_of_drills(file: &Settings, top: &Value) -> Result<(), Error> {
     let is_renamed = |name: &str| patches.into_iter().flatten().any(|(_, patch)| patch["name"] == name);
     let is_misspelt = |name: &str| {
         let is_known = is_standard(name) || names.contains(&name) || is_renamed(name);
-        !is_known && names.iter().any(|own| firedrill_input::nearest::is_misspelling(name, own))
+        !is_known && names.iter().any(|own| firedrill_files::input::nearest::is_misspelling(name, own))
     };
     for (name, risk) in top["accept"].as_object().into_iter().flatten() {
         if risk.get("cause").is_none() && is_misspelt(name) {

@@ -1,5 +1,5 @@
 use super::*;
-use firedrill_scenario::risks::Risk;
+use firedrill_engine::scenario::risks::Risk;
 use std::collections::BTreeSet;
 
 fn read(bytes: impl AsRef<[u8]>) -> Result<CheckedSettings, String> {

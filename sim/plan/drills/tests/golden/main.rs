@@ -7,8 +7,8 @@
 use firedrill_deployments::topology::FirstStart;
 use firedrill_deployments::{compose, kubernetes};
 use firedrill_drills::{Draft, Request};
-use firedrill_input::{Error, Ledger};
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
+use firedrill_files::input::{Error, Ledger};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -175,8 +175,9 @@ fn a_fault_can_name_the_primary_of_pods_only_if_their_discovery_found_one() {
         let case: Value = read(&Path::new(FOLDER).join(name).with_extension("json"));
         let faults = json!([{ "crash": { "target": "primary", "at": "5s" } }]);
         let scenario = json!({ "name": "a", "system": { "kubernetes": case["kubernetes"]["config"] }, "faults": faults });
-        let error =
-            firedrill_scenario::load_text(&scenario.to_string(), name).err().map(|error| error.to_string());
+        let error = firedrill_engine::scenario::load_text(&scenario.to_string(), name)
+            .err()
+            .map(|error| error.to_string());
         assert_eq!(error.is_none(), is_valid, "{error:?}");
     }
 }
@@ -194,7 +195,7 @@ fn an_unfit_time_is_blamed_on_the_setting_that_the_user_has_written() {
     assert!(derived.contains("`down-after-milliseconds`") && !derived.contains("hints"), "{derived}");
     assert!(error(json!({})).starts_with("hints.drills: `recovery` must be between"));
 
-    let patroni = firedrill_servers::Catalog::built_in().by_id("patroni").unwrap();
+    let patroni = firedrill_gallery::profiles::Catalog::built_in().by_id("patroni").unwrap();
     let fields = patroni.drills_with(&json!({ "ttl": 7200 })).unwrap();
     let of_programs = firedrill_drills::Profile::of_product(patroni, fields).err().unwrap().to_string();
     assert!(of_programs.contains("`ttl`") && !of_programs.contains("product.yaml"), "{of_programs}");

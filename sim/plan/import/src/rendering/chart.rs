@@ -5,8 +5,8 @@ use super::schema;
 use super::tool::Tool;
 use super::tree::{Changes, Copies, absolute, files_below};
 use firedrill_drills::kubernetes::{HelmOptions, digest_of};
-use firedrill_input::secrets::Passwords;
-use firedrill_input::{Error, Ledger, text};
+use firedrill_files::input::secrets::Passwords;
+use firedrill_files::input::{Error, Ledger, text};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 

@@ -4,8 +4,8 @@ use super::objects::{Digest, Object, items, joined, kind, name, namespace, parse
 use super::references;
 use firedrill_checkers::text::listed;
 use firedrill_drills::kubernetes::Derived;
-use firedrill_input::yaml::Cursor;
-use firedrill_input::{Error, Ledger, text};
+use firedrill_files::input::yaml::Cursor;
+use firedrill_files::input::{Error, Ledger, text};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 //! A field counts as generated if two renderings of the same input differ in it.
 
 use super::objects::{Object, differences, joined, kind, parse, pointer};
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 use std::path::Path;
 
 /// An object of a rendering, with the JSON pointers of its generated fields.

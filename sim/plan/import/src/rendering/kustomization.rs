@@ -4,7 +4,7 @@ use super::objects::{items, parse};
 use super::tool::Tool;
 use super::tree::{Changes, Copies, absolute};
 use firedrill_drills::settings::KUSTOMIZATIONS;
-use firedrill_input::{Error, Ledger, text};
+use firedrill_files::input::{Error, Ledger, text};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

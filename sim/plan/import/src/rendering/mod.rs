@@ -28,7 +28,7 @@ use firedrill_checkers::text::{listed, shell_word};
 use firedrill_drills::Request;
 use firedrill_drills::kubernetes::{Derived, stored_manifests, stored_secret_digests};
 use firedrill_drills::settings::Renderer;
-use firedrill_input::{Error, Ledger};
+use firedrill_files::input::{Error, Ledger};
 use objects::DIGEST_MARK;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

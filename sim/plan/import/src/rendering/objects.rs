@@ -1,8 +1,8 @@
 //! Reads manifests as objects, and compares them field by field.
 
 use firedrill_drills::kubernetes::{Derived, digest_of};
-use firedrill_input::yaml::{self, Cursor, Style};
-use firedrill_input::{Error, Ledger, Place};
+use firedrill_files::input::yaml::{self, Cursor, Style};
+use firedrill_files::input::{Error, Ledger, Place};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;

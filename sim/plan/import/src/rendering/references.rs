@@ -1,7 +1,7 @@
 //! Finds the objects that exported pods need, and that the export lacks. `kubectl get all` leaves out all their kinds.
 
 use super::objects::{items, kind, name, namespace, text_at};
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

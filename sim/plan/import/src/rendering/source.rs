@@ -8,7 +8,7 @@ use super::tree::Changes;
 use firedrill_checkers::text::listed;
 use firedrill_drills::Request;
 use firedrill_drills::settings::Renderer;
-use firedrill_input::{Error, Ledger, text};
+use firedrill_files::input::{Error, Ledger, text};
 use std::path::Path;
 
 pub(super) const NEEDS_CHART: &str = "--values, --set and --release need exactly one chart, and --real\n  \

@@ -9,7 +9,7 @@ use super::source::Source;
 use super::upgrade::{next_release, requested_passwords};
 use firedrill_drills::Request;
 use firedrill_drills::kubernetes::{Derived, HelmOptions};
-use firedrill_input::{Ledger, Place, yaml};
+use firedrill_files::input::{Ledger, Place, yaml};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 

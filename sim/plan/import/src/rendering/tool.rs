@@ -1,7 +1,7 @@
 //! Runs `helm` and `kubectl` so that they know no cluster.
 
 use firedrill_drills::kubernetes::Installed;
-use firedrill_input::{Error, text};
+use firedrill_files::input::{Error, text};
 use std::ffi::OsStr;
 use std::path::Path;
 use std::process::{Command, Stdio};

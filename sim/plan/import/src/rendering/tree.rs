@@ -1,10 +1,10 @@
 //! Lists the files of a source, and copies them with changes into a temporary folder.
 
 use crate::find::is_output;
-use firedrill_checkers::CompactSort;
-use firedrill_compose::settings::{FILE_NAME, RESULTS};
+use firedrill_containers::compose::settings::{FILE_NAME, RESULTS};
+use firedrill_contract::terms::CompactSort;
 use firedrill_files::TemporaryFolder;
-use firedrill_input::Error;
+use firedrill_files::input::Error;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use firedrill_drills::Request;
 use firedrill_drills::kubernetes::{Derived, digest_of, stored_manifests, stored_upgrade};
 use firedrill_drills::settings::Renderer;
-use firedrill_input::{Error, Ledger, Place, text, yaml};
+use firedrill_files::input::{Error, Ledger, Place, text, yaml};
 use regex_lite::Regex;
 use std::path::{Path, PathBuf};
 

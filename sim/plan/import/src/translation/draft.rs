@@ -4,8 +4,8 @@ use super::deployment::{Deployment, node_config, releases};
 use super::redis::options::is_bookkeeping;
 
 use firedrill_drills::{Draft, Model, entry_for};
-use firedrill_input::{Account, Place};
-use firedrill_scenario::NOT_SIMULATED;
+use firedrill_engine::scenario::NOT_SIMULATED;
+use firedrill_files::input::{Account, Place};
 use std::mem::take;
 
 const OTHER_CHART: &str =

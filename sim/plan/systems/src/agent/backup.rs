@@ -2,13 +2,13 @@
 //! machine.
 
 use super::service;
-use crate::Builder;
 use firedrill_protocols::agent::backup::processes::agent::BackupAgent;
 use firedrill_protocols::agent::backup::processes::object_store::ObjectStore;
 use firedrill_protocols::agent::backup::processes::restorer::Restorer;
 use firedrill_protocols::agent::cdc::process::CdcReader;
 use firedrill_protocols::agent::settings::{BackupSettings, OPERATOR_PORT, RESTORE_PORT, STORE_PORT};
 use firedrill_protocols::agent::{Agent, Kind, Settings};
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::HostIndex;
 use std::sync::Arc;
 

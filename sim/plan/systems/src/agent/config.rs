@@ -1,14 +1,14 @@
 //! Defines the settings of the system `agent`, which cover the protocol and the placement of the nodes.
 
 use super::Problem;
+use firedrill_contract::settings;
+use firedrill_contract::units::Span;
 use firedrill_protocols::agent::lease::semantics::CONSUL_TTL_MIN;
 use firedrill_protocols::agent::quirks::Quirks;
 use firedrill_protocols::agent::settings::{
     AgentSettings, BackupSettings, Cluster, CoordinationSettings, HealthSettings, LeaseSemantics,
     RolloutSettings, RoutingSettings, Settings,
 };
-use firedrill_protocols::settings;
-use firedrill_protocols::units::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -13,7 +13,9 @@ pub use config::{Config, Place};
 
 use super::{Builder, Client, Network, Problem, SystemUnderTest};
 use firedrill_checkers::record::NodeClass;
-use firedrill_node::driver::{Frames, Wire};
+use firedrill_contract::units::Span;
+use firedrill_contract::{Node, Shard};
+use firedrill_driver::driver::{Frames, Wire};
 use firedrill_protocols::agent::settings::{
     BACKUP_PORT, CLIENT_PORT, COORDINATION_PORT, Cluster, DISK_PORT, FENCE_PORT, HEALTH_PORT, HEARTBEAT_PORT,
     KEEPER_PORT, LeaseSemantics, MONITOR_PORT, PEER_PORT, RAFT_PORT, REPLICATION_PORT, ROUTE_PORT, SEED_PORT,
@@ -25,10 +27,9 @@ use firedrill_protocols::agent::{
     lease::keeper, node, operations::monitor, operations::rollout, routing::client, routing::router,
     security::intruder,
 };
-use firedrill_protocols::contract::{Node, Shard};
-use firedrill_protocols::units::Span;
+use firedrill_simulator::simulation::Worlds;
 use firedrill_simulator::world::{HostIndex, Layout};
-use firedrill_worlds::compiled::{self, Worlds};
+use firedrill_worlds as compiled;
 use places::Machines;
 use std::rc::Rc;
 use std::sync::Arc;

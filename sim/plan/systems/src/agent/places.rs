@@ -1,12 +1,12 @@
 //! Assigns the processes of the system `agent` to machines, zones and regions.
 
 use super::{Config, Place, backup};
-use crate::Builder;
 use firedrill_protocols::agent::Agent;
 use firedrill_protocols::agent::settings::{
     CLIENT_PORT, COORDINATION_PORT, Cluster, DISK_PORT, FENCE_PORT, Fence, MONITOR_PORT, ROUTE_PORT,
     STORE_PORT, Storage,
 };
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::HostIndex;
 
 /// The machines of a layout.

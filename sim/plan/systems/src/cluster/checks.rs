@@ -2,11 +2,11 @@
 
 use super::{Config, Reshard};
 use crate::{Mention, Problem};
+use firedrill_contract::units::Span;
 use firedrill_protocols::cluster::settings::{EndpointType, HandOver};
 use firedrill_protocols::cluster::slots::{SLOTS, Slot};
 use firedrill_protocols::redis::client::library::Library;
 use firedrill_protocols::redis::version::Version;
-use firedrill_protocols::units::Span;
 
 /// More nodes than anybody runs in one cluster: the specification speaks of 1000.
 const NODES_MAX: u64 = 10_000;
@@ -158,10 +158,10 @@ impl Config {
 mod tests {
     use super::*;
     use crate::release::Release;
+    use firedrill_contract::units::Span;
     use firedrill_protocols::cluster::settings::Options;
     use firedrill_protocols::redis::config::settings::Replication;
     use firedrill_protocols::redis::version::Version;
-    use firedrill_protocols::units::Span;
 
     fn reshard(from: &str, to: &str, first: u16, last: u16) -> Config {
         let from = from.to_owned();

@@ -4,7 +4,7 @@
 //! state, because every copy of a snapshot would change it for the other copies.
 
 use firedrill_checkers::record::NodeIndex;
-use firedrill_protocols::contract::{Observation, Role, Shard};
+use firedrill_contract::{Observation, Role, Shard};
 use std::collections::BTreeMap;
 
 const FOLLOWS: &str = "follows_node";

@@ -11,8 +11,12 @@ use super::{
 };
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
+use firedrill_contract::settings;
+use firedrill_contract::units::Millis;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Ipv4Addr, Key, Shard, SocketAddrV4};
+use firedrill_driver::driver::Wire;
 use firedrill_node::cluster_bus::ClusterWire;
-use firedrill_node::driver::Wire;
 use firedrill_protocols::cluster::bus::{NodeId, ShardId};
 use firedrill_protocols::cluster::client::retries::{Pause, Retries};
 use firedrill_protocols::cluster::client::{ClientSettings, ClusterClient, Round};
@@ -24,7 +28,6 @@ use firedrill_protocols::cluster::settings::{NodeSpec, Options, Rules, RulesPatc
 use firedrill_protocols::cluster::slots::{SLOTS, SlotSet, even_split, slot_of_number};
 use firedrill_protocols::cluster::state::Owners;
 use firedrill_protocols::cluster::{Cluster, Kind, operator};
-use firedrill_protocols::contract::{Ipv4Addr, Key, Shard, SocketAddrV4};
 use firedrill_protocols::redis::auth::login::Login;
 use firedrill_protocols::redis::client::library::Library;
 use firedrill_protocols::redis::config::access::Access;
@@ -34,11 +37,9 @@ use firedrill_protocols::redis::config::settings::{
 };
 use firedrill_protocols::redis::version::Version;
 use firedrill_protocols::sentinel::client::pool::PoolSettings;
-use firedrill_protocols::settings;
-use firedrill_protocols::units::Millis;
-use firedrill_protocols::units::Span;
+use firedrill_simulator::simulation::Worlds;
 use firedrill_simulator::world::{HostIndex, Layout, Resolution};
-use firedrill_worlds::compiled::{self, Worlds};
+use firedrill_worlds as compiled;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::cell::Cell;

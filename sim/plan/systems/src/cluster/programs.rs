@@ -3,11 +3,12 @@
 
 use super::servers::{cluster_log, members, nodes_conf};
 use super::{Config, PORT_CLIENT};
+use crate::ProgramsError;
 use crate::redis_server::programs::{
     Server, accepts_writes, add_clients, blocks_writes_after, process_lines, question, refuse_settings,
 };
-use crate::{ProgramsError, RealPrograms};
 use firedrill_binary::{Command, HOME, Program, Start};
+use firedrill_deployments::RealPrograms;
 use firedrill_protocols::cluster::Cluster;
 use firedrill_protocols::cluster::bus::NodeId;
 use firedrill_protocols::cluster::settings::{HandOver, NodeSpec};

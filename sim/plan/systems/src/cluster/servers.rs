@@ -5,10 +5,10 @@ use super::migrations::follows;
 use super::{Config, PORT_BUS};
 use crate::Servers;
 use crate::redis_server::{self as real, accepts_writes, ask, common, data_log, is_linked, parse, time_of};
+use firedrill_contract::{Mark, Observation, Role, Shard, SocketAddrV4};
 use firedrill_protocols::cluster::bus::NodeId;
 use firedrill_protocols::cluster::quirks::Quirks;
 use firedrill_protocols::cluster::settings::{EndpointType, HandOver, NodeSpec, Options, RulesPatch};
-use firedrill_protocols::contract::{Mark, Observation, Role, Shard, SocketAddrV4};
 use firedrill_protocols::redis::config::access::Access;
 use firedrill_simulator::world::{Log, Server};
 use std::fmt::Write;
@@ -267,7 +267,8 @@ fn is_settled(ready_at: Option<u32>, line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{SIMULATED, SystemUnderTest};
+    use crate::SystemUnderTest;
+    use firedrill_simulator::layout::SIMULATED;
 
     /// Nodes with these shards; ports from 1.
     fn in_shards(shards: &[u16]) -> Members {

@@ -10,9 +10,10 @@ pub use settings::Config;
 use super::{Builder, Client, Mention, Network, Problem, SystemUnderTest};
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Endpoint, Shard, SocketAddrV4};
+use firedrill_driver::driver::Wire;
 use firedrill_node::bolt::MemgraphWire;
-use firedrill_node::driver::Wire;
-use firedrill_protocols::contract::{Endpoint, Shard, SocketAddrV4};
 use firedrill_protocols::memgraph::client::{self, ClientConfig};
 use firedrill_protocols::memgraph::coordinator::{Coordinator, CoordinatorConfig, nuraft};
 use firedrill_protocols::memgraph::instance::{Instance, InstanceConfig};
@@ -24,9 +25,9 @@ use firedrill_protocols::memgraph::{
     BOLT_PORT, COORDINATOR_PORT, Kind, MANAGEMENT_PORT, METRICS_PORT, Memgraph, REPLICATION_PORT,
 };
 use firedrill_protocols::raft::{self, Member};
-use firedrill_protocols::units::Span;
+use firedrill_simulator::simulation::Worlds;
 use firedrill_simulator::world::{HostIndex, Layout};
-use firedrill_worlds::compiled::{self, Worlds};
+use firedrill_worlds as compiled;
 use names::{INSIDE, internal};
 use settings::*;
 use std::collections::BTreeMap;

@@ -2,10 +2,10 @@
 
 use super::settings::*;
 use super::{Config, Machines, OUTSIDE, coordinator_name, instance_name, zone_name};
-use crate::Builder;
-use firedrill_protocols::contract::SocketAddrV4;
+use firedrill_contract::SocketAddrV4;
 use firedrill_protocols::memgraph::state::Address;
 use firedrill_protocols::memgraph::{BOLT_PORT, Memgraph};
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::Resolution;
 use std::collections::BTreeMap;
 

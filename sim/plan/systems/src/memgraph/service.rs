@@ -3,10 +3,10 @@
 
 use super::names::external;
 use super::{Config, Machines, OUTSIDE, coordinator_name, instance_name};
-use crate::Builder;
 use firedrill_checkers::record::NodeClass;
 use firedrill_protocols::memgraph::{BOLT_PORT, Kind, Memgraph};
 use firedrill_protocols::proxy::{Check, Forward, KubeProxy, Kubelet};
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::Resolution;
 
 /// Where it hears of pods.

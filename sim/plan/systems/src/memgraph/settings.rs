@@ -1,6 +1,8 @@
 //! Defines the settings of the system `memgraph`. The defaults are those of Memgraph and its drivers.
 
 use crate::release::Release;
+use firedrill_contract::settings;
+use firedrill_contract::units::Bytes;
 use firedrill_protocols::memgraph::client::Bank;
 use firedrill_protocols::memgraph::coordinator::Choice;
 use firedrill_protocols::memgraph::quirks::Quirks;
@@ -10,8 +12,6 @@ use firedrill_protocols::memgraph::settings::{
 use firedrill_protocols::memgraph::state::Mode;
 use firedrill_protocols::memgraph::version::Version;
 use firedrill_protocols::proxy::settings::Service;
-use firedrill_protocols::settings;
-use firedrill_protocols::units::Bytes;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{IntoDeserializer, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

@@ -2,13 +2,13 @@
 //! operator.
 
 use super::{Config, Machines};
-use crate::Builder;
 use crate::release::Number;
 use firedrill_checkers::record::NodeClass;
 use firedrill_protocols::memgraph::message::ReplicaConfig;
 use firedrill_protocols::memgraph::operator::{Operator, REPOINT};
 use firedrill_protocols::memgraph::settings::InstanceSettings;
 use firedrill_protocols::memgraph::{BOLT_PORT, Memgraph};
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::{Program, Resolution};
 use serde_json::json;
 

@@ -1,12 +1,12 @@
 //! Supports real `redis-server` and `valkey-server` processes. This module generates their configuration from a
 //! scenario's settings, and parses their logs and INFO replies.
 
-use firedrill_protocols::contract::{Observation, Role, Shard, SocketAddrV4};
+use firedrill_contract::units::Millis;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Observation, Role, Shard, SocketAddrV4};
 use firedrill_protocols::redis::config::settings::{Accounts, Durability, Memory, Options, Replication};
 use firedrill_protocols::redis::persistence::{FileSystem, Persistence};
 use firedrill_protocols::redis::version::Version;
-use firedrill_protocols::units::Millis;
-use firedrill_protocols::units::Span;
 use firedrill_simulator::world::{Log, Look};
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};

@@ -1,10 +1,10 @@
 //! Gives a real server the user's own configuration file, with as few changes as the simulation needs.
 
 use super::quoted;
+use firedrill_files::secrets::without_passwords;
 use firedrill_protocols::redis::commands::operator::typed;
 use firedrill_protocols::redis::config::settings::size;
 use firedrill_protocols::sentinel::settings::Needed;
-use firedrill_simulator::secrets::without_passwords;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The options for addresses, paths, passwords, the process and its log, which are always ours. A `*` stands for any ending.

@@ -2,12 +2,13 @@
 
 use super::own_files::{Merged, merged};
 use super::{Real, Release, bulk, field, program, quoted};
-use crate::{ProgramsError, RealPrograms};
+use crate::ProgramsError;
 use firedrill_binary::{Command, Launch, Monitor, Program, Query, Start};
+use firedrill_contract::{Observation, Shard, System};
+use firedrill_deployments::RealPrograms;
 use firedrill_deployments::installed::Installed;
 use firedrill_deployments::programs::description::ClientProgram;
 use firedrill_deployments::redis_text::with_notes;
-use firedrill_protocols::contract::{Observation, Shard, System};
 use firedrill_protocols::redis::config::access::Access;
 use firedrill_protocols::redis::config::settings::Durability;
 use firedrill_protocols::redis::version::{Product, Version};

@@ -2,8 +2,8 @@
 //! user's own configuration files, and names the client program and the HAProxy that run beside the real servers.
 
 use crate::ProgramsError;
+use firedrill_contract::settings;
 use firedrill_deployments::programs::description::{ClientProgram, Text};
-use firedrill_protocols::settings;
 use std::collections::BTreeMap;
 
 settings! {

@@ -1,10 +1,10 @@
 //! Decides how servers identify each other: by host name, or by the address that each announces.
 
 use super::{Config, PORT_DATA, PORT_SENTINEL};
-use crate::Builder;
-use firedrill_protocols::contract::{Ipv4Addr, SocketAddrV4};
+use firedrill_contract::{Ipv4Addr, SocketAddrV4};
 use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::sentinel::SentinelSystem;
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::{HostIndex, Resolution};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -3,11 +3,11 @@
 use super::{Config, PORT_DATA};
 use crate::ProgramsError;
 use firedrill_binary::Program;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Observation, Shard};
 use firedrill_deployments::installed::{Installed, release_in};
-use firedrill_protocols::contract::{Observation, Shard};
 use firedrill_protocols::proxy::settings::{Checked, HaProxy, Proxy};
 use firedrill_protocols::sentinel::SentinelSystem;
-use firedrill_protocols::units::Span;
 use firedrill_simulator::world::Layout;
 use std::collections::BTreeMap;
 

@@ -3,14 +3,15 @@
 use super::real_pika::{self, Pika};
 use super::servers::sentinel_log;
 use super::{Announced, Config, PORT_DATA, PORT_SENTINEL, StartScript, group_name};
+use crate::ProgramsError;
 use crate::redis_server::programs::{
     CONFIG, Server, accepts_writes, add_clients, blocks_writes_after, process_lines, refuse_settings,
 };
 use crate::redis_server::{self as real, data_log};
-use crate::{ProgramsError, RealPrograms};
 use firedrill_binary::{Command, HOME, Launch, Program, Start};
 use firedrill_checkers::record::{NodeClass, NodeIndex};
-use firedrill_protocols::contract::{Shard, SocketAddrV4};
+use firedrill_contract::{Shard, SocketAddrV4};
+use firedrill_deployments::RealPrograms;
 use firedrill_protocols::proxy::settings::Proxy;
 use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::sentinel::SentinelSystem;

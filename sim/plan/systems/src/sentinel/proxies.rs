@@ -1,14 +1,14 @@
 //! Adds proxies between clients and data nodes.
 
 use super::{Config, PORT_DATA};
-use crate::Builder;
 use firedrill_checkers::record::NodeClass;
-use firedrill_protocols::contract::SocketAddrV4;
+use firedrill_contract::SocketAddrV4;
 use firedrill_protocols::proxy::settings::{Checked, Proxy};
 use firedrill_protocols::proxy::{Check, HaProxy, KubeProxy, Kubelet};
 use firedrill_protocols::redis::auth::login::Login;
 use firedrill_protocols::sentinel::client::Discovery;
 use firedrill_protocols::sentinel::{Kind, SentinelSystem, check, check_ping};
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::{HostIndex, Resolution};
 use std::sync::Arc;
 

@@ -2,8 +2,8 @@
 
 use super::{Config, Script, group_name};
 use crate::redis_server::{self as real, accepts_writes, common, data_log, field, info, is_linked};
+use firedrill_contract::{Shard, SocketAddrV4};
 use firedrill_deployments::redis_text;
-use firedrill_protocols::contract::{Shard, SocketAddrV4};
 use firedrill_protocols::redis::config::access::Access;
 use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_simulator::world::{HOSTS, Log, Server};

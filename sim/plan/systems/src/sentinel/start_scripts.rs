@@ -2,11 +2,11 @@
 //! current pods.
 
 use super::{Config, PORT_SENTINEL, group_name};
-use crate::Builder;
-use firedrill_protocols::contract::SocketAddrV4;
+use firedrill_contract::SocketAddrV4;
 use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::sentinel::SentinelSystem;
 use firedrill_protocols::sentinel::data_node::Question;
+use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::{HostIndex, Resolution};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -3,8 +3,8 @@
 use super::{products, read_catalog, tested_application};
 use crate::SystemConfig;
 use firedrill_deployments::compose::{Node, NodeRole};
-use firedrill_servers::edit::Container;
-use firedrill_servers::{Advice, Catalog, Product, Purpose, Situation, Syntax};
+use firedrill_gallery::profiles::edit::Container;
+use firedrill_gallery::profiles::{Advice, Catalog, Product, Purpose, Situation, Syntax};
 use serde_json::Value;
 
 /// The facts about a deployment that its advice depends on.

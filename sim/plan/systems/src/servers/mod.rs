@@ -10,7 +10,7 @@ use firedrill_checkers::symptoms::{Knowledge, Sign};
 use firedrill_deployments::compose::{NodeRole, TestedApplication};
 use firedrill_deployments::installed::{Installed, release_in};
 use firedrill_deployments::programs::description::{Command, ProcessRole};
-use firedrill_servers::{Advice, Catalog, Product, Purpose};
+use firedrill_gallery::profiles::{Advice, Catalog, Product, Purpose};
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -9,23 +9,25 @@ pub use firedrill_binary::{ASSERTIONS, DurableStep, Reuse, Tear};
 use super::masking;
 use super::snapshot_threads::{self, StartCache};
 use super::starts::{self, Start};
-use crate::faults::Fault;
 use crate::run::properties::are_faults_over;
 use crate::run::steady_state::confirmation_of;
 use crate::run::time::{Moment, START, moment};
 use crate::run::{Detail, Injected, Outcome, Setup, drive_to_first_fault, drive_with_plans, kernel_settings};
+use crate::scenario::faults::Fault;
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
-use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
-use crate::view::View;
-use crate::world::Layout;
 use firedrill_binary::examination::{Examination, Examined};
 use firedrill_binary::roll_call::Question;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_checkers::record::programs::{Crash, Programs};
+use firedrill_contract::System;
+use firedrill_deployments::RealPrograms;
 use firedrill_deployments::recovery_check;
-use firedrill_protocols::contract::System;
-use firedrill_secrets::run::mask;
+use firedrill_files::secrets::run::mask;
+use firedrill_simulator::layout::SIMULATED;
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::Layout;
+use firedrill_systems::{SystemUnderTest, Visit};
 use std::time::Duration;
 use tracing::subscriber::NoSubscriber;
 
@@ -397,7 +399,7 @@ impl FinishedRun {
         programs.busy_loops = self.report.slept_in.iter().map(KnownLoop::to_string).collect();
         programs.starts = starts::count(&scenario.system);
         programs.not_copied = self.report.not_copied.take();
-        crate::systems::servers::add_releases(&scenario.system, programs);
+        firedrill_systems::servers::add_releases(&scenario.system, programs);
     }
 
     fn mask_passwords(&mut self, scenario: &Scenario) {

@@ -1,18 +1,20 @@
 //! Runs the drills of a Compose project on the local Docker engine, in real time. The crate `firedrill-docker` runs the containers,
 //! and the world of the backend `binary` observes them.
 
-pub use firedrill_docker::{AGENT_COMMAND, is_busy, serve_as_agent};
+pub use firedrill_binary::docker::{AGENT_COMMAND, is_busy, serve_as_agent};
 
 use super::masking;
-use crate::faults::Fault;
 use crate::run::{Detail, Outcome, Setup, kernel_settings};
+use crate::scenario::faults::Fault;
 use crate::scenario::{DiskMode, Scenario, Workload, layout_of, logs};
-use crate::systems::compose::Config;
-use crate::systems::{RealPrograms, SIMULATED, SystemConfig};
-use crate::world::{Data, Point};
+use firedrill_binary::docker::{Container, Request};
 use firedrill_binary::{Running, Start, Values};
-use firedrill_docker::{Container, Request};
-use firedrill_secrets::run::mask;
+use firedrill_deployments::RealPrograms;
+use firedrill_deployments::compose::Config;
+use firedrill_files::secrets::run::mask;
+use firedrill_simulator::layout::SIMULATED;
+use firedrill_simulator::world::{Data, Point};
+use firedrill_systems::SystemConfig;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
@@ -28,7 +30,7 @@ pub fn why_unfit(scenario: &Scenario) -> Option<String> {
         Fault::Restore(restore) if !restore.before_start.is_empty() => {
             Some("on Docker, a restore can have only `commands`, and no `before_start`".to_owned())
         }
-        Fault::Terminate(stop) if stop.data == crate::faults::Keeps::NewContainer => {
+        Fault::Terminate(stop) if stop.data == crate::scenario::faults::Keeps::NewContainer => {
             Some("`new_container` needs the simulation".to_owned())
         }
         Fault::Crash(_)
@@ -72,7 +74,7 @@ fn config_of(scenario: &Scenario) -> Result<Config, String> {
 }
 
 fn request_of(config: &Config) -> Result<Request, String> {
-    let container = |node: crate::systems::compose::Node| Container {
+    let container = |node: firedrill_deployments::compose::Node| Container {
         node: node.name,
         service: node.service,
         image: node.image,
@@ -110,7 +112,7 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
     }
     let _masking = masking::begin(scenario);
     let request = request_of(config).map_err(|why| mask(&why))?;
-    firedrill_docker::check(&request).map_err(|error| mask(&error.to_string()))
+    firedrill_binary::docker::check(&request).map_err(|error| mask(&error.to_string()))
 }
 
 /// Returns the processes of each container in a simulated start, which is made once for each project.
@@ -147,7 +149,7 @@ fn attempt(
     let mut request = request_of(planned)?;
     request.clients = layout_of(scenario, planned, SIMULATED).processes.len() - request.containers.len();
     request.containers.iter_mut().zip(processes).for_each(|(container, own)| container.processes = own);
-    let engine = firedrill_docker::start(&request).map_err(|error| error.to_string())?;
+    let engine = firedrill_binary::docker::start(&request).map_err(|error| error.to_string())?;
     let config = planned.at_addresses(&engine.addresses());
     let releases = engine.releases().to_owned();
     let layout = layout_of(scenario, &config, SIMULATED);

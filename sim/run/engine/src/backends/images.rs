@@ -3,7 +3,7 @@
 use super::installation::exit_code;
 use firedrill_binary::activity::{self, Activity, Phase};
 use firedrill_binary::{Command, Mount, Sandbox, Source};
-use firedrill_images::Config;
+use firedrill_containers::images::Config;
 use std::io;
 
 /// An image, and what replaces its defaults.
@@ -26,7 +26,7 @@ impl LoneContainer {
     pub fn run(&self, seed: u64, output: &mut dyn FnMut(bool, &[u8])) -> io::Result<u8> {
         let _listed =
             activity::begin(Activity { phase: Phase::Command(self.image.clone()), ..Activity::default() });
-        let image = crate::images::store(&[]).image(&self.image).map_err(io::Error::other)?;
+        let image = firedrill_deployments::images::store(&[]).image(&self.image).map_err(io::Error::other)?;
         let command = self.command(&image.config);
         if command.words.is_empty() {
             return Err(io::Error::other("there is no command to run\n  help: give one after `--`"));

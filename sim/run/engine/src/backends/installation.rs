@@ -2,11 +2,11 @@
 
 use super::activity::{self, Activity, Phase};
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
-use crate::systems::release::{Release, Simulated};
 use firedrill_binary::{Exit, Program};
 use firedrill_deployments::installed::Installed;
 use firedrill_protocols::redis::version::Version;
+use firedrill_systems::SystemConfig;
+use firedrill_systems::release::{Release, Simulated};
 use std::io;
 
 pub use firedrill_deployments::host::check_host;

@@ -5,8 +5,8 @@ use crate::passwords::Passwords;
 use crate::run::{Outcome, logs};
 use crate::scenario::Scenario;
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, Records};
-use firedrill_protocols::contract::Op;
-use firedrill_secrets::run::{self, Masking, mask};
+use firedrill_contract::Op;
+use firedrill_files::secrets::run::{self, Masking, mask};
 
 /// The checks recognise notes by these beginnings, which must stay even if a password is one of their words.
 const BEGINNINGS: [&str; 3] = [Op::REFUSED, FAILOVER_BLOCKED, KUBERNETES_STEP];
@@ -17,7 +17,7 @@ pub(super) fn begin(scenario: &Scenario) -> Masking {
 }
 
 /// Exchanges passwords with the other runs of a start, because only the first of them sees the programs start.
-pub(super) fn share(kept: &mut firedrill_secrets::Passwords) {
+pub(super) fn share(kept: &mut firedrill_files::secrets::Passwords) {
     run::with_passwords(|all| {
         all.iter().for_each(|password| kept.insert(password));
         kept.iter().for_each(|password| all.insert(password));

@@ -24,9 +24,9 @@ pub use firedrill_binary::{activity, examination, file_fingerprint, host, profil
 pub use support::Unsupported;
 
 use crate::run::Outcome;
-use crate::trace::TraceHash;
 use firedrill_checkers::record::Records;
 use firedrill_checkers::record::programs::Programs;
+use firedrill_simulator::trace::TraceHash;
 
 /// Returns the outcome of a run whose real programs could not be started.
 fn not_started(problem: String) -> Outcome {

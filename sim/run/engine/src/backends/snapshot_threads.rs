@@ -32,7 +32,7 @@ pub(super) struct StartCache {
     pub(super) snapshots: Snapshots,
     pub(super) findings: Findings,
     /// The passwords that were known when the start was complete.
-    pub(super) passwords: firedrill_secrets::Passwords,
+    pub(super) passwords: firedrill_files::secrets::Passwords,
 }
 
 type Work = Box<dyn FnOnce(&mut StartCache) + Send>;

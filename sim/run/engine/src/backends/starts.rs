@@ -4,8 +4,8 @@
 
 use crate::run::Detail;
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
-use crate::trace::StableHasher;
+use firedrill_simulator::trace::StableHasher;
+use firedrill_systems::SystemConfig;
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 

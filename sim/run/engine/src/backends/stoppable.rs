@@ -3,10 +3,10 @@
 use super::activity::{self, Activity, Phase};
 use crate::run::time::{Moment, START};
 use crate::scenario::Scenario;
-use crate::trace::TraceHash;
-use crate::world::{Action, FaultId, Happening, Traffic, World};
 use firedrill_checkers::record::{NodeIndex, SimTime};
-use firedrill_protocols::contract::{BackupEvidence, Inspection, Op, RequestId, Unfinished};
+use firedrill_contract::{BackupEvidence, Inspection, Op, RequestId, Unfinished};
+use firedrill_simulator::trace::TraceHash;
+use firedrill_simulator::world::{Action, FaultId, Happening, Traffic, World};
 use std::time::Duration;
 
 /// A world in real time looks for an interrupt this often, even while nothing happens in it.

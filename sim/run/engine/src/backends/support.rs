@@ -1,10 +1,10 @@
 //! Checks whether a backend can run a scenario. An unsupported scenario is never run in a simplified form.
 
 use super::Backend;
-use crate::faults::{DnsHarm, Fault};
+use crate::scenario::faults::{DnsHarm, Fault};
 use crate::scenario::{DiskMode, Scenario, Span, logs};
-use crate::systems::{SystemConfig, SystemUnderTest, Visit};
-use crate::world::Point;
+use firedrill_simulator::world::Point;
+use firedrill_systems::{SystemConfig, SystemUnderTest, Visit};
 
 /// The longest scenario that turmoil and tcp accept. A simulated minute takes a second on turmoil, and a minute on tcp.
 const LONGEST_ELSEWHERE: Span = Span::secs(3_600);

@@ -1,10 +1,11 @@
 //! Runs scenarios on turmoil, where the production driver and its codecs use a simulated TCP network.
 
-pub use firedrill_worlds::turmoil::{Turmoil, idle};
+pub use firedrill_simulator::turmoil::{Turmoil, idle};
 
 use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
 use crate::scenario::{Scenario, layout_of};
-use crate::systems::{SIMULATED, SystemUnderTest, Visit};
+use firedrill_simulator::layout::SIMULATED;
+use firedrill_systems::{SystemUnderTest, Visit};
 
 /// Run one seed of a scenario on turmoil; `None` if its system has no wire form.
 pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Option<Outcome> {

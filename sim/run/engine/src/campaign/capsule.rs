@@ -6,7 +6,7 @@ use crate::passwords::refer_to_passwords;
 use crate::scenario::{LoadError, Loaded, Scenario, decode, load_recorded, parse, references, reread};
 use firedrill_checkers::record::FaultRecord;
 use firedrill_checkers::record::programs::Fingerprints;
-use firedrill_input::text::normalized;
+use firedrill_files::input::text::normalized;
 use firedrill_reports::result::{RunLine, Seed};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! Finds the clues of a run, and chooses the run whose clues state why a scenario did not pass.
 
-use crate::faults::Fault;
 use crate::scenario::Scenario;
+use crate::scenario::faults::Fault;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
 use firedrill_reports::result::cause::{Cause, Clue, Symptom};
@@ -15,7 +15,7 @@ const GROUPS: [&str; 8] =
 /// Returns the clues of a run. Those of real programs need records with notes.
 pub(super) fn clues(scenario: &Scenario, records: &Records, measurement: &Measurement) -> Vec<Clue> {
     let mut known = match records.programs {
-        Some(_) => crate::systems::servers::knowledge(&scenario.system),
+        Some(_) => firedrill_systems::servers::knowledge(&scenario.system),
         None => Default::default(),
     };
     let is_single = |target: &str| {

@@ -1,8 +1,8 @@
 //! Finds the reasons why the runs of a scenario may prove nothing, such as a fault without effect or a program that crashed.
 
 use super::Job;
-use crate::faults::Fault;
 use crate::run::crashes::is_deliberate;
+use crate::scenario::faults::Fault;
 use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::programs::Crash;

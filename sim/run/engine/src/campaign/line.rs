@@ -178,7 +178,7 @@ pub fn line_from(job: &Job, seed: u64, outcome: &Outcome, mut measurement: Measu
 /// Returns the name of the world in which a job runs. A user's own code has a world that no [`Backend`] selects.
 pub(super) fn world_of(job: &Job) -> &'static str {
     match job.loaded.scenario.system {
-        crate::systems::SystemConfig::Own(_) => "own",
+        firedrill_systems::SystemConfig::Own(_) => "own",
         _ => job.backend.name(),
     }
 }

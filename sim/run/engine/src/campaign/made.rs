@@ -7,8 +7,8 @@ use super::store::{Place, stem_of};
 use super::{Job, PACKED, pack};
 use crate::files::{Content, FolderError, OutputFolder};
 use crate::run::{Detail, Outcome};
-use crate::trace::TraceHash;
 use firedrill_reports::result::RunLine;
+use firedrill_simulator::trace::TraceHash;
 use std::sync::Arc;
 use std::{fs, io};
 

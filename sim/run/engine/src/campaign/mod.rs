@@ -51,9 +51,9 @@ pub use work::{
 };
 
 use crate::backends::Backend;
-use crate::gallery::BUILT_IN;
 use crate::run::{Detail, Outcome};
 use crate::scenario::{Loaded, Scenario};
+use firedrill_gallery::BUILT_IN;
 use firedrill_reports::result::{ScenarioSummary, Seed, StoredRun};
 use firedrill_reports::text::shell_word;
 

@@ -5,7 +5,7 @@
 
 use super::{Job, Task};
 use crate::backends::{Backend, binary};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 

@@ -4,13 +4,13 @@
 //! A position has their roles and says which of them hold the same shard. It has no names and no numbers of shards, so an
 //! exchange of equal members leaves it the same.
 
-use crate::faults::{Fault, Plan};
 use crate::run::rng_for_targets;
 use crate::scenario::Scenario;
-use crate::view::View;
-use crate::world::{Action, HostIndex};
+use crate::scenario::faults::{Fault, Plan};
 use firedrill_checkers::record::{NodeIndex, Role, Shard};
-use firedrill_protocols::contract::{Observation, stream};
+use firedrill_contract::{Observation, stream};
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::{Action, HostIndex};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -172,8 +172,9 @@ fn kind_of(view: &View, node: NodeIndex) -> Kind {
 mod tests {
     use super::*;
     use crate::scenario::{layout_of, reread};
-    use crate::systems::{SIMULATED, SystemUnderTest, Visit};
     use firedrill_checkers::record::{Life, SimTime};
+    use firedrill_simulator::layout::SIMULATED;
+    use firedrill_systems::{SystemUnderTest, Visit};
     use serde_json::{Value, json};
 
     fn scenario(system: &str, faults: &Value) -> Scenario {

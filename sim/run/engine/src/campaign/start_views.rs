@@ -7,7 +7,7 @@ use super::Job;
 use super::position::Position;
 use crate::backends::binary;
 use crate::scenario::{At, Scenario};
-use crate::view::View;
+use firedrill_simulator::view::View;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;

@@ -6,7 +6,6 @@ use super::line::world_of;
 use super::{Job, checked_replay, warnings};
 use crate::run::implied_expectations;
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
 use firedrill_checkers::expect::registry::{
     BROKEN_PROMISES, DAMAGE, FAILED_PROPERTIES, UNREACHED_PROPERTIES, UNWRITTEN,
 };
@@ -19,6 +18,7 @@ use firedrill_reports::result::{
 use firedrill_reports::summarise::gather::Gatherer;
 use firedrill_reports::summarise::recovery_target;
 use firedrill_reports::text::LOG_LINE;
+use firedrill_systems::SystemConfig;
 use std::borrow::Borrow;
 use xxhash_rust::xxh3::Xxh3;
 

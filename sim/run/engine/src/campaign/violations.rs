@@ -2,12 +2,12 @@
 
 use crate::run::meter_options;
 use crate::scenario::Scenario;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{Expectation, Operator};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::meter::lost_writes;
 use firedrill_checkers::record::{Purpose, Records, SimTime};
 use firedrill_checkers::symptoms::MetricFamily;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::ViolationAt;
 
 /// Returns the violations in time order. A slow recovery is marked when its target time passes. For lost writes, the

@@ -1,13 +1,13 @@
 //! Produces warnings about parts of a scenario that are suspicious but may be intended.
 
-use crate::faults::{DiskHarm, Fault};
-use crate::nearest::nearest;
+use crate::scenario::faults::{DiskHarm, Fault};
 use crate::scenario::{Scenario, clients_of, shortened};
-use crate::systems::{Problem, SystemConfig};
 use firedrill_checkers::expect::registry;
 use firedrill_checkers::record::NodeClass;
+use firedrill_files::input::nearest::nearest;
 use firedrill_reports::summarise::recovery_target;
 use firedrill_reports::text::plural;
+use firedrill_systems::{Problem, SystemConfig};
 
 /// Returns the warnings about a scenario, for `validate` and for the results of its runs.
 pub fn warnings(scenario: &Scenario) -> Vec<String> {

@@ -7,7 +7,7 @@ use super::order::{StartQueue, start_worth_joining};
 use super::{Job, lines_of, replay_command};
 use crate::backends::activity;
 use crate::run::beginning;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::RunLine;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! Describes in words what a search changed in the user's scenario. A result applies only to the changed scenario, so
 //! its headline names the changes.
 
-use crate::faults::Fault;
+use crate::scenario::faults::Fault;
 use crate::scenario::{Scenario, Span};
 use serde_json::Value;
 use std::collections::BTreeSet;

@@ -3,8 +3,8 @@
 
 use super::fields::{Field, Kind};
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
-use crate::systems::compose::NodeRole;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_systems::SystemConfig;
 
 const VARIABLES: &str = "system.compose.variables.";
 const IMAGES: [&str; 2] = ["system.compose.replace_images", "system.kubernetes.replace_images"];

@@ -1,7 +1,7 @@
 //! Checks whether faults can last as long as the scenario says. All faults heal at `heal_at`, which cuts longer ones
 //! short.
 
-use crate::faults::Fault;
+use crate::scenario::faults::Fault;
 use crate::scenario::{At, Scenario, Span};
 use std::time::Duration;
 

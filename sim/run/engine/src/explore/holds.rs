@@ -3,12 +3,12 @@
 //! The fault first names all its holds, which repeats the run. Later attempts leave some out. That shifts the rest of the run a
 //! little, but each remaining hold keeps its node, its point, its time and its length.
 
-use crate::faults::{DelayThreads, NamedHold};
+use crate::scenario::faults::{DelayThreads, NamedHold};
+use crate::scenario::units::Length;
 use crate::scenario::{At, Span};
-use crate::units::Length;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Records;
 use firedrill_checkers::record::holds::Hold;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

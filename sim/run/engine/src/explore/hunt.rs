@@ -10,10 +10,10 @@ use super::{Lab, Promise};
 use crate::backends::activity;
 use crate::run::{Continuation, Detail, beginning};
 use crate::scenario::{Scenario, Span};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{ExitClass, Expectation};
 use firedrill_checkers::measure::Measurement;
-use firedrill_protocols::contract::{Random, stream};
+use firedrill_contract::terms::CompactSort;
+use firedrill_contract::{Random, stream};
 pub use firedrill_reports::compare::NEVER_MS;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
@@ -483,7 +483,7 @@ mod tests {
         let ends = run(50_000.0, false);
         let never = run(20_000.0, true);
         assert!(Worst::Rto.of(&never) > Worst::Rto.of(&ends));
-        let path = std::path::Path::new(crate::gallery::BUILT_IN).join("sentinel/primary-crash.json");
+        let path = std::path::Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-crash.json");
         let scenario = crate::scenario::load(&path).expect("it is in the gallery").scenario;
         let scenario = Scenario { expect: Vec::new(), ..scenario };
         let found = Found { from: 0, scenario: scenario.clone(), seed: 1, value: NEVER_MS };
@@ -508,7 +508,7 @@ mod tests {
 
     #[test]
     fn only_runs_with_other_kinds_of_faults_are_listed_beside_the_worst() {
-        let path = std::path::Path::new(crate::gallery::BUILT_IN).join("sentinel/primary-crash.json");
+        let path = std::path::Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-crash.json");
         let crash = crate::scenario::load(&path).expect("it is in the gallery").scenario;
         let calm = Scenario { faults: Vec::new(), ..crash.clone() };
         let found =

@@ -4,7 +4,7 @@ use super::fits::fits;
 use super::{Kind, fields, set};
 use crate::scenario::load_begins;
 use crate::scenario::{Scenario, Span};
-use firedrill_protocols::contract::Random;
+use firedrill_contract::Random;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -189,7 +189,7 @@ fn any_fault(scenario: &Scenario, random: &mut ChaCha8Rng) -> Option<Value> {
 mod tests {
     use super::*;
     use crate::scenario::load_text;
-    use firedrill_protocols::contract::stream;
+    use firedrill_contract::stream;
 
     #[test]
     fn other_timing_leaves_the_target_the_data_and_the_load_alone() {

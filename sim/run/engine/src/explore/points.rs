@@ -236,7 +236,7 @@ mod tests {
 
     fn points(names: &[&str], vary: &[&str]) -> Result<Points, PointsError> {
         let load = |name: &&str| {
-            let path = std::path::Path::new(crate::gallery::BUILT_IN).join(format!("{name}.json"));
+            let path = std::path::Path::new(firedrill_gallery::BUILT_IN).join(format!("{name}.json"));
             crate::scenario::load(&path).expect("it is in the gallery")
         };
         let loaded: Vec<Loaded> = names.iter().map(load).collect();

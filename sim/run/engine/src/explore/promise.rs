@@ -2,10 +2,10 @@
 
 use crate::run::implied_expectations;
 use crate::scenario::Scenario;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::registry::{Plain, Unit};
 use firedrill_checkers::expect::{self, ExitClass, Expectation, Operator, Subject, Verdict};
 use firedrill_checkers::measure::Measurement;
+use firedrill_contract::terms::CompactSort;
 
 /// An expectation that each run can keep or break by itself.
 #[derive(Clone, Debug, PartialEq)]

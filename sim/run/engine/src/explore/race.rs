@@ -3,7 +3,7 @@
 
 use super::points::{Combined, Points};
 use crate::campaign::{Interrupt, Progress, Task, beginnings, execute_alike, judge};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::sweep::{Grid, Made, Runs, Standing, Sweep};
 use std::io;
@@ -155,7 +155,7 @@ mod tests {
 
     /// A primary that stalls for 2.5 s, in a run as short as it can be.
     fn stall() -> Loaded {
-        let path = std::path::Path::new(crate::gallery::BUILT_IN).join("sentinel/primary-frozen.json");
+        let path = std::path::Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-frozen.json");
         let mut loaded = crate::scenario::load(&path).expect("it is in the gallery");
         let short = [("faults[0].pause.at", "5s"), ("faults[0].pause.for", "2500ms"), ("duration", "12s")];
         for (place, value) in short {

@@ -3,8 +3,8 @@
 
 use crate::run::Outcome;
 use crate::scenario::Scenario;
-use crate::trace::TraceHash;
 use firedrill_checkers::record::Records;
+use firedrill_simulator::trace::TraceHash;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The fields of a scenario that describe or evaluate its runs, and do not change them.

@@ -8,8 +8,8 @@ use super::smaller::{
     with_field, with_lower_rate,
 };
 use super::{Lab, Promise, holds, lab::Ran};
-use crate::faults::Fault;
 use crate::run::Detail;
+use crate::scenario::faults::Fault;
 use crate::scenario::{At, Scenario, Seeds, Span, load_text};
 use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::record::{FaultRecord, Records};

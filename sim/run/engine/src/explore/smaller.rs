@@ -2,10 +2,10 @@
 //! variants are not validated here.
 
 use super::fits::room;
-use crate::faults::Fault;
+use crate::scenario::faults::Fault;
 use crate::scenario::load_begins;
 use crate::scenario::{At, Scenario, Span, reread};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::{Value, json};
 use std::time::Duration;
 

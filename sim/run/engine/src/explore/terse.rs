@@ -2,7 +2,7 @@
 
 use crate::passwords::refer_to_passwords;
 use crate::scenario::{Scenario, reread};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::Value;
 
 /// The order of the parts of a file; others follow.

@@ -7,8 +7,8 @@
 use super::{Lab, Promise};
 use crate::run::{Branch, Continuation};
 use crate::scenario::Scenario;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::SimTime;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::timeline::{Line, Weight};
 use std::ops::Range;
 

@@ -3,9 +3,9 @@
 use super::cut_short;
 use super::points::Points;
 use super::vary::{Values, find, set_text};
-use crate::faults::Fault;
-use crate::gallery::{BUILT_IN, scenarios};
+use crate::scenario::faults::Fault;
 use crate::scenario::{Loaded, Scenario, Span, load};
+use firedrill_gallery::{BUILT_IN, scenarios};
 use firedrill_reports::sweep::{Sweep, Tested, Untested};
 use firedrill_reports::text::shell_word;
 use std::path::Path;

@@ -2,8 +2,8 @@
 //! or `load.clients`.
 
 use super::fields::{Field, Kind, fields};
-use crate::nearest::nearest;
 use crate::scenario::{LoadError, Loaded, Scenario, Span, load_text};
+use firedrill_files::input::nearest::nearest;
 use serde_json::{Map, Value};
 use std::time::Duration;
 
@@ -288,7 +288,7 @@ mod tests {
     use super::*;
 
     fn scenario(name: &str) -> Scenario {
-        let path = std::path::Path::new(crate::gallery::BUILT_IN).join(format!("{name}.json"));
+        let path = std::path::Path::new(firedrill_gallery::BUILT_IN).join(format!("{name}.json"));
         crate::scenario::load(&path).expect("it is in the gallery").scenario
     }
 

@@ -2,15 +2,15 @@
 //! looks for one order of the payments that explains every read.
 
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
 use firedrill_checkers::linear::{Ending, Options, Overall};
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::{self, Outcome, Purpose, Records};
 use firedrill_checkers::transactions::bank::{self, Action, Bank, Operation};
 use firedrill_checkers::transactions::{OPEN, Origin, Report};
-use firedrill_protocols::contract::Key;
-use firedrill_protocols::flat::FlatMap;
+use firedrill_contract::Key;
+use firedrill_contract::flat::FlatMap;
 use firedrill_protocols::memgraph::client;
+use firedrill_systems::SystemConfig;
 
 /// Checks the accounts of a run. Returns `None` if the run has no accounts or the check passes.
 pub(super) fn judge(scenario: &Scenario, records: &Records) -> Option<Linearizability> {

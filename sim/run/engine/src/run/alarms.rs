@@ -1,7 +1,7 @@
 //! Defines the alarms that the harness sets in the world.
 
-use crate::world::World;
 use firedrill_checkers::record::SimTime;
+use firedrill_simulator::world::World;
 
 /// An alarm of the harness. The world carries it as a numeric tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(super) enum Alarm {
 }
 
 const KIND_SHIFT: u32 = 56;
-const _: () = assert!(1 << KIND_SHIFT >= firedrill_worlds::load::OTHER_ALARMS);
+const _: () = assert!(1 << KIND_SHIFT >= firedrill_simulator::shared::load::OTHER_ALARMS);
 
 impl Alarm {
     /// Asks the world to raise this alarm at the given moment.

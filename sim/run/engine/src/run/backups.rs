@@ -3,7 +3,7 @@
 use firedrill_checkers::backup::{Evidence, LogEntry, Piece, Restore};
 use firedrill_checkers::record::Action;
 use firedrill_checkers::record::backups::{BackupRecord, CatalogEntry, RestoreRecord};
-use firedrill_protocols::contract::{BackupEvidence, CatalogEvidence, Op, RestoreEvidence};
+use firedrill_contract::{BackupEvidence, CatalogEvidence, Op, RestoreEvidence};
 
 /// Adds the logs, backups and restores of one node to the evidence.
 pub(super) fn add_exhibits(evidence: &mut Evidence, exhibits: Vec<BackupEvidence>) {

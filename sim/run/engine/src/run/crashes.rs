@@ -1,10 +1,10 @@
 //! Tells the exits that a fault asks for from the crashes that it does not explain.
 
 use super::time::Moment;
-use crate::systems::SystemConfig;
 use firedrill_binary::Exit;
 use firedrill_checkers::record::programs::Crash;
 use firedrill_checkers::record::{FaultKind, FaultRecord, Records, Sentence, StorageHarm};
+use firedrill_systems::SystemConfig;
 use std::time::Duration;
 
 const SIGABRT: u8 = 6;

@@ -12,7 +12,7 @@ pub(super) fn watch_of(scenario: &Scenario, records: &Records) -> Option<Watch> 
         return None;
     }
     let has_shards = records.topology.nodes.iter().any(|node| node.shard.is_some_and(|shard| shard.0 > 0));
-    let has_equal_peers = crate::systems::servers::has_equal_peers(&scenario.system);
+    let has_equal_peers = firedrill_systems::servers::has_equal_peers(&scenario.system);
     Some(Watch {
         length: SimTime(settings.watch.micros()),
         roles_matter: !has_shards && !has_equal_peers,

@@ -55,7 +55,7 @@ impl PlanRng {
 mod tests {
     use super::*;
     use crate::plan::untimed::on;
-    use firedrill_engine::faults::Fault;
+    use firedrill_engine::scenario::faults::Fault;
 
     #[test]
     fn delays_end_with_the_schedule_and_spare_a_majority_that_must_not_fail() {

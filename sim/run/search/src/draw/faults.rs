@@ -6,7 +6,7 @@ use crate::plan::step::PlanStep;
 use crate::plan::stored::PPM_PER_PERCENT;
 use crate::plan::untimed::{self, on};
 use crate::variant::Variant;
-use firedrill_engine::faults::{
+use firedrill_engine::scenario::faults::{
     Clock, Crash, Cut, Direction, DiskHarm, DnsHarm, Fault, HostCrash, Keeps, Reset, Shape, Slow,
 };
 use firedrill_engine::scenario::{Chance, Span};

@@ -7,7 +7,7 @@ use crate::plan::step::PlanStep;
 use crate::plan::untimed::on;
 use crate::rule_name::RuleName;
 use crate::variant::Variant;
-use firedrill_engine::faults;
+use firedrill_engine::scenario::faults;
 
 /// The replica may lack the last writes, and the old primary never returns.
 const AFTER_MANUAL_FAILOVER: [RuleName; 7] = {

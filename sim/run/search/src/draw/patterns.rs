@@ -7,7 +7,7 @@ use crate::plan::step::PlanStep;
 use crate::plan::untimed;
 use crate::rule_name::RuleName;
 use crate::variant::Variant;
-use firedrill_engine::world::FileHarm;
+use firedrill_simulator::world::FileHarm;
 
 const STOPS: [Kind; 5] = [HostCrash, HostCrash, Crash, Crash, Cut];
 

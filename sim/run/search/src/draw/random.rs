@@ -9,7 +9,7 @@ use crate::plan::step::PlanStep;
 use crate::plan::untimed;
 use crate::rule_name::RuleName;
 use crate::variant::Variant;
-use firedrill_engine::faults::Fault;
+use firedrill_engine::scenario::faults::Fault;
 use std::ops::Range;
 
 /// Each choice is made in one of this many cases.

@@ -13,7 +13,7 @@ use crate::plan::untimed::on;
 use crate::subject::Subject;
 use crate::template::pattern;
 use crate::variant::Variant;
-use firedrill_engine::faults;
+use firedrill_engine::scenario::faults;
 
 /// A winner that loses its peers at once leaves entries that only some members have.
 const FOR_WINNER: &[Kind] =

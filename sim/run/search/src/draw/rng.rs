@@ -1,7 +1,7 @@
 //! Draws the random values of a plan.
 
 use crate::variant::Variant;
-use firedrill_protocols::contract::{Random, stream};
+use firedrill_contract::{Random, stream};
 use rand_chacha::ChaCha8Rng;
 
 /// The fractions of the golden ratio and of the root of two, in units of 2^-64.

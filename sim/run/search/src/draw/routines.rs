@@ -6,8 +6,8 @@ use crate::kinds::Kind::*;
 use crate::plan::step::PlanStep;
 use crate::plan::untimed;
 use crate::variant::Variant;
-use firedrill_engine::faults::DiskHarm;
 use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::DiskHarm;
 
 /// Peers need up to this many milliseconds to connect to a member that has returned.
 const RECONNECTS_WITHIN: u64 = 1_500;

@@ -1,7 +1,7 @@
 //! Defines the log line or the system call for which a step waits.
 
+use firedrill_engine::scenario::units::Trigger;
 use firedrill_engine::scenario::{At, Length, Span};
-use firedrill_engine::units::Trigger;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::num::NonZeroU32;

@@ -16,8 +16,8 @@ use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
 use crate::sweep::Purpose;
 use crate::variant::Variant;
-use firedrill_engine::faults::{Fault, Keeps};
-use firedrill_secrets::MASK;
+use firedrill_engine::scenario::faults::{Fault, Keeps};
+use firedrill_files::secrets::MASK;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

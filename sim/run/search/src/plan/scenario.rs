@@ -5,9 +5,9 @@ use crate::plan::untimed::on;
 use crate::plan::{LastEvent, Plan};
 use crate::setting::Setting;
 use crate::variant::{Variant, checked};
-use firedrill_engine::faults::Fault;
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::units::{BEGAN, WHOLE};
 use firedrill_engine::scenario::{At, Scenario, Span, merge};
-use firedrill_engine::units::{BEGAN, WHOLE};
 use serde_json::{Value, json};
 
 /// A failure outlasts the promised failover by this many milliseconds, so that a missing failover shows.

@@ -3,9 +3,9 @@
 use crate::plan::event::AwaitedEvent;
 use crate::plan::untimed;
 use crate::rule_name::RuleName;
-use firedrill_engine::faults::{Command, DiskHarm, Fault, Keeps};
+use firedrill_engine::scenario::faults::{Command, DiskHarm, Fault, Keeps};
 use firedrill_engine::scenario::{At, Length, Span};
-use firedrill_secrets::MASK;
+use firedrill_files::secrets::MASK;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 //! The digest of a plan is taken over this form, and seeds further draws, so not a byte of it may change. It differs from a scenario
 //! file: it has no times of start or end, leaves out most defaults, and gives all durations in milliseconds.
 
-use firedrill_engine::faults::{Direction, DiskHarm, Fault, Keeps, Shape};
+use firedrill_engine::scenario::faults::{Direction, DiskHarm, Fault, Keeps, Shape};
 use firedrill_engine::scenario::{Chance, Span};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

@@ -2,11 +2,11 @@
 //!
 //! A step keeps its times apart from its fault, because shrinking moves and shortens steps of all kinds alike.
 
-use firedrill_engine::faults::{
+use firedrill_engine::scenario::faults::{
     Clock, Command, Cut, Damage, DelayThreads, Disk, DiskHarm, Dns, DnsHarm, Fault, Pause, Slow, Suspend,
 };
 use firedrill_engine::scenario::{At, Length, Span};
-use firedrill_engine::world::FileHarm;
+use firedrill_simulator::world::FileHarm;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

@@ -11,7 +11,7 @@ use crate::plan::step::{PlanStep, span};
 use crate::plan::untimed;
 use firedrill_checkers::record::Records;
 use firedrill_engine::backends::binary::DurableStep;
-use firedrill_engine::world::Syscall;
+use firedrill_simulator::world::Syscall;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::rc::Rc;

@@ -12,9 +12,9 @@ use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
 use crate::subject::Subject;
 use crate::variant::Variant;
-use firedrill_checkers::CompactSort;
-use firedrill_engine::faults::{self, DiskHarm, Keeps};
+use firedrill_contract::terms::CompactSort;
 use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::faults::{self, DiskHarm, Keeps};
 use serde_json::{Value, json};
 
 /// The milliseconds from one command of a tour to the next, with small arguments and with the largest.

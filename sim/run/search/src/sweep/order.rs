@@ -10,7 +10,7 @@ use crate::draw::rng::PlanRng;
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
 use crate::subject::Subject;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// This many trials share one pass through their history. The first ones get a verdict at once, and the others first get a restart check.

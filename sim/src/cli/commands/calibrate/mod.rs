@@ -7,15 +7,15 @@
 mod rates;
 mod table;
 
-use crate::backends::Backend;
-use crate::campaign::cores;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::select;
 use crate::cli::{Cli, Exit, Failure};
-use crate::faults::Fault;
-use crate::scenario::{Loaded, Seeds};
 use firedrill_calibration::measured::{Measured, Set, Values};
 use firedrill_calibration::{described, leases, runs};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::cores;
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::{Loaded, Seeds};
 use std::path::PathBuf;
 use table::Table;
 
@@ -49,7 +49,7 @@ pub(crate) struct Args {
     run: Option<String>,
     /// Measure the rates of `--data-size` for the named server, such as redis or postgresql. This runs its programs from the PATH in real time, with this much data in TMPDIR.
     #[arg(long, value_name = "SIZE", num_args = 0..=1, default_missing_value = "512MiB", conflicts_with_all = ["real", "run", "measured", "save", "table"])]
-    rates: Option<crate::units::Bytes>,
+    rates: Option<firedrill_engine::scenario::units::Bytes>,
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -112,7 +112,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         select::warn_if_shortened(std::slice::from_ref(&loaded));
         args.run.iter().for_each(|program| _ = loaded.scenario.system.run(program));
         if args.real && args.run.is_none() {
-            let other = crate::backends::installation::other_release(&loaded.scenario);
+            let other = firedrill_engine::backends::installation::other_release(&loaded.scenario);
             other.iter().for_each(|warning| eprintln!("warning: {}: {warning}", set.id));
         }
         let models = backends.iter().map(|(backend, seeds)| model(*backend, seeds, args, &loaded, set));
@@ -167,7 +167,7 @@ fn chosen<'a>(
 fn saved(args: &Args, loaded: Loaded) -> Result<Loaded, Failure> {
     if let Some(folder) = &args.save {
         let name = format!("{}.json", crate::cli::support::outputs::file_name(&loaded.path));
-        let file = (name.as_str(), crate::files::Content::Exact(loaded.text.as_bytes()));
+        let file = (name.as_str(), firedrill_engine::files::Content::Exact(loaded.text.as_bytes()));
         crate::cli::support::outputs::write_result(folder, &[file])
             .map_err(|error| Failure::Folder(error, "--save"))?;
     }

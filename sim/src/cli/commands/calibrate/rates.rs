@@ -1,10 +1,10 @@
 //! Implements `firedrill calibrate SERVER --rates`, which runs the `rates.sh` of a server's folder and prints the hint `rates`.
 
 use crate::cli::{Exit, Failure};
-use crate::units::Bytes;
-use firedrill_import::ByteRate;
+use firedrill_deployments::size::ByteRate;
+use firedrill_engine::scenario::units::Bytes;
+use firedrill_gallery::profiles::{Catalog, Product};
 use firedrill_reports::text::printable;
-use firedrill_servers::{Catalog, Product};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -16,7 +16,7 @@ const NOBODY: u32 = 65_534;
 fn script_of(product: &Product) -> Option<String> {
     product.size.as_ref()?;
     let mut folders = Catalog::built_in().with_advisor(product);
-    String::from_utf8(folders.find_map(|it| crate::gallery::read(&it.folder.join("rates.sh")).ok())?).ok()
+    String::from_utf8(folders.find_map(|it| firedrill_gallery::read(&it.folder.join("rates.sh")).ok())?).ok()
 }
 
 pub(super) fn main(names: &[String], size: Bytes) -> Result<Exit, Failure> {
@@ -59,7 +59,7 @@ fn measurement(line: &str) -> Option<(&str, u64, f64)> {
 fn run(product: &Product, script: &str, size: Bytes) -> Result<String, Failure> {
     // The shell gets Ctrl-C too, and ends its servers. This process must then still remove their data.
     let _signals = crate::cli::support::signals::listen();
-    let folder = crate::files::TemporaryFolder::new("rates")?;
+    let folder = firedrill_engine::files::TemporaryFolder::new("rates")?;
     let mut shell = Command::new("bash");
     shell
         .arg("-c")

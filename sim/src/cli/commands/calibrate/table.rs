@@ -224,7 +224,7 @@ fn renew_agreement(table: &Table, path: &Path) -> Result<(), Failure> {
     entry.agreeing = kernel.inside as u64;
     entry.figures = kernel.by_chance.len() as u64;
     let text = serde_json::to_string_pretty(&sums).expect("the sums are JSON") + "\n";
-    crate::cli::write(path, crate::files::Content::Text(&text))
+    crate::cli::write(path, firedrill_engine::files::Content::Text(&text))
 }
 
 /// Prints the sums of all tables, and tells what they mean.

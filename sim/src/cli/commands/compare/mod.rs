@@ -6,18 +6,18 @@ mod sides;
 
 use self::sides::{Side, campaign_of, lines_of_both};
 use super::sweep::{Format, default_seeds};
-use crate::backends::Backend;
-use crate::campaign::{ENGINE, cores};
 use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{baseline, failing_run, outputs, select, signals, stdout, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::explore::{cut_short, find, set_text};
-use crate::files::Content;
-use crate::scenario::{Loaded, Seeds};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{ENGINE, cores};
+use firedrill_engine::explore::{cut_short, find, set_text};
+use firedrill_engine::files::Content;
+use firedrill_engine::scenario::{Loaded, Seeds};
 use firedrill_reports::compare::{Gate, PartsAt, Sides, compare_gated, figure, page, parts_at};
 use firedrill_reports::result::{RunLine, Seed};
 use std::collections::BTreeMap;
@@ -108,7 +108,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if !sides.partial && is_one_backend {
         let _bar = ProgressBar::saying(0.0, "replays to find where the two sides diverge".to_owned());
         let replays = || parting(&a, &b, &a_lines, &b_lines);
-        sides.parts_at = crate::backends::activity::unless_stopped(replays).unwrap_or_default();
+        sides.parts_at = firedrill_engine::backends::activity::unless_stopped(replays).unwrap_or_default();
     }
     match args.format {
         Format::Human => print!("{}", sides.text(terminal::width(), terminal::style())),

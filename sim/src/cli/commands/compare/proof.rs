@@ -1,11 +1,11 @@
 //! Applies the evidence rules of `run` to the runs of a comparison, and derives the exit code.
 
 use super::sides::Side;
-use crate::backends::Backend;
-use crate::campaign::{Job, judge};
 use crate::cli::Exit;
-use crate::scenario::Loaded;
 use firedrill_checkers::expect;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Job, judge};
+use firedrill_engine::scenario::Loaded;
 use firedrill_reports::compare::{Change, Comparison, Gate, Sides};
 use firedrill_reports::result::{Judgement, RunLine, Verdict};
 use firedrill_reports::text::plural;

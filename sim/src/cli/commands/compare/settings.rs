@@ -1,8 +1,8 @@
 //! Lists the settings that differ between the two sides of a comparison. They are the most likely cause of a difference
 //! in the results.
 
-use crate::scenario::Scenario;
 use firedrill_engine::passwords::Passwords;
+use firedrill_engine::scenario::Scenario;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,7 +89,7 @@ fn add(path: &str, value: &Value, out: &mut BTreeMap<String, String>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explore::set_text;
+    use firedrill_engine::explore::set_text;
     use std::path::Path;
 
     #[test]
@@ -98,7 +98,7 @@ mod tests {
             let settings =
                 serde_json::json!({"settings": {"dsn": format!("host=db password={word}"), "pass": word}});
             let text = serde_json::json!({"name": "a", "system": {"programs": settings}}).to_string();
-            [crate::scenario::reread(&text).expect("it has the form of a scenario")]
+            [firedrill_engine::scenario::reread(&text).expect("it has the form of a scenario")]
         };
         assert_eq!(
             differences(&with("first-word"), &with("second-word")),
@@ -108,9 +108,9 @@ mod tests {
 
     #[test]
     fn the_one_setting_that_differs_is_named_with_both_values() {
-        let path = Path::new(crate::gallery::BUILT_IN).join("sentinel/primary-crash.json");
-        let a = crate::scenario::load(&path).expect("it is in the gallery").scenario;
-        let field = crate::explore::find(&a, "down_after").expect("Sentinel has it").path;
+        let path = Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-crash.json");
+        let a = firedrill_engine::scenario::load(&path).expect("it is in the gallery").scenario;
+        let field = firedrill_engine::explore::find(&a, "down_after").expect("Sentinel has it").path;
         let mut b = set_text(&a, &field, "17s").expect("it is a time").scenario;
         b.story = "another one".to_owned();
         let found = differences(std::slice::from_ref(&a), std::slice::from_ref(&b));

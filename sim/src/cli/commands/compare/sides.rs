@@ -1,15 +1,17 @@
 //! Represents one side of a comparison, which is a set of scenarios to run, a stored campaign, or another build of the
 //! program.
 
-use crate::backends::Backend;
-use crate::campaign::{Interrupt, Job, Progress, Task, execute_alike, read_plan, read_results, unpack_run};
 use crate::cli::support::baseline;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::signals;
 use crate::cli::{Cli, Failure};
-use crate::run::{Detail, run};
-use crate::scenario::{Loaded, Scenario, Seeds, load_recorded, load_text};
 use firedrill_checkers::record::Records;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{
+    Interrupt, Job, Progress, Task, execute_alike, read_plan, read_results, unpack_run,
+};
+use firedrill_engine::run::{Detail, run};
+use firedrill_engine::scenario::{Loaded, Scenario, Seeds, load_recorded, load_text};
 use firedrill_reports::json::read_lines;
 use firedrill_reports::result::RunLine;
 use serde_json::Value;
@@ -204,7 +206,7 @@ impl Side {
                 // The other program finds a scenario outside of its folder by its file alone.
                 let file = scenarios.iter().find(|name| Path::new(name).is_file() && scenarios.len() == 1);
                 let scenario = file.map_or(scenario, String::as_str);
-                let temporary = crate::files::TemporaryFolder::new("compare").ok()?;
+                let temporary = firedrill_engine::files::TemporaryFolder::new("compare").ok()?;
                 let records = temporary.path().join("records.json");
                 let mut command = program(path, folder);
                 command
@@ -383,8 +385,8 @@ mod tests {
 
     #[test]
     fn both_sides_take_turns_so_that_an_interrupt_leaves_pairs() {
-        let path = Path::new(crate::gallery::BUILT_IN).join("sentinel/primary-crash.json");
-        let loaded = crate::scenario::load(&path).expect("it is in the gallery");
+        let path = Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-crash.json");
+        let loaded = firedrill_engine::scenario::load(&path).expect("it is in the gallery");
         let job = Job { loaded, seeds: vec![7, 9], own_seeds: false, backend: Backend::Kernel };
         let order = seed_by_seed(&[job.clone(), job]);
         let order: Vec<(usize, u64)> = order.iter().map(|task| (task.job, task.seed)).collect();

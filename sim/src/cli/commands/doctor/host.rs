@@ -1,6 +1,6 @@
 //! Prints whether this machine can run real programs.
 
-use crate::backends::{activity, host};
+use firedrill_engine::backends::{activity, host};
 use firedrill_reports::text::printable;
 
 /// Returns false if the machine has an obstacle.

@@ -2,15 +2,15 @@
 
 mod host;
 
-use crate::backends::{Backend, binary};
-use crate::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
 use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::{Seeds, load};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::backends::{Backend, binary};
+use firedrill_engine::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
+use firedrill_engine::scenario::{Seeds, load};
 use firedrill_reports::text::{count, plural, printable};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -84,7 +84,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut args = args.clone();
     // A folder of the user's own scenarios lacks the short one, and is checked as a whole.
     let has_gallery = || {
-        crate::gallery::scenarios(&cli.scenarios.join("raft"))
+        firedrill_gallery::scenarios(&cli.scenarios.join("raft"))
             .iter()
             .any(|it| it.with_extension("").ends_with(SHORT_SCENARIO))
     };
@@ -303,7 +303,8 @@ fn in_process(program: &std::path::Path, cli: &Cli, args: &Args) -> Result<Diges
         .args(["doctor", "--digests", "--seeds", &seeds(args)])
         .args(args.real.arguments_for_any_build())
         .args(&args.names);
-    let output = signals::output_of(&mut command).map_err(crate::backends::host::in_file(program))?;
+    let output =
+        signals::output_of(&mut command).map_err(firedrill_engine::backends::host::in_file(program))?;
     if output.status.code() == Some(Exit::Io.code().into()) {
         let said = String::from_utf8_lossy(&output.stderr);
         return Err(Failure::Node(std::io::Error::other(format!(
@@ -318,7 +319,7 @@ fn in_process(program: &std::path::Path, cli: &Cli, args: &Args) -> Result<Diges
 /// The canary: a planted protocol bug that the judges must see.
 fn canary(cli: &Cli) -> Result<Exit, Failure> {
     let folder = cli.scenarios.join("canary");
-    let paths = crate::gallery::scenarios(&folder);
+    let paths = firedrill_gallery::scenarios(&folder);
     if paths.is_empty() {
         println!(
             "{} has no scenario with a planted bug, so nothing shows that such a bug is caught",

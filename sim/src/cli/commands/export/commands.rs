@@ -1,9 +1,9 @@
 //! Exports an operator's commands as workflow tasks, each of which runs `redis-cli` in its own pod.
 
 use super::pods::name;
-use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
+use firedrill_engine::scenario::Scenario;
 use firedrill_protocols::redis::commands::operator::typed;
+use firedrill_systems::SystemConfig;
 use serde_json::{Value, json};
 
 /// The commands that mean the same on a real server. The others name nodes of the model, or stand for work that takes a given time.

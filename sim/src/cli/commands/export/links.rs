@@ -1,6 +1,6 @@
 //! Turns the directed links of a network fault into the sides that NetworkChaos can select.
 
-use crate::world::{HostIndex, Pair};
+use firedrill_simulator::world::{HostIndex, Pair};
 use std::collections::BTreeSet;
 
 /// The links between two groups of machines.

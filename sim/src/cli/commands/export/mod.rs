@@ -7,16 +7,16 @@ mod links;
 mod pods;
 mod workflow;
 
-use crate::campaign::{Capsule, cores, spread};
 use crate::cli::support::select;
 use crate::cli::{Cli, Exit, Failure};
-use crate::run::{self, Injected};
-use crate::scenario::{Scenario, load_text};
-use crate::systems::SystemConfig;
 use clap::ValueEnum;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{FaultRecord, Records};
+use firedrill_engine::campaign::{Capsule, cores, spread};
+use firedrill_engine::run::{self, Injected};
+use firedrill_engine::scenario::{Scenario, load_text};
 use firedrill_reports::text::printable;
+use firedrill_systems::SystemConfig;
 use pods::Pods;
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -139,7 +139,7 @@ fn simulate(scenario: &Scenario, seed: u64) -> Result<(Records, Vec<Injected>), 
         return run::injected(scenario, seed)
             .ok_or_else(|| "its system has no model, which predictions need".to_owned());
     }
-    let (outcome, faults) = crate::backends::binary::injected(scenario, seed);
+    let (outcome, faults) = firedrill_engine::backends::binary::injected(scenario, seed);
     match outcome.records.programs.iter().find_map(|programs| programs.problems.first()) {
         Some(problem) => Err(problem.clone()),
         None => Ok((outcome.records, faults)),

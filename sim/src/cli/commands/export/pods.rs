@@ -1,13 +1,13 @@
 //! Maps a scenario's nodes to Kubernetes names. Each machine of the model is one pod, and each process is one
 //! container.
 
-use crate::scenario::{Scenario, view_of};
-use crate::systems::SystemConfig;
-use crate::systems::compose::NodeRole;
-use crate::systems::kubernetes::Container;
-use crate::view::View;
-use crate::world::HostIndex;
 use firedrill_checkers::record::{Fact, NodeClass, NodeIndex, NodeInfo, Records, Role, SimTime, Topology};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::kubernetes::Container;
+use firedrill_engine::scenario::{Scenario, view_of};
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::HostIndex;
+use firedrill_systems::SystemConfig;
 use serde_json::{Value, json};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

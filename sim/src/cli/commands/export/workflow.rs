@@ -1,6 +1,6 @@
 //! Builds the Workflow object. All experiments run in parallel, and each first waits until its start time.
 
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;

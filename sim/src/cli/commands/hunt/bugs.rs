@@ -1,16 +1,17 @@
 //! Implements `firedrill hunt --bugs` and `--crashes`. The search itself is in the crate `firedrill-search`.
 
-use crate::backends::{Backend, activity};
-use crate::campaign::{Part, cores};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::progress::{self, ProgressBar};
 use crate::cli::support::{compose, select, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::gallery::{self, DEPLOYMENT};
-use crate::scenario::{Loaded, Span, load_text};
-use crate::systems::SystemConfig;
+use firedrill_engine::backends::{Backend, activity};
+use firedrill_engine::campaign::{Part, cores};
+use firedrill_engine::scenario::{Loaded, Span, load_text};
+use firedrill_gallery as gallery;
+use firedrill_gallery::DEPLOYMENT;
 use firedrill_reports::text::{plural, printable};
 use firedrill_search::{Folder, Lab, Search, Strategy, Subject};
+use firedrill_systems::SystemConfig;
 use std::path::Path;
 use std::time::{Duration, Instant};
 

@@ -2,8 +2,6 @@
 
 pub(super) mod bugs;
 
-use crate::backends::{Backend, activity};
-use crate::campaign::{Job, backend_flags, cores};
 use crate::cli::support::compose::ComposeArgs;
 use crate::cli::support::confirm::{self, Confirm};
 use crate::cli::support::failing_run;
@@ -12,11 +10,13 @@ use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{outputs, select, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::explore::changes::{Stated, changes, fault_in_words};
-use crate::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
-use crate::explore::{Lab, Promise, terse_faults};
-use crate::files::Content;
-use crate::scenario::{Scenario, Seeds, Span};
+use firedrill_engine::backends::{Backend, activity};
+use firedrill_engine::campaign::{Job, backend_flags, cores};
+use firedrill_engine::explore::changes::{Stated, changes, fault_in_words};
+use firedrill_engine::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
+use firedrill_engine::explore::{Lab, Promise, terse_faults};
+use firedrill_engine::files::Content;
+use firedrill_engine::scenario::{Scenario, Seeds, Span};
 use firedrill_reports::confirmation::Confirmation;
 use firedrill_reports::hunt as report;
 use firedrill_reports::result::Seed;
@@ -184,7 +184,7 @@ impl Kept<'_> {
         let Kept { args, hunt, original, found, others, never_ms, is_unproven } = self;
         let shown = |value: f64| if value >= NEVER_MS { *never_ms } else { value };
         let run = stopped::outcome(lab, &found.scenario, found.seed);
-        let measurement = crate::run::measure(original, &run.records);
+        let measurement = firedrill_engine::run::measure(original, &run.records);
         let broken =
             Promise::broken(&Scenario { caught_by: Vec::new(), ..(*original).clone() }, &measurement);
         let is_cut_short = !measurement.shortened.is_empty() && !original.allows_shortened_faults();

@@ -1,8 +1,8 @@
 //! Describes the fix of a known bug in words. The text is derived from the entry's `remedy`, so it names exactly what
 //! was tested.
 
-use crate::explore::changes::{Stated, changes};
-use crate::scenario::Scenario;
+use firedrill_engine::explore::changes::{Stated, changes};
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::cover::listed;
 use serde_json::{Map, Value};
 
@@ -52,13 +52,13 @@ fn release(bug: &Scenario) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gallery::{BUILT_IN, scenarios};
+    use firedrill_gallery::{BUILT_IN, scenarios};
     use std::path::Path;
 
     #[test]
     #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn every_known_bug_with_a_remedy_names_its_fix() {
-        let load = |path: &Path| crate::scenario::load(path).expect("it is valid").scenario;
+        let load = |path: &Path| firedrill_engine::scenario::load(path).expect("it is valid").scenario;
         let folder = Path::new(BUILT_IN).join("museum");
         for bug in scenarios(&folder).iter().map(|path| load(path)).filter(|bug| bug.remedy.is_some()) {
             assert!(fix(&bug).is_some_and(|words| words.len() > 12), "{}", bug.name);

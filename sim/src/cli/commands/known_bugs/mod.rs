@@ -3,15 +3,15 @@
 
 mod fix;
 
-use crate::backends::{Backend, activity};
-use crate::campaign::{Job, cores, judge, line_of, spread};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::{Loaded, Scenario, Seeds, load_text};
 use firedrill_checkers::expect::{Expectation, Verdict};
 use firedrill_checkers::measure::Measurement;
+use firedrill_engine::backends::{Backend, activity};
+use firedrill_engine::campaign::{Job, cores, judge, line_of, spread};
+use firedrill_engine::scenario::{Loaded, Scenario, Seeds, load_text};
 use firedrill_reports::text::{plural, printable};
 use std::collections::BTreeMap;
 use std::sync::Mutex;

@@ -5,10 +5,10 @@ mod words;
 
 use crate::cli::support::{select, terminal};
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::Loaded;
-use crate::systems::SystemConfig;
+use firedrill_engine::scenario::Loaded;
 use firedrill_reports::table::Table;
 use firedrill_reports::text::{plural, printable};
+use firedrill_systems::SystemConfig;
 use serde::Serialize;
 use serde_json::Value;
 use std::fmt::Write;
@@ -155,7 +155,8 @@ fn table(scenarios: &[Entry], width: usize) -> String {
 
 /// What the schema says of faults, as text: each kind, and below it its fields, those in brackets optional.
 fn faults() -> String {
-    let schema: Value = serde_json::from_str(&crate::scenario::schema()).expect("a schema is JSON");
+    let schema: Value =
+        serde_json::from_str(&firedrill_engine::scenario::schema()).expect("a schema is JSON");
     let mut out = format!("`at`: {}\n", described(&schema["definitions"]["At"]));
     for kind in items(&schema["definitions"]["Fault"]["oneOf"]) {
         let Some((name, fault)) = kind["properties"].as_object().and_then(|only| only.iter().next()) else {

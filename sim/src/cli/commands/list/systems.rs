@@ -3,7 +3,7 @@
 
 use super::Entry;
 use crate::cli::support::terminal;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::table::Table;
 
 /// The folders of the built-in scenarios, in the order in which most readers look for them.

@@ -2,8 +2,8 @@
 
 use crate::cli::support::select;
 use crate::cli::{Cli, Failure};
-use crate::systems::{SystemConfig, view_of_system};
-use crate::view::{CAUSE, View, WORDS};
+use firedrill_simulator::view::{CAUSE, View, WORDS};
+use firedrill_systems::{SystemConfig, view_of_system};
 use std::fmt::Write;
 
 pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
@@ -26,7 +26,7 @@ pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
         return Ok(out);
     }
     for loaded in select::scenarios(cli, names)? {
-        describe(&mut out, &loaded.scenario.name, &crate::scenario::view_of(&loaded.scenario));
+        describe(&mut out, &loaded.scenario.name, &firedrill_engine::scenario::view_of(&loaded.scenario));
     }
     Ok(out)
 }

@@ -4,12 +4,12 @@
 //! which then makes the runs that these options add.
 
 use super::Stored;
-use crate::campaign::{
-    ENGINE, Interrupt, Job, Plan, Progress, Runs, Store, Task, breadth_first, execute_by_start, open_runs,
-};
 use crate::cli::Failure;
 use crate::cli::support::progress::{self, ProgressBar};
 use crate::cli::support::seed_choice::Choice;
+use firedrill_engine::campaign::{
+    ENGINE, Interrupt, Job, Plan, Progress, Runs, Store, Task, breadth_first, execute_by_start, open_runs,
+};
 use firedrill_reports::result::RunLine;
 use firedrill_reports::text::plural;
 

@@ -1,11 +1,11 @@
 //! Gives a merged campaign the drills that each of its parts has written for itself.
 
 use super::Stored;
-use crate::campaign::Plan;
 use crate::cli::Failure;
 use crate::cli::support::compose::DRILLS;
-use crate::files::{Content, FolderError, LIST, OutputFolder};
 use firedrill_drills::open_folder;
+use firedrill_engine::campaign::Plan;
+use firedrill_engine::files::{Content, FolderError, LIST, OutputFolder};
 use firedrill_import::detection_of_run;
 use firedrill_reports::result::cover::Cover;
 use std::collections::BTreeMap;

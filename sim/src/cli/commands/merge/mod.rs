@@ -5,9 +5,6 @@ mod drills;
 mod other_build;
 
 use super::report::{planned_jobs, stored_jobs};
-use crate::campaign::{
-    ENGINE, Interrupt, Job, Keep, Plan, Runs, Store, cores, open_runs, read_plan, unfinished,
-};
 use crate::cli::support::conclude::{Outputs, conclude, judge_campaign};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::format::Format;
@@ -15,7 +12,10 @@ use crate::cli::support::outputs::must_be_free;
 use crate::cli::support::seed_choice::{Choice, Purpose};
 use crate::cli::support::{advise, baseline, cover, stdout};
 use crate::cli::{Exit, Failure};
-use crate::files::{Kind, OutputFolder};
+use firedrill_engine::campaign::{
+    ENGINE, Interrupt, Job, Keep, Plan, Runs, Store, cores, open_runs, read_plan, unfinished,
+};
+use firedrill_engine::files::{Kind, OutputFolder};
 use firedrill_reports::compare::Gate;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;

@@ -1,7 +1,6 @@
 //! Merges parts that another build of Firedrill made. This build cannot repeat their runs, so the merged folder gets only the
 //! capsules and recorded runs that the parts have.
 
-use crate::campaign::{ENGINE, Job, PACKED, Runs, SAMPLE, Store, runs_to_keep};
 use crate::cli::Failure;
 use crate::cli::commands::report::{add_recorded_runs, describe_stored};
 use crate::cli::support::conclude::{self, Outputs, write_campaign};
@@ -9,7 +8,8 @@ use crate::cli::support::cover;
 use crate::cli::support::format::Format;
 use crate::cli::support::keep::capsule_name;
 use crate::cli::support::outputs::{file_name, warn_of_stored_passwords};
-use crate::files::Content;
+use firedrill_engine::campaign::{ENGINE, Job, PACKED, Runs, SAMPLE, Store, runs_to_keep};
+use firedrill_engine::files::Content;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
@@ -49,7 +49,7 @@ impl Settings {
 
 /// Returns the cover that the parts have stored. One made now would describe the defaults of this build.
 pub(super) fn cover(parts: &[PathBuf], jobs: &[Job]) -> Result<Cover, Failure> {
-    match parts.iter().any(|part| part.join(crate::campaign::COVER).exists()) {
+    match parts.iter().any(|part| part.join(firedrill_engine::campaign::COVER).exists()) {
         true => cover::of_parts(parts, jobs),
         false => Ok(Cover::default()),
     }

@@ -2,12 +2,12 @@
 
 use super::private_file::{Kind, PrivateFile, write_sysroot};
 use super::stacks::{self, name_of, seconds};
-use crate::backends::examination::{Absence, CoreFile, Examination, Examined, Moment, Process};
-use crate::backends::{Backend, binary};
-use crate::campaign::Job;
 use crate::cli::Failure;
-use crate::run::{Detail, Outcome};
-use crate::scenario::Span;
+use firedrill_engine::backends::examination::{Absence, CoreFile, Examination, Examined, Moment, Process};
+use firedrill_engine::backends::{Backend, binary};
+use firedrill_engine::campaign::Job;
+use firedrill_engine::run::{Detail, Outcome};
+use firedrill_engine::scenario::Span;
 use firedrill_reports::text::{plural, printable, shell_word};
 use std::io::{self, BufWriter};
 use std::path::PathBuf;

@@ -5,22 +5,21 @@ mod original;
 mod private_file;
 mod stacks;
 
-use crate::backends::Backend;
-use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
 use crate::cli::support::accept;
 use crate::cli::support::changes;
 use crate::cli::support::outputs::must_be_free;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{compose, select, stdout};
 use crate::cli::{Cli, Exit, Failure, write};
-use crate::files::{Content, Kind};
-use crate::run::{Detail, measure};
-use crate::trace::TraceHash;
 use firedrill_checkers::linear::{self, picture::Span};
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::programs::Fingerprints;
 use firedrill_checkers::record::roll_calls;
 use firedrill_checkers::record::{Fact, FaultRecord, NodeClass, Observation, Records, SimTime};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Capsule, ENGINE, Job, line_from, violations};
+use firedrill_engine::files::{Content, Kind};
+use firedrill_engine::run::{Detail, measure};
 use firedrill_reports::Report;
 use firedrill_reports::lanes::{Lane, lanes, role_word};
 use firedrill_reports::result::{
@@ -28,6 +27,7 @@ use firedrill_reports::result::{
 };
 use firedrill_reports::text::{printable, shell_word};
 use firedrill_reports::watch::{self, Judged, Objection};
+use firedrill_simulator::trace::TraceHash;
 use original::Original;
 use std::path::{Path, PathBuf};
 
@@ -42,10 +42,10 @@ pub(crate) struct Args {
     seed: Option<u64>,
     /// Refuse to run if the files, images or variables of the containers differ from those of the run that printed this value.
     #[arg(long, value_name = "DIGEST", requires = "seed")]
-    setup: Option<crate::campaign::Setup>,
+    setup: Option<firedrill_engine::campaign::Setup>,
     /// Check that this is the run that printed this value. If it is another one, name what differs: the build, an input or the host.
     #[arg(long, value_name = "DIGEST", requires = "seed")]
-    digest: Option<crate::campaign::RunDigest>,
+    digest: Option<firedrill_engine::campaign::RunDigest>,
     /// Print every event instead of one screen.
     #[arg(long)]
     all: bool,
@@ -79,7 +79,7 @@ pub(crate) struct Args {
     examine: examine::Options,
     /// The moment of --exec, --stacks or --core, as the timeline counts it.
     #[arg(long, value_name = "TIME", requires = "inside")]
-    at: Option<crate::scenario::Span>,
+    at: Option<firedrill_engine::scenario::Span>,
     /// The node of --exec, --stacks or --core. --exec sees its files, and runs on `operator` by default.
     #[arg(long, value_name = "NODE", requires = "inside")]
     on: Option<String>,
@@ -104,7 +104,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if compose::is_deployment_file(&args.name) {
         return Err(compose::needs_drills(&args.name, "replay"));
     }
-    if crate::files::holds_records(path) {
+    if firedrill_engine::files::holds_records(path) {
         let help = format!(
             "check them with `firedrill check {}`; to replay the run, give its reproducer, or the scenario with --seed",
             shell_word(&args.name)
@@ -121,7 +121,11 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         )));
     }
     if args.seed.is_none() && path.is_file() {
-        if crate::scenario::load_text(&std::fs::read_to_string(path).unwrap_or_default(), &args.name).is_ok()
+        if firedrill_engine::scenario::load_text(
+            &std::fs::read_to_string(path).unwrap_or_default(),
+            &args.name,
+        )
+        .is_ok()
         {
             let why = format!("{} is a scenario: name the seed with --seed", path.display());
             return Err(Failure::Usage(why));
@@ -152,7 +156,7 @@ fn print_logs(job: &Job, seed: u64, wanted: Option<&str>) -> Result<Exit, Failur
         return Err(Failure::Usage("--logs needs real programs in virtual time: add --real".to_owned()));
     }
     let scenario = &job.loaded.scenario;
-    let all: Vec<String> = crate::systems::view_of_system(&scenario.system)
+    let all: Vec<String> = firedrill_systems::view_of_system(&scenario.system)
         .node_names()
         .iter()
         .map(ToString::to_string)
@@ -195,7 +199,8 @@ fn execute(args: &Args, job: &Job, seed: u64) -> Result<Option<Exit>, Failure> {
         return Err(Failure::Usage("--exec needs real programs in virtual time: add --real".to_owned()));
     }
     let node = args.on.as_deref().unwrap_or("operator");
-    let inspected = crate::backends::binary::inspect(&job.loaded.scenario, seed, at, node, command);
+    let inspected =
+        firedrill_engine::backends::binary::inspect(&job.loaded.scenario, seed, at, node, command);
     inspected
         .output
         .lines()
@@ -213,7 +218,7 @@ struct Replay {
 }
 
 impl Replay {
-    fn of(job: &Job, seed: u64, outcome: &crate::run::Outcome) -> Replay {
+    fn of(job: &Job, seed: u64, outcome: &firedrill_engine::run::Outcome) -> Replay {
         Replay {
             trace: outcome.trace.clone(),
             line: line_from(job, seed, outcome, measure(&job.loaded.scenario, &outcome.records)),
@@ -259,7 +264,8 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
         );
     }
     if let Some(broken) = line.failures.first() {
-        let cause = crate::campaign::cause_of(scenario, seed, &outcome.records, &measurement, broken);
+        let cause =
+            firedrill_engine::campaign::cause_of(scenario, seed, &outcome.records, &measurement, broken);
         cause
             .clues
             .first()
@@ -297,7 +303,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
         why: "replayed".to_owned(),
         measurement,
         violations,
-        replay: crate::campaign::checked_replay(job, line),
+        replay: firedrill_engine::campaign::checked_replay(job, line),
         records: outcome.records,
     };
     write_records(args, job, &replayed.line, stored)?;
@@ -311,7 +317,7 @@ fn print_lines(text: &str) {
 /// Prints the operations that contradict each other and the weaker level that still holds. `--explain` also gets a picture.
 fn not_linearizable(
     args: &Args,
-    scenario: &crate::scenario::Scenario,
+    scenario: &firedrill_engine::scenario::Scenario,
     seed: u64,
     records: &Records,
 ) -> Result<(), Failure> {
@@ -383,13 +389,19 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let broken = line.expectations.iter().filter(|one| one.verdict == Judgement::Broken);
         let broken = broken.filter_map(|one| one.expect.parse().ok());
         let mut objections = Vec::from_iter(broken.map(|one| Objection::unmet(&one, &stored.measurement)));
-        let summary = crate::campaign::judge(job, vec![line.clone()]).summary;
+        let summary = firedrill_engine::campaign::judge(job, vec![line.clone()]).summary;
         objections.extend(Objection::others(&summary, &stored));
         let scenario = &job.loaded.scenario;
         let name = &scenario.name;
         let story = &scenario.story;
         let cause = line.failures.first().map(|first| {
-            crate::campaign::cause_of(scenario, stored.seed.0, &stored.records, &stored.measurement, first)
+            firedrill_engine::campaign::cause_of(
+                scenario,
+                stored.seed.0,
+                &stored.records,
+                &stored.measurement,
+                first,
+            )
         });
         let judged = Judged {
             expect: &scenario.expect,
@@ -409,7 +421,7 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         println!("picture: {}", path.display());
     }
     if let Some(path) = &args.records {
-        write(path, Content::Exact(&crate::campaign::pack_run(&stored, &path.to_string_lossy())))?;
+        write(path, Content::Exact(&firedrill_engine::campaign::pack_run(&stored, &path.to_string_lossy())))?;
     }
     if let Some(path) = &args.trace {
         let mut bytes = Vec::new();
@@ -425,12 +437,12 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
 
 /// The exit of a run by what it broke.
 fn verdict(job: &Job, line: &RunLine) -> Exit {
-    let result = crate::campaign::judge(job, vec![line.clone()]);
+    let result = firedrill_engine::campaign::judge(job, vec![line.clone()]);
     let broken = |code: u8| if code == 0 { Exit::Holds } else { Exit::Verdict(code) };
     // A single run is no statistics: only what it broke by itself counts.
     let hangs =
         line.measurement.programs.as_ref().is_some_and(|programs| !programs.hanging_clients.is_empty());
-    let crashed = crate::campaign::has_unexplained_crash(&job.loaded.scenario, &line.measurement);
+    let crashed = firedrill_engine::campaign::has_unexplained_crash(&job.loaded.scenario, &line.measurement);
     let is_open = line.cut_short || hangs || crashed || !line.measurement.problems().is_empty();
     if line.failed() { broken(result.summary.exit) } else { broken(if is_open { 6 } else { 0 }) }
 }

@@ -1,17 +1,17 @@
 //! Compares a replay with the run that it should repeat, and names what differs.
 
 use super::Replay;
-use crate::backends::host;
-use crate::campaign::{Capsule, Circumstance, ENGINE, Job, RunDigest};
 use crate::cli::Exit;
 use crate::cli::Failure;
 use crate::cli::support::changes::{self, Change};
 use crate::cli::support::real::warn_once;
-use crate::run::Detail;
-use crate::scenario::Scenario;
-use crate::trace::TraceHash;
 use firedrill_checkers::record::programs::Fingerprints;
+use firedrill_engine::backends::host;
+use firedrill_engine::campaign::{Capsule, Circumstance, ENGINE, Job, RunDigest};
+use firedrill_engine::run::Detail;
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::text::printable;
+use firedrill_simulator::trace::TraceHash;
 use std::io::IsTerminal;
 
 /// A program in Python reads hundreds of files.

@@ -1,12 +1,12 @@
 //! Stores the results of a campaign as they arrive, and tells the user what is known so far.
 
-use crate::backends::binary;
-use crate::campaign::{Job, Progress, Runs, Selection, Store, Task};
 use crate::cli::Failure;
 use crate::cli::support::budget::Budget;
 use crate::cli::support::conclude::{judge_campaign, write_campaign};
 use crate::cli::support::progress::{ProgressBar, mention, say};
 use crate::cli::support::{accept, details, log, real};
+use firedrill_engine::backends::binary;
+use firedrill_engine::campaign::{Job, Progress, Runs, Selection, Store, Task};
 use firedrill_reports::result::cause::{Cause, Symptom};
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::result::{RunLine, Verdict};

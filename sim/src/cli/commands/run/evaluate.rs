@@ -1,13 +1,13 @@
 //! Judges the finished runs, and adds the comparisons and the advice that the command line asks for.
 
 use super::Session;
-use crate::backends::activity;
-use crate::campaign::{Interrupt, twins};
 use crate::cli::Failure;
 use crate::cli::support::conclude::judge_campaign;
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::signals::StopRequest;
 use crate::cli::support::{advise, baseline, cross_check, real, trouble};
+use firedrill_engine::backends::activity;
+use firedrill_engine::campaign::{Interrupt, twins};
 use firedrill_reports::result::Campaign;
 use std::sync::atomic::Ordering;
 

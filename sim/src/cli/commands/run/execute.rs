@@ -2,16 +2,16 @@
 
 use super::collector::Collector;
 use super::{Args, Session};
-use crate::backends::Backend;
-use crate::campaign::{
-    Interrupt, Job, MadeRuns, Plan, Progress, Selection, Task, breadth_first, can_end_at_violation, execute,
-    execute_by_start, execute_selected, line_of, line_until_broken, line_without_digest,
-};
 use crate::cli::Failure;
 use crate::cli::support::format::Format;
 use crate::cli::support::known_failures::Known;
 use crate::cli::support::seed_choice::{Chooser, Purpose};
 use crate::cli::support::{accept, cover};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{
+    Interrupt, Job, MadeRuns, Plan, Progress, Selection, Task, breadth_first, can_end_at_violation, execute,
+    execute_by_start, execute_selected, line_of, line_until_broken, line_without_digest,
+};
 use firedrill_reports::result::RunLine;
 use std::sync::atomic::Ordering;
 

@@ -1,16 +1,16 @@
 //! Chooses the files that `firedrill test` reads, and tells the user of `run` which files it leaves unread.
 
 use super::Args;
-use crate::campaign::Job;
 use crate::cli::Failure;
 use crate::cli::support::compose::{DRILLS, environment};
 use crate::cli::support::project::{is_same_file, settings_file};
-use crate::files::{Content, OutputFolder};
-use crate::systems::SystemConfig;
-use firedrill_compose::default_files::COMPOSE_FILE;
-use firedrill_compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file};
+use firedrill_containers::compose::default_files::COMPOSE_FILE;
+use firedrill_containers::compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file};
+use firedrill_engine::campaign::Job;
+use firedrill_engine::files::{Content, OutputFolder};
 use firedrill_import::{CheckedSettings, command_for_working_folder, find_deployment};
 use firedrill_reports::text::{plural, printable, shell_word};
+use firedrill_systems::SystemConfig;
 use std::path::{Path, PathBuf};
 
 impl Args {
@@ -73,7 +73,7 @@ fn names_files(settings: Option<&Path>) -> Result<bool, Failure> {
 
 /// A folder of written drills is run as it is.
 fn is_folder_of_deployment(path: &Path) -> bool {
-    path.is_dir() && !path.join(crate::gallery::DEPLOYMENT).exists()
+    path.is_dir() && !path.join(firedrill_gallery::DEPLOYMENT).exists()
 }
 
 fn without_dots(path: &Path) -> PathBuf {
@@ -100,7 +100,7 @@ fn note_of_gallery(args: &Args, jobs: &[Job]) -> Option<String> {
     if !args.names.is_empty() {
         return None;
     }
-    let has_drills = Path::new(DRILLS).join(crate::gallery::DEPLOYMENT).exists();
+    let has_drills = Path::new(DRILLS).join(firedrill_gallery::DEPLOYMENT).exists();
     let command = command_for_working_folder(&environment())
         .or_else(|| has_drills.then(|| format!("firedrill run {DRILLS}")))
         .or_else(|| Path::new(FILE_NAME).exists().then(|| "firedrill test".to_owned()))?;

@@ -10,7 +10,6 @@ mod inputs;
 mod prepare;
 mod publish;
 
-use crate::campaign::{Job, Keep, MadeRuns, Part, Runs, StartViews, Store, cores};
 use crate::cli::support::budget::Budget;
 use crate::cli::support::compose::{ComposeArgs, Drills};
 use crate::cli::support::format::Format;
@@ -20,7 +19,8 @@ use crate::cli::support::seed_choice::Choice;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{advise, baseline, project, signals};
 use crate::cli::{Cli, Exit, Failure};
-use crate::scenario::Span;
+use firedrill_engine::campaign::{Job, Keep, MadeRuns, Part, Runs, StartViews, Store, cores};
+use firedrill_engine::scenario::Span;
 use firedrill_reports::compare::Gate;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::result::cover::Cover;
@@ -149,7 +149,7 @@ pub(crate) fn option_of_test(option: clap::Arg) -> clap::Arg {
             "Compose files or manifests, their folder, or - for the standard input. Default: `files` of firedrill.yaml, or the \
              deployment in this folder",
         ),
-        "out" => option.default_value(firedrill_compose::settings::RESULTS),
+        "out" => option.default_value(firedrill_containers::compose::settings::RESULTS),
         // A default value does not satisfy a requirement.
         "keep" | "resume" | "partition" => option.requires(clap::builder::Resettable::<clap::Id>::Reset),
         "real" => option.help("Run real programs in virtual time. This is the default"),

@@ -1,8 +1,6 @@
 //! Turns the command line of `run` into jobs, and opens the place for their results.
 
 use super::{Args, Session, accept_remaining, inputs};
-use crate::backends::Backend;
-use crate::campaign::{Job, Part, Plan, Runs, StartViews, Store};
 use crate::cli::support::budget::Budget;
 use crate::cli::support::compose::Drills;
 use crate::cli::support::known_failures::Known;
@@ -12,8 +10,10 @@ use crate::cli::support::{
     accept, advise, baseline, changes, compose, cover, fit_to_programs, select, stdout, store,
 };
 use crate::cli::{Cli, Failure};
-use crate::files::Kind;
-use crate::scenario::Seeds;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Job, Part, Plan, Runs, StartViews, Store};
+use firedrill_engine::files::Kind;
+use firedrill_engine::scenario::Seeds;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::{plural, shell_word};

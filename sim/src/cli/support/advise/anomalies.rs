@@ -1,11 +1,11 @@
 //! Names the changes against the anomalies of transactions that fail no drill. No failure could show their effect, so they are not measured.
 
 use super::candidates::{applicable, expects_damage, fits, step_of};
-use crate::campaign::Job;
-use crate::systems::servers::Advisor;
+use firedrill_engine::campaign::Job;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::transactions::{Prevention, TransactionSummary};
 use firedrill_reports::transactions::{Allowed, allowed, of_campaign};
+use firedrill_systems::servers::Advisor;
 
 /// Returns the first advice that fits each group of allowed anomalies.
 pub(crate) fn preventions(jobs: &[Job], campaign: &Campaign) -> Vec<Prevention> {
@@ -31,7 +31,7 @@ fn for_summary(job: &Job, sum: &TransactionSummary) -> Vec<Prevention> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_servers::{Catalog, Situation};
+    use firedrill_gallery::profiles::{Catalog, Situation};
     use serde_json::{Value, json};
 
     /// Returns the advice of these profiles for an allowed anomaly, with the first change first.

@@ -2,14 +2,14 @@
 
 use super::changes;
 use super::files::Files;
-use crate::campaign::Job;
-use crate::systems::servers::{self, Advisor};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::campaign::Job;
+use firedrill_gallery::profiles::Advice;
+use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::cause::{Cause, Clue, Symptom};
 use firedrill_reports::result::cover::{AdvisedChange, Figures};
 use firedrill_reports::result::{Campaign, ScenarioSummary};
-use firedrill_servers::Advice;
-use firedrill_servers::edit::Located;
+use firedrill_systems::servers::{self, Advisor};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -293,7 +293,7 @@ pub(super) fn general(jobs: &[Job]) -> Vec<AdvisedChange> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_servers::Catalog;
+    use firedrill_gallery::profiles::Catalog;
 
     fn clue(kind: &str, symptom: Symptom) -> Clue {
         let mut clue = Clue::default();
@@ -368,12 +368,12 @@ mod tests {
         let objectives = |expect: &[&str]| {
             let text =
                 serde_json::json!({"name": "a", "system": {"sentinel": {}}, "expect": expect}).to_string();
-            let loaded = crate::scenario::load_text(&text, "a.json").unwrap();
+            let loaded = firedrill_engine::scenario::load_text(&text, "a.json").unwrap();
             let job = Job {
                 loaded,
                 seeds: Vec::new(),
                 own_seeds: false,
-                backend: crate::backends::Backend::Binary,
+                backend: firedrill_engine::backends::Backend::Binary,
             };
             ["rto.", "rpo."].map(|prefix| objective(&job, prefix))
         };

@@ -1,9 +1,9 @@
 //! Applies the changes that `--advise` tries to a model. They come from the `advice` in the folders of the servers.
 
-use crate::explore::{find, set_text};
-use crate::scenario::{Loaded, Scenario, Span};
-use firedrill_servers::formula::Scope;
-use firedrill_servers::{Advice, Catalog};
+use firedrill_engine::explore::{find, set_text};
+use firedrill_engine::scenario::{Loaded, Scenario, Span};
+use firedrill_gallery::profiles::formula::Scope;
+use firedrill_gallery::profiles::{Advice, Catalog};
 use serde_json::{Value, json};
 
 #[derive(Clone, Copy)]
@@ -72,7 +72,7 @@ mod tests {
 
     fn scenario(system: &str, settings: &str) -> Scenario {
         let text = format!(r#"{{"name": "a", "system": {{"{system}": {settings}}}}}"#);
-        crate::scenario::load_text(&text, "a.json").expect("it is valid").scenario
+        firedrill_engine::scenario::load_text(&text, "a.json").expect("it is valid").scenario
     }
 
     #[test]

@@ -1,18 +1,19 @@
 //! Finds the user's files behind a folder of drills, and writes drills for changed copies of them. It never writes to the originals.
 
 use super::{Candidate, sources};
-use crate::campaign::Job;
 use crate::cli::support::compose::environment;
-use crate::files::TemporaryFolder;
-use crate::gallery::{BUILT_IN, DEPLOYMENT};
-use crate::systems::SystemConfig;
-use crate::systems::servers::Advisor;
-use firedrill_checkers::CompactSort;
-use firedrill_compose::settings::override_hints;
-use firedrill_import::{Options, Renderer, Untraced, withheld};
+use firedrill_containers::compose::settings::override_hints;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::campaign::Job;
+use firedrill_engine::files::TemporaryFolder;
+use firedrill_files::input::withheld;
+use firedrill_gallery::profiles::OWN_FOLDERS;
+use firedrill_gallery::profiles::edit::{Changed, Located, Surroundings, changed_text, locate_in};
+use firedrill_gallery::{BUILT_IN, DEPLOYMENT};
+use firedrill_import::{Options, Renderer, Untraced};
 use firedrill_reports::result::cover::ChangedLine;
-use firedrill_servers::OWN_FOLDERS;
-use firedrill_servers::edit::{Changed, Located, Surroundings, changed_text, locate_in};
+use firedrill_systems::SystemConfig;
+use firedrill_systems::servers::Advisor;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -40,10 +41,10 @@ pub(super) enum CopyError {
 
 impl CopyError {
     /// The message names the user's own files, so it leaves out the `root` of their copies.
-    fn of_import(error: firedrill_import::Error, root: &Path) -> CopyError {
+    fn of_import(error: firedrill_files::input::Error, root: &Path) -> CopyError {
         let message = error.to_string().replace(&*root.to_string_lossy(), "");
         match error {
-            firedrill_import::Error::NoCluster { logs, .. } => {
+            firedrill_files::input::Error::NoCluster { logs, .. } => {
                 // The finding quotes the last lines. Results are published, so they name no temporary folder.
                 let _ = fs::remove_dir_all(logs);
                 CopyError::FailedStart(message)
@@ -147,7 +148,7 @@ impl Files {
         }
         let text = |path: PathBuf| {
             let bytes = fs::read(&path).ok().filter(|bytes| bytes.len() as u64 <= TEXT_MAX)?;
-            Some((path, withheld::resolved(crate::scenario::decode(&bytes, "").ok()?)?))
+            Some((path, withheld::resolved(firedrill_engine::scenario::decode(&bytes, "").ok()?)?))
         };
         let stored = drills.join(STORED_MANIFESTS);
         Some(Files {
@@ -231,7 +232,7 @@ impl Files {
 
     /// Returns the changes as a report shows them. For rendered manifests, these are the lines of their sources if they can be found.
     pub fn shown(&self, changes: &[Changed]) -> Vec<ChangedLine> {
-        let mut passwords = firedrill_secrets::known();
+        let mut passwords = firedrill_files::secrets::known();
         self.texts.iter().for_each(|(_, text)| passwords.learn_text(text));
         let mut all = Vec::from_iter(changes.iter().map(|it| (self.texts[it.file].0.clone(), it.clone())));
         if let Some(Ok(new)) = self.with(changes).changed_sources() {
@@ -300,7 +301,7 @@ impl Files {
                 fs::copy(&job.loaded.path, &path)
                     .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
             }
-            let mut loaded = crate::scenario::load(&path)
+            let mut loaded = firedrill_engine::scenario::load(&path)
                 .map_err(|_| CopyError::DrillIsGone(job.loaded.scenario.name.clone()))?;
             let system = &job.loaded.scenario.system;
             system.program().into_iter().for_each(|program| _ = loaded.scenario.system.run(program));
@@ -326,8 +327,8 @@ impl Files {
 fn keep_new_value_readable(line: &str) {
     let Some((name, value)) = line.split_once('=') else { return };
     let is_variable = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if is_variable && firedrill_secrets::known().hide(line) == line {
-        firedrill_secrets::keep_public(value);
+    if is_variable && firedrill_files::secrets::known().hide(line) == line {
+        firedrill_files::secrets::keep_public(value);
     }
 }
 
@@ -362,9 +363,10 @@ fn with_hints(system: &SystemConfig, hints: &Value) -> Value {
 /// It also returns whether they have a chart or a kustomization. The copies then get the stored manifests, because
 /// another rendering would have other passwords, and so give other runs.
 fn import_of(drills: &Path, system: &SystemConfig) -> Option<(Options, bool)> {
-    let lock: serde_json::Value =
-        serde_json::from_str(&crate::scenario::decode(&fs::read(drills.join("import.lock")).ok()?, "").ok()?)
-            .ok()?;
+    let lock: serde_json::Value = serde_json::from_str(
+        &firedrill_engine::scenario::decode(&fs::read(drills.join("import.lock")).ok()?, "").ok()?,
+    )
+    .ok()?;
     let paths = |field: &str| -> Option<Vec<PathBuf>> {
         let all = lock[field].as_array().into_iter().flatten();
         all.map(|path| {

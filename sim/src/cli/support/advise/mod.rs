@@ -15,10 +15,10 @@ mod real;
 mod rehearsal;
 mod sources;
 
-use crate::backends::Backend;
-use crate::campaign::{Interrupt, Job, Runs, Store};
 use candidates::{Candidate, expects_damage, fitting_changes, general, step_of, summaries};
 use files::Files;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Interrupt, Job, Runs, Store};
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::Advice;
 use std::io;

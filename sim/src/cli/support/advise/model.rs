@@ -5,10 +5,10 @@
 
 use super::changes::Change;
 use super::step_of;
-use crate::backends::Backend;
-use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::ProgressBar;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::result::cover::{Advice, Figures};

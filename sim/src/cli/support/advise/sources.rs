@@ -1,7 +1,7 @@
 //! Finds the edits of a chart, its values or a kustomization that make a change of the rendered manifests.
 
+use firedrill_gallery::profiles::edit::Changed;
 use firedrill_import::{Origin, Untraced};
-use firedrill_servers::edit::Changed;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};

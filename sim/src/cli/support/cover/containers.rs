@@ -2,13 +2,14 @@
 
 use super::distinct;
 use super::system::Description;
-use crate::scenario::Scenario;
-use crate::systems::compose::{Config, Node, NodeRole};
-use crate::systems::topology::Route;
-use crate::systems::{SystemConfig, kubernetes};
+use firedrill_deployments::compose::{Config, Node, NodeRole};
+use firedrill_deployments::kubernetes;
+use firedrill_deployments::topology::Route;
 use firedrill_engine::passwords::Passwords;
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
+use firedrill_systems::SystemConfig;
 use std::collections::BTreeMap;
 
 /// Each role with its noun for one container and for several.
@@ -31,7 +32,8 @@ pub(super) fn application(scenario: &Scenario) -> Option<String> {
 
 /// Whether the load or the checks go through the user's application.
 pub(super) fn tests_application(scenario: &Scenario) -> bool {
-    application(scenario).is_some() || crate::systems::servers::tested_application(&scenario.system).is_some()
+    application(scenario).is_some()
+        || firedrill_systems::servers::tested_application(&scenario.system).is_some()
 }
 
 /// The variables and overrides without which the files would describe another deployment.

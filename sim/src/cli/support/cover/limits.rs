@@ -1,13 +1,13 @@
 //! Lists the assumptions of a campaign and the topics that its scenarios do not test.
 
 use super::distinct;
-use crate::backends::Backend;
-use crate::campaign::Job;
-use crate::faults::{Direction, Fault};
-use crate::scenario::{Scenario, Span};
-use crate::systems::SystemConfig;
-use crate::systems::compose::NodeRole;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::Job;
+use firedrill_engine::scenario::faults::{Direction, Fault};
+use firedrill_engine::scenario::{Scenario, Span};
 use firedrill_reports::text::number;
+use firedrill_systems::SystemConfig;
 use std::collections::BTreeSet;
 
 const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is isolated and killed, but keeps the data that it has not \

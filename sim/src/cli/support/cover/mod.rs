@@ -11,11 +11,11 @@ mod system;
 pub(crate) use origin::as_sentence;
 pub(crate) use provenance::{add_command, set_seeds};
 
-use crate::campaign::{COVER, Job};
 use crate::cli::Failure;
-use crate::faults::{Direction, DiskHarm, Fault, Shape};
-use crate::scenario::Scenario;
-use firedrill_protocols::contract::WallTime;
+use firedrill_contract::WallTime;
+use firedrill_engine::campaign::{COVER, Job};
+use firedrill_engine::scenario::Scenario;
+use firedrill_engine::scenario::faults::{Direction, DiskHarm, Fault, Shape};
 use firedrill_reports::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK};
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::{count, ms, number, plural};
@@ -55,8 +55,8 @@ fn describe_systems(jobs: &[Job], cover: &mut Cover) {
 fn describe_tests(jobs: &[Job], cover: &mut Cover) {
     cover.load = distinct(scenarios(jobs).map(load));
     cover.faults = Some(scenarios(jobs).map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
-    let applications =
-        scenarios(jobs).filter_map(|scenario| crate::systems::servers::tested_application(&scenario.system));
+    let applications = scenarios(jobs)
+        .filter_map(|scenario| firedrill_systems::servers::tested_application(&scenario.system));
     cover.checks = distinct(applications.flat_map(|application| application.titles.clone()));
 }
 

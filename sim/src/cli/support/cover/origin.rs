@@ -2,11 +2,11 @@
 
 use super::distinct;
 use super::provenance::add_inputs;
-use crate::backends::{Backend, file_fingerprint};
-use crate::campaign::Job;
-use crate::faults::Fault;
-use crate::gallery::{BUILT_IN, DEPLOYMENT};
-use firedrill_engine::reservations::{RESERVATIONS, Reservations};
+use firedrill_engine::backends::{Backend, file_fingerprint};
+use firedrill_engine::campaign::Job;
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::reservations::{RESERVATIONS, Reservations};
+use firedrill_gallery::{BUILT_IN, DEPLOYMENT};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::{Cover, Topic};
 use firedrill_reports::screen::NOT_RUN;
@@ -152,7 +152,7 @@ pub(crate) fn as_sentence(text: &str) -> String {
 
 /// Runs do not need these files, so a folder without readable ones is described without them.
 fn read(path: &Path) -> Option<Value> {
-    serde_json::from_str(&crate::scenario::decode(&std::fs::read(path).ok()?, "").ok()?).ok()
+    serde_json::from_str(&firedrill_engine::scenario::decode(&std::fs::read(path).ok()?, "").ok()?).ok()
 }
 
 /// What `firedrill new` recorded beside the scenarios that it wrote.

@@ -1,16 +1,16 @@
 //! Describes real programs: the machines and settings of a description, and what limits the results of a real server.
 
 use super::system::{Description, plain};
-use crate::backends::Backend;
-use crate::campaign::Job;
-use crate::scenario::Scenario;
-use crate::systems::programs::Config;
-use crate::systems::programs::description::{Command, Machines, Process, ProcessRole};
-use crate::systems::servers;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_deployments::programs::Config;
+use firedrill_deployments::programs::description::{Command, Machines, Process, ProcessRole};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::Job;
 use firedrill_engine::passwords::Passwords;
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::Cover;
+use firedrill_systems::servers;
 use serde_json::Value;
 
 const INSTALLED: &str =

@@ -1,12 +1,12 @@
 //! Collects what an auditor needs to repeat a campaign.
 
 use super::distinct;
-use crate::campaign::{ENGINE, Job, Plan};
-use crate::systems::SystemConfig;
-use crate::systems::compose::{MODE, SHELL};
+use firedrill_deployments::compose::{MODE, SHELL};
+use firedrill_engine::campaign::{ENGINE, Job, Plan};
 use firedrill_engine::passwords::Passwords;
 use firedrill_reports::result::cover::{Cover, Provenance};
 use firedrill_reports::text::shell_word;
+use firedrill_systems::SystemConfig;
 
 /// These options of `run` take a value and change no result. Reports omit them, so that equal campaigns have equal reports.
 const OMITTED_OPTIONS: [&str; 7] =
@@ -75,7 +75,7 @@ pub(crate) fn add_command(cover: &mut Cover, jobs: &[Job]) {
 fn command(words: &[&str]) -> String {
     let mut kept = vec!["firedrill".to_owned()];
     let mut rest = words.iter();
-    let mut passwords = firedrill_secrets::known();
+    let mut passwords = firedrill_files::secrets::known();
     passwords.learn_command(words);
     while let Some(word) = rest.next() {
         let name = word.split('=').next().unwrap_or_default();

@@ -1,10 +1,10 @@
 //! Describes a scenario's system in the terms that its operators use.
 
-use crate::scenario::Scenario;
-use crate::systems::{SystemConfig, view_of_system};
 use firedrill_calibration::agreement::{self, Agreement, Servers};
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
+use firedrill_systems::{SystemConfig, view_of_system};
 use serde_json::Value;
 
 #[derive(Default)]
@@ -88,7 +88,7 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
         description.software = program.to_owned();
     }
     let titles =
-        crate::systems::servers::tested_application(&scenario.system).map_or(&[][..], |it| &it.titles);
+        firedrill_systems::servers::tested_application(&scenario.system).map_or(&[][..], |it| &it.titles);
     if !titles.is_empty() {
         let all = listed(&Vec::from_iter(titles.iter().map(|title| format!("`{title}`"))));
         description.topology = format!(
@@ -181,7 +181,9 @@ mod tests {
     fn every_modelled_system_names_its_software_nodes_and_settings() {
         for system in SystemConfig::defaults() {
             let text = format!(r#"{{"name": "a", "system": {{"{}": {{}}}}}}"#, system.name());
-            let found = describe(&crate::scenario::load_text(&text, "a.json").expect("it is valid").scenario);
+            let found = describe(
+                &firedrill_engine::scenario::load_text(&text, "a.json").expect("it is valid").scenario,
+            );
             assert!(found.software.len() > 6 && found.settings.contains(", "), "{}", system.name());
             assert!(found.topology.contains('3') && !found.topology.contains(" 0 "), "{}", found.topology);
         }

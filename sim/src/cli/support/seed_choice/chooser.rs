@@ -2,7 +2,7 @@
 
 use super::rule::{self, Need, Purpose};
 use super::{Choice, FIRST_SEED, LATER_SEEDS};
-use crate::campaign::{Job, Runs, Selection, StartViews, Task};
+use firedrill_engine::campaign::{Job, Runs, Selection, StartViews, Task};
 use firedrill_reports::result::RunLine;
 use firedrill_reports::result::seed_choice::SeedReason;
 use std::collections::BTreeMap;

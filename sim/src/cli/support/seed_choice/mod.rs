@@ -10,12 +10,12 @@ mod rule;
 pub(crate) use chooser::Chooser;
 pub(crate) use rule::Purpose;
 
-use crate::backends::Backend;
-use crate::campaign::{Job, Plan, Runs, SEED_CHOICE, Store, StoreError};
 use crate::cli::Failure;
-use crate::files::Content;
-use crate::scenario::{Scenario, load_recorded};
 use firedrill_checkers::expect::{Aggregation, Expectation};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Job, Plan, Runs, SEED_CHOICE, Store, StoreError};
+use firedrill_engine::files::Content;
+use firedrill_engine::scenario::{Scenario, load_recorded};
 use firedrill_reports::result::Seed;
 use firedrill_reports::result::seed_choice::{FurtherSeeds, SeedChoice, SeedReason};
 use rule::Need;
@@ -172,7 +172,7 @@ impl Choice {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::Part;
+    use firedrill_engine::campaign::Part;
     use serde_json::{Value, json};
 
     /// Returns a drill of real programs with one seed in its plan, after a merge patch of its scenario.
@@ -185,8 +185,9 @@ mod tests {
             "expect": ["rto.max <= 10s"],
             "seeds": "1..3",
         });
-        crate::scenario::merge(&mut scenario, patch);
-        let loaded = crate::scenario::load_text(&scenario.to_string(), "a.json").expect("the drill is valid");
+        firedrill_engine::scenario::merge(&mut scenario, patch);
+        let loaded = firedrill_engine::scenario::load_text(&scenario.to_string(), "a.json")
+            .expect("the drill is valid");
         Job { loaded, seeds: vec![FIRST_SEED], own_seeds: true, backend: Backend::Binary }
     }
 

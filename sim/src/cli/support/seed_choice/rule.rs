@@ -1,13 +1,13 @@
 //! Decides which optional seeds a drill needs. These functions are pure, so that no number of threads, host or day changes the
 //! choice.
 
-use crate::campaign::{Job, judge};
 use crate::cli::support::accept::{Accepted, Room};
-use crate::faults::Fault;
-use crate::scenario::{At, Scenario};
 use firedrill_checkers::expect::Subject;
 use firedrill_checkers::expect::registry::Unit;
 use firedrill_checkers::symptoms::Symptom;
+use firedrill_engine::campaign::{Job, judge};
+use firedrill_engine::scenario::faults::Fault;
+use firedrill_engine::scenario::{At, Scenario};
 use firedrill_reports::compare::compare;
 use firedrill_reports::result::cause::Figure;
 use firedrill_reports::result::seed_choice::SeedReason;
@@ -166,9 +166,9 @@ fn is_doubtful_in(baseline: &[RunLine], job: &Job) -> bool {
 mod tests {
     use super::super::tests::drill;
     use super::*;
-    use crate::campaign::line_from;
-    use crate::run::Outcome;
     use firedrill_checkers::measure::{Measurement, Span, Whole};
+    use firedrill_engine::campaign::line_from;
+    use firedrill_engine::run::Outcome;
     use serde_json::{Value, json};
 
     /// Returns a run of this drill whose fault had an effect, and which recovered after so many seconds.

@@ -2,10 +2,10 @@
 //! bug's own scenario.
 
 use crate::Error;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::{Loaded, load_at, merge};
+use firedrill_gallery::DEPLOYMENT;
 use firedrill_search::Subject;
 use regex_lite::Regex;
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! Decides which results catch a weakness.
 
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::Verdict;
 
 /// These drills are cheap and fail often, so they run before the others.

@@ -8,7 +8,7 @@ use crate::Error;
 use crate::figure::{Bar, Table};
 use crate::programs::children_seconds;
 use catch::Drill;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_engine::files::TemporaryFolder;
 use firedrill_reports::text::printable;
 use pairs::{Defect, Deployment};

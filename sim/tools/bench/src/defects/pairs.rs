@@ -1,9 +1,9 @@
 //! Reads the sound deployments with their defects, and writes the files of either half of a pair.
 
 use crate::Error;
-use firedrill_checkers::CompactSort;
-use firedrill_input::yaml::{self, Cursor};
-use firedrill_input::{Ledger, Place};
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::input::yaml::{self, Cursor};
+use firedrill_files::input::{Ledger, Place};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;

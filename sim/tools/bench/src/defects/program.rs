@@ -4,7 +4,7 @@ use super::DefectOptions;
 use super::catch::Drill;
 use super::pairs::{Deployment, Files};
 use crate::Error;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::Verdict;
 use serde::Deserialize;
 use std::ffi::OsString;

@@ -2,8 +2,8 @@
 
 use crate::figure::{Bar, Table};
 use crate::{Bench, Error};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{Records, SimTime};
+use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::{binary, profile};
 use firedrill_reports::text::printable;
 use std::collections::BTreeMap;

@@ -1,10 +1,10 @@
 //! Defines the usual scenarios of the benchmark. `.ci/own_work.py` puts the same load on the same servers in real time.
 
 use crate::{Bench, Error};
+use firedrill_deployments::compose;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::gallery::{BUILT_IN, DEPLOYMENT};
 use firedrill_engine::scenario::{Scenario, load_at, load_text};
-use firedrill_engine::systems::compose;
+use firedrill_gallery::{BUILT_IN, DEPLOYMENT};
 use serde_json::{Value, json};
 
 pub(super) const NAMES: [&str; 7] = ["redis", "etcd", "patroni", "zookeeper", "mysql", "mongodb", "compose"];

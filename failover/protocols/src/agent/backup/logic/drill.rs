@@ -5,7 +5,7 @@ use crate::agent::wal::Lsn;
 use crate::contract::{Duration, Key, Value};
 use crate::units::{Bytes, Span};
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 settings! {
     /// The speed of the object store and of restores.

@@ -9,7 +9,7 @@ use crate::contract::{Key, Value};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Restored {

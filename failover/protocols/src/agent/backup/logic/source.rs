@@ -7,7 +7,7 @@ use crate::graph::{Change, Graph, Transaction};
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// A block's place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]

@@ -15,7 +15,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// Objects that are asked for at a time.
 const IN_FLIGHT: usize = 4;
@@ -256,7 +256,7 @@ impl Restorer {
                 "restored backup {} to {} (check: {})",
                 restored.from.0,
                 restored.end(),
-                firedrill_terms::in_words(&level)
+                firedrill_contract::terms::in_words(&level)
             )
         });
         cx.observe(Observation::Gauge { name: "restore_rto_ms", value: took.as_millis() as u64 });

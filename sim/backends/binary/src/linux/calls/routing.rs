@@ -9,7 +9,7 @@ use crate::linux::Linux;
 use crate::linux::abi::encode;
 use crate::linux::interfaces::{ETHERNET, Interface, InterfaceAddress, Ipv6Address, LOOPBACK};
 use crate::linux::table::cases;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_simulator::shared::net::host_bits;
 use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::net::{AF_INET, AF_INET6, AF_UNSPEC, IFNAMSIZ};

@@ -4,7 +4,7 @@ use super::socket_addresses::word_at;
 use super::{Call, Reply};
 use crate::linux::credentials::{Change, Credentials, Ids, UNCHANGED, permit};
 use crate::linux::{Linux, USER};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use linux_raw_sys::general::{CAP_SETGID, NGROUPS_MAX};
 use rustix::io::Errno;
 

@@ -5,7 +5,7 @@ use crate::linux::credentials::Owner;
 use crate::linux::fs::{Body, Format, InodeId, Mounted, Mounts, Tree, sys};
 use crate::linux::table::cases;
 use crate::{Mount, Sandbox, Source};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use rustix::io::Errno;
 use std::io;
 use std::path::{Path, PathBuf};

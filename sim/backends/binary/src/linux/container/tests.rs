@@ -2,7 +2,7 @@
 
 use crate::linux::{JobId, Linux, SECOND};
 use crate::{Command, Exit, Mount, Sandbox, Source};
-use firedrill_images::{Config, Entry, Image, Kind};
+use firedrill_containers::images::{Config, Entry, Image, Kind};
 use firedrill_simulator::world::{DiskFault, FaultId, Host, HostIndex};
 use std::sync::Arc;
 

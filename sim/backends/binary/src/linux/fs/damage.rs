@@ -1,7 +1,7 @@
 //! Damages a file behind the back of its program.
 
 use super::{Body, InodeId, Tree};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_simulator::world::FileHarm;
 use std::io;
 

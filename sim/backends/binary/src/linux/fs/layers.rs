@@ -4,7 +4,7 @@ use super::image::CREATED;
 use super::tree::Lower;
 use super::{Body, Content, InodeId, Space, Tree};
 use crate::linux::credentials::Owner;
-use firedrill_images::{Entry, Kind};
+use firedrill_containers::images::{Entry, Kind};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 

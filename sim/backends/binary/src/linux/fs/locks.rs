@@ -2,7 +2,7 @@
 
 use super::InodeId;
 use crate::linux::{FileId, ProcessId};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum LockOwner {

@@ -4,7 +4,7 @@ use super::{Target, proc_status};
 use crate::linux::credentials::Owner;
 use crate::linux::processes::Process;
 use crate::linux::{FileId, KERNEL_RELEASE, Linux, ProcessId, SECOND};
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use rustix::io::Errno;
 
 pub enum ProcEntry {

@@ -75,7 +75,7 @@ pub(super) enum Lower {
     Host(PathBuf),
     /// A folder of the host in a bind mount, and the user who owns the project.
     Bound(PathBuf, Option<u32>),
-    Image(Arc<BTreeMap<Vec<u8>, firedrill_images::Entry>>),
+    Image(Arc<BTreeMap<Vec<u8>, firedrill_containers::images::Entry>>),
 }
 
 #[derive(Clone)]

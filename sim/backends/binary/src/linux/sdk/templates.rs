@@ -3,7 +3,7 @@
 use crate::linux::Linux;
 use crate::linux::fs::InodeId;
 use crate::{Mount, Sandbox, Source};
-use firedrill_images::{Entry, Kind};
+use firedrill_containers::images::{Entry, Kind};
 use std::path::Path;
 
 const PROJECT: &str = "/opt/antithesis";

@@ -7,7 +7,7 @@ use crate::guest::layout::{PAGE_SIZE, SHARED, STUB};
 use crate::guest::{Memory, Region, arch};
 use crate::linux::signals::SignalInfo;
 use crate::linux::{Linux, ProcessId, ThreadId};
-use firedrill_stacks::core_file::{Core, Mapping, Thread};
+use crate::stacks::core_file::{Core, Mapping, Thread};
 use linux_raw_sys::general::{PROT_EXEC, PROT_READ};
 use std::collections::BTreeMap;
 use std::ffi::OsStr;

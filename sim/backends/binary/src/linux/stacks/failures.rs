@@ -8,8 +8,8 @@ use super::threads::{Stopped, Unwound};
 use crate::examination::{Failure, Process};
 use crate::linux::signals::SignalInfo;
 use crate::linux::{JobId, Linux, ProcessId, SECOND, ThreadId};
+use crate::stacks::FrameKind;
 use firedrill_checkers::record::stacks::Stack;
-use firedrill_stacks::FrameKind;
 use linux_raw_sys::general::{SI_KERNEL, SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
 use std::time::Duration;
 

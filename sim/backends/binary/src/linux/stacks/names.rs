@@ -2,8 +2,8 @@
 
 use super::threads::{Code, RawFrame, Unwound};
 use crate::examination::Thread;
+use crate::stacks::{FRAMES_MAX, Name};
 use firedrill_checkers::record::stacks::{Frame, FrameKind};
-use firedrill_stacks::{FRAMES_MAX, Name};
 use std::path::Path;
 
 /// The records keep this many frames.
@@ -68,9 +68,9 @@ fn is_runtime_function(name: &str) -> bool {
 /// have it, so it is used only `with_runtime`.
 fn named(raw: &RawFrame, with_runtime: bool) -> Vec<Frame> {
     let own_kind = match raw.kind {
-        firedrill_stacks::FrameKind::Certain => FrameKind::Call,
-        firedrill_stacks::FrameKind::Guessed => FrameKind::Guessed,
-        firedrill_stacks::FrameKind::Signal => FrameKind::Signal,
+        crate::stacks::FrameKind::Certain => FrameKind::Call,
+        crate::stacks::FrameKind::Guessed => FrameKind::Guessed,
+        crate::stacks::FrameKind::Signal => FrameKind::Signal,
     };
     let is_library = own_kind == FrameKind::Signal || raw.code.as_ref().is_some_and(is_runtime_library);
     let names = match &raw.code {

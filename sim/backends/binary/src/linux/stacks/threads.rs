@@ -6,7 +6,7 @@ use crate::guest::{AddressSpace, Memory, Region};
 use crate::linux::sdk::LIBRARY;
 use crate::linux::strace::name_of;
 use crate::linux::{Linux, ProcessId, ThreadId};
-use firedrill_stacks::{Architecture, FrameKind, Module};
+use crate::stacks::{Architecture, FrameKind, Module};
 use linux_raw_sys::general::{PROT_EXEC, PROT_NONE};
 use std::cell::{OnceCell, RefCell};
 use std::fs::File;
@@ -133,7 +133,7 @@ impl Linux {
         let mut all = Vec::new();
         for thread in threads {
             view.copy = &thread.copy;
-            let frames = firedrill_stacks::unwind(&view, &thread.registers, thread.call.is_some());
+            let frames = crate::stacks::unwind(&view, &thread.registers, thread.call.is_some());
             let frames = frames.into_iter().map(|frame| match view.code_at(frame.address) {
                 Some((code, address)) => RawFrame { code: Some(code.clone()), address, kind: frame.kind },
                 None => RawFrame { code: None, address: frame.address, kind: frame.kind },
@@ -169,7 +169,7 @@ impl View<'_> {
     }
 }
 
-impl firedrill_stacks::Process for View<'_> {
+impl crate::stacks::Process for View<'_> {
     fn architecture(&self) -> Architecture {
         arch::ARCHITECTURE
     }

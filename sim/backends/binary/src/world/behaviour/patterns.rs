@@ -2,7 +2,7 @@
 
 use crate::Exit;
 use firedrill_checkers::record::behaviour::Pattern;
-use firedrill_secrets::run::mask;
+use firedrill_files::secrets::run::mask;
 use std::collections::BTreeSet;
 
 /// A log line is known by this many of its words.

@@ -4,9 +4,9 @@ use super::User;
 use crate::Values;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, Task, owner};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{GARBLED, NodeClass};
 use firedrill_clients::{Action, Address, Failure, Operation, Protocol, Reply, Request, Settings};
+use firedrill_contract::terms::CompactSort;
 use firedrill_contract::{self as contract, Key, Op, Outcome};
 use std::collections::BTreeMap;
 

@@ -2,9 +2,9 @@
 
 use super::User;
 use crate::world::{BinaryWorld, owner};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Address, Failure, Protocol, Reply, Request, Settings};
+use firedrill_contract::terms::CompactSort;
 use firedrill_contract::{self as contract, Op, Outcome, RequestId};
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use firedrill_checkers::record::{GARBLED, NodeClass};
 use firedrill_clients::transaction::{self as sent, ReadsFrom, Target, Transaction};
 use firedrill_clients::{Address, Cause, Failure, Reply, Request, Settings};
 use firedrill_contract::Role;
-use firedrill_secrets::run::mask;
+use firedrill_files::secrets::run::mask;
 use firedrill_simulator::world::{Happening, TransactionAnswer, TransactionClient, TransactionRequest};
 
 const STYLES: [(Style, sent::Style); 4] = [

@@ -1,8 +1,8 @@
 //! Counts the lookups that fail in a cluster. A resolver tries many names that never exist, so only the names that have resolved count.
 
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::cluster::{FailedLookups, LookupFailure};
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SECOND_US: u64 = 1_000_000;

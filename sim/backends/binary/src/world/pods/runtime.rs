@@ -68,7 +68,7 @@ impl Runtime for BinaryWorld {
             "{:?} {}: {}",
             Runtime::now(self),
             self.shared.members[node].name,
-            firedrill_secrets::run::mask(&text)
+            firedrill_files::secrets::run::mask(&text)
         );
         self.recovery.see_note_of_kubelet(node, &text);
         self.record_liveness_kill(node, &text);

@@ -3,10 +3,10 @@
 
 use crate::roll_call::{Answer, Question, QuestionRoute};
 use crate::world::BinaryWorld;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
 use firedrill_checkers::record::state::Counts;
 use firedrill_clients::{Address, Request};
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A problem names this many parts.

@@ -7,10 +7,10 @@ use super::{Problem, Reply, Round};
 use crate::linux::SECOND;
 use crate::roll_call::{Guarantee, Question, QuestionRoute};
 use crate::world::BinaryWorld;
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::state::{Counts, LivenessKill, NodeData, State, WeakerSetting};
 use firedrill_checkers::record::{NodeIndex, Sentence, SimTime};
 use firedrill_contract::Role;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// A state that shows nothing unusual is read this rarely.

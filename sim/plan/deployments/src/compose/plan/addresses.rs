@@ -1,7 +1,7 @@
 //! Gives each container one address: its fixed one, or the next free one of its first network.
 
 use super::Plan;
-use firedrill_compose::{Network, NetworkMode, Service, Subnet};
+use firedrill_containers::compose::{Network, NetworkMode, Service, Subnet};
 use firedrill_contract::Ipv4Addr;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,7 @@
 use super::Plan;
 use crate::compose::{Node, NodeRole};
 use crate::discovery::summary::groups_by;
-use firedrill_compose::Source;
+use firedrill_containers::compose::Source;
 
 /// A mounted folder with more files is taken for data, and a larger file too.
 const FILES_MAX: usize = 32;
@@ -34,7 +34,7 @@ impl Plan {
                     self.names_of(node).into_values().flatten().chain([nodes[node].address.to_string()])
                 })
                 .collect();
-            firedrill_terms::CompactSort::compact_sort_by_key(&mut words[..], |word| {
+            firedrill_contract::terms::CompactSort::compact_sort_by_key(&mut words[..], |word| {
                 std::cmp::Reverse(word.len())
             });
             let settings = words.iter().fold(self.settings_of(at), |text, word| text.replace(word, "\0"));

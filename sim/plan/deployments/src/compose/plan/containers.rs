@@ -5,12 +5,12 @@ use super::{Instance, Plan};
 use firedrill_binary::{
     Command, Condition, Container, Deployment, HealthCheck, Program, Restart, Sandbox, signal_number,
 };
-use firedrill_compose::{self as compose, NetworkMode};
+use firedrill_containers::compose::{self, NetworkMode};
 use std::collections::BTreeMap;
 
 /// Joins the entry point and the command as Docker does (`merge` in moby's `daemon/commit.go`). A service's own entry point discards the
 /// image's command, unless it is an empty list. An empty command counts as none.
-fn command_line(service: &compose::Service, image: &firedrill_images::Config) -> Vec<String> {
+fn command_line(service: &compose::Service, image: &firedrill_containers::images::Config) -> Vec<String> {
     let has_own_entry_point = service.entrypoint.as_ref().is_some_and(|words| !words.is_empty());
     let inherited = if has_own_entry_point { &[] } else { &image.command[..] };
     let arguments = service.command.as_deref().filter(|words| !words.is_empty()).unwrap_or(inherited);
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn empty_entry_points_and_commands_mean_what_they_mean_to_docker() {
-        let mut image = firedrill_images::Config::default();
+        let mut image = firedrill_containers::images::Config::default();
         image.entrypoint = vec!["enter".to_owned()];
         image.command = vec!["serve".to_owned()];
         let line = |entrypoint: Option<&[&str]>, command: Option<&[&str]>| {

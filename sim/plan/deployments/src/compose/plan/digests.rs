@@ -3,10 +3,10 @@
 use super::Plan;
 use crate::compose::{MODE, SHELL};
 use firedrill_binary::{file_fingerprint, file_mode};
-use firedrill_compose::settings::is_settings_file;
-use firedrill_compose::{Service, Source};
-use firedrill_secrets::{MASK, is_secret_name};
-use firedrill_servers::Product;
+use firedrill_containers::compose::settings::is_settings_file;
+use firedrill_containers::compose::{Service, Source};
+use firedrill_files::secrets::{MASK, is_secret_name};
+use firedrill_gallery::profiles::Product;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 

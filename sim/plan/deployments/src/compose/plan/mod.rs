@@ -19,10 +19,10 @@ use crate::discovery::products::catalog_beside;
 use crate::discovery::{HOW_TO_UPDATE, Wording};
 use crate::error::InputError;
 use crate::runtime::{ContainerRuntime, Simulation};
-use firedrill_compose::{Project, Request, Service};
+use firedrill_containers::compose::{Project, Request, Service};
+use firedrill_containers::images::{Image, Store};
 use firedrill_contract::Ipv4Addr;
-use firedrill_images::{Image, Store};
-use firedrill_servers::Catalog;
+use firedrill_gallery::profiles::Catalog;
 use firedrill_simulator::view::WORDS;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -68,7 +68,7 @@ pub(super) fn load(config: &Config) -> Result<Project, String> {
         profiles: config.profiles.clone(),
         variables: shell.chain(config.variables.clone()).collect(),
     };
-    let project = firedrill_compose::load(&request).map_err(|error| error.to_string())?;
+    let project = firedrill_containers::compose::load(&request).map_err(|error| error.to_string())?;
     match config.variables.keys().find(|name| !project.shell_variables.contains(*name)) {
         Some(name) => Err(format!(
             "the Compose files do not use the variable `{name}`: write `${{{name}}}` where it should apply"

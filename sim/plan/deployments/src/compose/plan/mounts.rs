@@ -2,8 +2,8 @@
 
 use super::{Instance, Plan};
 use firedrill_binary::{Mount, Source};
-use firedrill_compose::Source as Written;
-use firedrill_compose::settings::RESULTS;
+use firedrill_containers::compose::Source as Written;
+use firedrill_containers::compose::settings::RESULTS;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;

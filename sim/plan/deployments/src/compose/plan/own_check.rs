@@ -8,9 +8,9 @@ use crate::programs::application::Trial;
 use crate::programs::application::notation::Requests;
 use firedrill_binary::Startup;
 use firedrill_binary::application::{Check, CheckMethod};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::text::shell_word;
-use firedrill_compose::Source;
+use firedrill_containers::compose::Source;
+use firedrill_contract::terms::CompactSort;
 use std::path::Path;
 
 /// A check writes if the primary sends its standby something during all but one of this many attempts.

@@ -1,8 +1,8 @@
 //! Finds the passwords of a project before its containers start, also in the files that they mount.
 
 use super::Plan;
-use firedrill_compose::{Service, Source};
-use firedrill_secrets::{Passwords, is_secret_name};
+use firedrill_containers::compose::{Service, Source};
+use firedrill_files::secrets::{Passwords, is_secret_name};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

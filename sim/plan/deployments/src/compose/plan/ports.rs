@@ -2,7 +2,7 @@
 
 use super::Plan;
 use super::addresses::{BRIDGE, HOST_GATEWAY};
-use firedrill_compose::{NetworkMode, Port};
+use firedrill_containers::compose::{NetworkMode, Port};
 use firedrill_contract::{Ipv4Addr, SocketAddrV4};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

@@ -4,8 +4,8 @@ use super::{Instance, Plan};
 use crate::compose::NodeRole;
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::application::ManagedDatabase;
-use firedrill_compose::Source;
-use firedrill_servers::{Product, Purpose};
+use firedrill_containers::compose::Source;
+use firedrill_gallery::profiles::{Product, Purpose};
 use std::path::Path;
 use std::sync::Arc;
 

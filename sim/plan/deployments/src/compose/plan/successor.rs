@@ -3,9 +3,9 @@
 use super::Plan;
 use crate::compose::Config;
 use firedrill_binary::{Container, Deployment, Mount, Program, Source, Upgrade};
-use firedrill_compose::Service;
+use firedrill_containers::compose::Service;
+use firedrill_containers::images::{Entry, Image, Kind};
 use firedrill_contract::units::Span;
-use firedrill_images::{Entry, Image, Kind};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -69,7 +69,8 @@ impl Config {
                 has_new_settings: old.settings_as_text(node)? != new.settings_as_text(node)?,
             });
         }
-        let (files, _) = firedrill_compose::settings::separate(&self.files).map_err(|why| why.to_string())?;
+        let (files, _) =
+            firedrill_containers::compose::settings::separate(&self.files).map_err(|why| why.to_string())?;
         Ok(ProjectChange {
             containers,
             has_new_network: old.networks_as_text() != new.networks_as_text(),
@@ -109,7 +110,9 @@ impl Plan {
             // An application may mount the whole project without reading a server's file.
             let is_alike = self.instances.iter().any(|it| repository(&it.service) == repository(service));
             let mounts_changed_file = service.mounts.iter().any(|mount| {
-                let firedrill_compose::Source::Bind { path } = &mount.source else { return false };
+                let firedrill_containers::compose::Source::Bind { path } = &mount.source else {
+                    return false;
+                };
                 changed_files
                     .iter()
                     .any(|file| (is_alike || path.is_file()) && place_in(path, file).is_some())

@@ -2,7 +2,7 @@
 
 use super::Plan;
 use crate::discovery::certificates::Texts;
-use firedrill_compose::Source;
+use firedrill_containers::compose::Source;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 

@@ -2,7 +2,7 @@
 
 use firedrill_clients::tls::Tls;
 use firedrill_clients::{self as clients, Login, Settings};
-use firedrill_servers::{Catalog, Logins};
+use firedrill_gallery::profiles::{Catalog, Logins};
 use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -7,10 +7,10 @@ use crate::programs::application::{TestedApplication, Trial};
 use firedrill_binary::Exit;
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::application::{Application, Check, CheckMethod};
-use firedrill_checkers::CompactSort;
 use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
-use firedrill_secrets::run::{mask, with_passwords};
-use firedrill_servers::{Library, Product, Purpose};
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::secrets::run::{mask, with_passwords};
+use firedrill_gallery::profiles::{Library, Product, Purpose};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -88,7 +88,7 @@ impl Watch<'_> {
         let secrets =
             requests.resolve(&|name| instances.iter().find_map(|it| it.environment.get(name).cloned()))?;
         with_passwords(|all| secrets.iter().for_each(|secret| all.learn(secret)));
-        self.passwords.extend(secrets.into_iter().filter(|it| firedrill_secrets::is_password(it)));
+        self.passwords.extend(secrets.into_iter().filter(|it| firedrill_files::secrets::is_password(it)));
         let mut check = requests.into_check()?;
         let host = std::mem::take(&mut check.service);
         let is_name = host != "localhost" && host.parse::<std::net::IpAddr>().is_err();
@@ -396,7 +396,7 @@ mod tests {
     #[test]
     fn a_library_takes_the_place_of_the_driver_that_it_wraps() {
         let used = |ids: &[&str]| {
-            let catalog = firedrill_servers::Catalog::built_in();
+            let catalog = firedrill_gallery::profiles::Catalog::built_in();
             outermost(&Vec::from_iter(ids.iter().map(|id| &**catalog.by_id(id).unwrap())))
         };
         assert_eq!(used(&["knex", "node-postgres", "mysql2", "ioredis"]), ["Knex", "ioredis"]);

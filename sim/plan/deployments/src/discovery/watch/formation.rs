@@ -8,7 +8,7 @@ use crate::programs::application::on_test_key;
 use crate::slots::Shards;
 use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
-use firedrill_servers::Timing;
+use firedrill_gallery::profiles::Timing;
 use std::collections::BTreeMap;
 
 /// A cluster that takes writes, with everything that the examination has found out about it.

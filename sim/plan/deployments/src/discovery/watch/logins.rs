@@ -13,8 +13,8 @@ use firedrill_clients::tls::{Certificate, Tls};
 use firedrill_clients::{
     self as clients, Address, Cause, Failure, Reply, Request, Role, Settings, TlsProblem,
 };
-use firedrill_servers::{Catalog, Logins, Protocol, Purpose};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_gallery::profiles::{Catalog, Logins, Protocol, Purpose};
 
 /// A larger file is no configuration.
 const FILE_MAX: usize = 1 << 20;

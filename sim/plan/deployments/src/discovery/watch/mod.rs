@@ -52,7 +52,7 @@ pub(crate) use servers::Server;
 use super::{NodeRole, Subject};
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::{ContainerState, Conversation, Exit, Startup};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -170,7 +170,7 @@ impl<'a> Watch<'a> {
         passwords: &'a mut BTreeSet<String>,
     ) -> Self {
         let names = subject.instances.iter().flat_map(|it| [&it.name, &it.image]);
-        firedrill_secrets::run::with_passwords(|all| names.for_each(|name| all.keep_name(name)));
+        firedrill_files::secrets::run::with_passwords(|all| names.for_each(|name| all.keep_name(name)));
         Watch { world, subject, clients, passwords, memory: Memory::default() }
     }
 }

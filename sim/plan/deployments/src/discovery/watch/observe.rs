@@ -12,7 +12,7 @@ use crate::redis_text::{quoted, sentinel_log, with_notes};
 use firedrill_binary::{Deployment, Monitor, Program, Query};
 use firedrill_clients::Role;
 use firedrill_contract::{Mark, Observation, Shard, SocketAddrV4};
-use firedrill_servers::{Dialect, Protocol, Purpose};
+use firedrill_gallery::profiles::{Dialect, Protocol, Purpose};
 use firedrill_simulator::world::Log;
 use std::collections::BTreeMap;
 use std::time::Duration;

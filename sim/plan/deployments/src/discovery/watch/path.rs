@@ -4,8 +4,8 @@ use super::{Formation, Route, Watch};
 use crate::discovery::path::{Dependency, Graph, Kind, Link};
 use crate::discovery::{NodeRole, Presence};
 use firedrill_binary::Conversation;
-use firedrill_servers::Purpose;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

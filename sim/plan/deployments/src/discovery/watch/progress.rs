@@ -1,7 +1,7 @@
 //! Runs the commands that form a cluster, and tells for how long a container that may be a job deserves to be awaited.
 
 use super::{Obstacle, Watch};
-use firedrill_secrets::run::mask;
+use firedrill_files::secrets::run::mask;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

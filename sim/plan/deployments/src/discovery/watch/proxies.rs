@@ -2,7 +2,7 @@
 
 use super::{Formation, Server, Watch};
 use crate::discovery::NodeRole;
-use firedrill_servers::Purpose;
+use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
 
 /// Pairs of ranks. A proxy with the first rank names the host of one with the second.

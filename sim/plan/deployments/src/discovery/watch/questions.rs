@@ -6,7 +6,7 @@ use crate::discovery::NodeRole;
 use crate::recovery_check::{self, Member};
 use firedrill_binary::roll_call::{Answer, Question, QuestionRoute};
 use firedrill_clients::{Action, Operation, Protocol, Request, Settings};
-use firedrill_servers::Purpose;
+use firedrill_gallery::profiles::Purpose;
 
 const HEALTH_WITHIN: std::time::Duration = std::time::Duration::from_secs(70);
 

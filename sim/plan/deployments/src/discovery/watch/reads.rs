@@ -10,7 +10,7 @@ use crate::programs::choices::ClientChoices;
 use crate::programs::endpoints::{HOW_TO_CORRECT, await_endpoints};
 use firedrill_clients::transaction::ReadsFrom;
 use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, Settings};
-use firedrill_servers::Purpose;
+use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
 use std::net::SocketAddrV4;
 

@@ -8,7 +8,7 @@ use crate::slots::{Shards, shard_with};
 use firedrill_binary::Query;
 use firedrill_checkers::meter::FOLLOWED_PRIMARY;
 use firedrill_contract::{Observation, Shard, SocketAddrV4};
-use firedrill_servers::{Dialect, Product, Protocol, Purpose};
+use firedrill_gallery::profiles::{Dialect, Product, Protocol, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;

@@ -12,7 +12,7 @@ use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program, Running};
 use firedrill_clients::{Action, Address, Failure, Login, Protocol, Request, Settings};
-use firedrill_servers::{Product, Purpose};
+use firedrill_gallery::profiles::{Product, Purpose};
 use std::ops::Range;
 use std::time::Duration;
 

@@ -8,7 +8,7 @@ use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::data::sample_value;
 use firedrill_checkers::text::data_size;
 use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
-use firedrill_servers::Purpose;
+use firedrill_gallery::profiles::Purpose;
 
 /// A request is tried in this many rounds, because a server may still be busy with the one before.
 const ATTEMPTS: usize = 5;

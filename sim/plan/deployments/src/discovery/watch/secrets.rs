@@ -3,7 +3,7 @@
 use super::Watch;
 use super::accounts::{DatabaseAccount, in_urls_and_statements, in_variables};
 use crate::discovery::ClusterSecret;
-use firedrill_servers::Logins;
+use firedrill_gallery::profiles::Logins;
 use std::collections::BTreeMap;
 
 /// Each attempt is a login at the server, and some servers lock a host out after a hundred failures.

@@ -6,8 +6,8 @@ use crate::discovery::products::purpose_of;
 use crate::discovery::{NodeRole, Presence};
 use firedrill_binary::{Exit, Running};
 use firedrill_checkers::text::UNTESTED_DATABASE;
-use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_gallery::profiles::{OWN_FOLDERS, Product, Protocol, Purpose};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -312,7 +312,7 @@ impl Watch<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_servers::Catalog;
+    use firedrill_gallery::profiles::Catalog;
 
     #[test]
     fn a_primary_beside_a_managed_one_is_left_out() {

@@ -5,7 +5,7 @@ use crate::discovery::NodeRole;
 use crate::installed::release_in;
 use firedrill_binary::{Command, Query};
 use firedrill_checkers::text::listed;
-use firedrill_servers::{Product, Purpose, Release, Timing};
+use firedrill_gallery::profiles::{Product, Purpose, Release, Timing};
 use serde_json::Value;
 use std::collections::BTreeSet;
 

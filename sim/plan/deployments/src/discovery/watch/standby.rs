@@ -5,8 +5,8 @@ use crate::discovery::NodeRole;
 use crate::discovery::application::ManagedDatabase;
 use firedrill_binary::Command;
 use firedrill_binary::application::Managed;
-use firedrill_secrets::run::mask;
-use firedrill_servers::Standby;
+use firedrill_files::secrets::run::mask;
+use firedrill_gallery::profiles::Standby;
 use std::time::Duration;
 
 const COMMAND_WITHIN: Duration = Duration::from_secs(180);

@@ -4,7 +4,7 @@ use super::{Formation, Route, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::discovery::path::Kind;
 use firedrill_binary::Conversation;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::json;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 use super::{Formation, Server, Watch};
 use crate::discovery::NodeRole;
 use firedrill_clients::{Reply, Request};
-use firedrill_servers::Witness;
+use firedrill_gallery::profiles::Witness;
 
 impl Formation {
     /// Returns the ways to recognise a witness, if a manager that can have one runs in this container.

@@ -3,7 +3,7 @@
 use crate::discovery::nodes::NodeRole;
 use crate::discovery::summary::Quorum;
 use firedrill_checkers::text::listed;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Lists the nodes of a cluster in the order in which a packing scheduler fills them.
 
 use crate::kubernetes::Config;
+use firedrill_contract::terms::CompactSort;
 use firedrill_kubelet::{node_place, standard_labels};
-use firedrill_terms::CompactSort;
 use serde_json::{Value, json};
 
 pub(super) struct Node {

@@ -2,10 +2,10 @@
 
 use super::helm::{self, Deletion};
 use super::kind::{ObjectKind, group_of};
+use firedrill_contract::terms::CompactSort;
 use firedrill_kubelet::control_plane::MANIFESTS;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::release::{Action, ChangedObject, Hook, Step};
-use firedrill_terms::CompactSort;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

@@ -13,7 +13,7 @@ use super::endpoints::watch_after_forming;
 use super::{Config, Mistake};
 use firedrill_binary::application::{Application, Check, CheckMethod};
 use firedrill_binary::{Command, Deployment, Startup};
-use firedrill_secrets::run::with_passwords;
+use firedrill_files::secrets::run::with_passwords;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The variables of each process's commands.

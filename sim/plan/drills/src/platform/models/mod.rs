@@ -8,9 +8,9 @@ use super::{Injection, Platform, Reason, Setting, Victim, refused_upgrade_of_mod
 use crate::fault::{self, Fault, Target, at};
 use crate::model::ModelFacts;
 use crate::standard::{RESTART_MS, in_words};
-use firedrill_input::Error;
-use firedrill_scenario::At;
-use firedrill_scenario::faults::{Crash, Keeps};
+use firedrill_engine::scenario::At;
+use firedrill_engine::scenario::faults::{Crash, Keeps};
+use firedrill_files::input::Error;
 use serde_json::Value;
 
 /// The first fault begins between these times.

@@ -13,8 +13,8 @@ use super::objects::{Difference, Object, differences, identity, items, kind, nam
 use super::source::Source;
 use super::tree::Changes;
 use firedrill_drills::Request;
-use firedrill_input::{Ledger, text};
-use firedrill_servers::edit::with_field;
+use firedrill_files::input::{Ledger, text};
+use firedrill_gallery::profiles::edit::with_field;
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use super::super::chart::{Chart, show};
 use super::super::objects::{Difference, kind, name, parse, pointer, text_at};
 use super::lines;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

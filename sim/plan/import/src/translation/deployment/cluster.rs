@@ -4,9 +4,9 @@ use super::{Deployment, Kind, Nodes, millis};
 use crate::Error;
 use crate::translation::redis::options::CLUSTER;
 use firedrill_checkers::text::{ms, plural};
-use firedrill_input::unknown;
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::input::unknown;
 use firedrill_protocols::redis::version::Version;
-use firedrill_terms::CompactSort;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 
 use super::{Deployment, Kind, node_config, releases};
 pub(crate) use firedrill_drills::COPIES;
-use firedrill_input::unknown;
+use firedrill_files::input::unknown;
 use serde_json::json;
 
 /// The first line of each copy.

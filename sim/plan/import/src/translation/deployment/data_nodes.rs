@@ -5,8 +5,8 @@ use crate::Error;
 use crate::translation::redis::directives::{bytes, leading_number};
 use crate::translation::redis::options::{DATA, Form, MEMORY, SENTINEL};
 use crate::translation::redis::printed::USED_MEMORY;
+use firedrill_engine::scenario::Bytes;
 use firedrill_protocols::redis::config::settings::Memory;
-use firedrill_scenario::Bytes;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 

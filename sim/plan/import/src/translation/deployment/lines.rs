@@ -242,7 +242,7 @@ impl Deployment {
                 let quorum = directives::leading_number(&word(4));
                 group.quorum = (quorum > 0).then_some(quorum.into()).or(group.quorum);
                 group.is_named |= word(2).parse::<std::net::IpAddr>().is_err()
-                    && !firedrill_input::unknown::is_in(&word(2));
+                    && !firedrill_files::input::unknown::is_in(&word(2));
             }
             "known-replica" | "known-sentinel" => {}
             "auth-user" => self.secret(&option, &name),

@@ -1,6 +1,6 @@
 //! Finds the processes that share a machine, by the addresses and names that the files give them.
 
-use firedrill_input::unknown;
+use firedrill_files::input::unknown;
 use firedrill_protocols::redis::config::access::is_loopback;
 use std::net::IpAddr;
 

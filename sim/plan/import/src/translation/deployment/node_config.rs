@@ -5,10 +5,10 @@ use crate::translation::redis::conf::quote;
 use crate::translation::redis::line::{Line, Origin, last};
 use crate::translation::redis::options::{MODULES, SECRETS, is_option};
 use crate::translation::redis::{directives, pika, printed, sides};
+use firedrill_contract::terms::CompactSort;
 use firedrill_drills::NodeConfig;
-use firedrill_input::Place;
-use firedrill_input::rules::is_listed;
-use firedrill_terms::CompactSort;
+use firedrill_files::input::Place;
+use firedrill_files::input::rules::is_listed;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the configuration of the data nodes, the primary's first, and then that of the sentinels.

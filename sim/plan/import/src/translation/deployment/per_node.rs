@@ -9,9 +9,9 @@ use crate::translation::deployment::{Deployment, Kind, PRIORITY};
 use crate::translation::redis::line::Line;
 use crate::translation::redis::options::{is_shared, present};
 use crate::translation::redis::sides::{self, is_of_sentinel, is_printed, sentinels, servers};
+use firedrill_contract::terms::CompactSort;
 use firedrill_protocols::redis::config::access::is_loopback;
 use firedrill_protocols::redis::config::settings::size;
-use firedrill_terms::CompactSort;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

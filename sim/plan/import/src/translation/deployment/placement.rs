@@ -4,7 +4,7 @@ use super::cluster::shards_of_replicas;
 use super::machines::{numbered, shared};
 use super::{Deployment, Kind};
 use firedrill_checkers::text::listed;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use serde_json::json;
 
 /// The machine of each process. Equal numbers mean the same machine.

@@ -3,8 +3,8 @@
 //! scenario.
 
 use crate::translation::deployment::{Deployment, Kind};
+use firedrill_contract::terms::CompactSort;
 use firedrill_protocols::sentinel::settings::Needed;
-use firedrill_terms::CompactSort;
 use serde_json::json;
 use std::collections::BTreeMap;
 

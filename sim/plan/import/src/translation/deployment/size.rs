@@ -3,8 +3,8 @@
 use super::{Deployment, Kind};
 use crate::Error;
 use firedrill_checkers::text::{data_size, ms};
+use firedrill_contract::units::Bytes;
 use firedrill_drills::Request;
-use firedrill_protocols::contract::units::Bytes;
 use firedrill_protocols::redis::config::settings::Memory;
 use serde_json::json;
 

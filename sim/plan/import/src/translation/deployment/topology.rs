@@ -9,7 +9,7 @@ use crate::translation::redis::line::Line;
 use crate::translation::redis::options::present;
 use crate::translation::redis::printed::{CONNECTED, LISTED, Peers};
 use crate::translation::redis::sides::{is_of_sentinel, is_printed, servers};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeSet;
 
 /// Where nothing names more of them.

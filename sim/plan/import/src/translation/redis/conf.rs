@@ -2,9 +2,9 @@
 
 use super::line::{Line, Origin};
 use crate::Error;
-use firedrill_input::limits::check_depth;
-use firedrill_input::{Ledger, Place, text, unknown};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::input::limits::check_depth;
+use firedrill_files::input::{Ledger, Place, text, unknown};
 use std::path::{Path, PathBuf};
 
 /// A line of a text, with the place where it was written. A script may have assembled the text from several files.

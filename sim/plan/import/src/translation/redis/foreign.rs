@@ -4,7 +4,7 @@
 use crate::Error;
 use crate::translation::AS_PROGRAMS;
 use crate::translation::redis::line::Line;
-use firedrill_input::rules::is_listed;
+use firedrill_files::input::rules::is_listed;
 use std::path::Path;
 
 /// A server that is not simulated, and the names that only it has: options, fields of INFO, programs and values of its chart.

@@ -2,7 +2,7 @@
 
 use super::options::{is_option, keywords};
 use crate::Error;
-use firedrill_input::{Entry, Ledger, Place, unknown};
+use firedrill_files::input::{Entry, Ledger, Place, unknown};
 use std::cmp::Ordering;
 use std::fmt;
 use std::ops::{Deref, DerefMut};

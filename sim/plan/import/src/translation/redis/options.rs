@@ -2,7 +2,7 @@
 //! on it, or is reported as not simulated or unknown.
 
 use crate::translation::redis::printed::LISTED;
-use firedrill_input::rules::is_listed;
+use firedrill_files::input::rules::is_listed;
 pub(crate) use firedrill_protocols::redis::auth::login::OPTIONS as SECRETS;
 use std::net::IpAddr;
 

@@ -6,8 +6,8 @@ use super::directives;
 use super::line::{Line, Origin};
 use super::options::{is_harmless, present};
 use crate::Error;
-use firedrill_input::rules::is_listed;
-use firedrill_input::{Ledger, Place, unknown};
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::{Ledger, Place, unknown};
 
 /// Options that only Pika has, and that nearly every `pika.conf` sets.
 const OF_PIKA_ONLY: [&str; 7] = [

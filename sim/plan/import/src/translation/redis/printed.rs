@@ -6,9 +6,9 @@ use super::line::{Line, Origin};
 use super::options::is_option;
 use super::release::FIELDS;
 use crate::Error;
-use firedrill_input::limits::{self, exceeded};
-use firedrill_input::rules::is_listed;
-use firedrill_input::{Ledger, Place};
+use firedrill_files::input::limits::{self, exceeded};
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::{Ledger, Place};
 use serde_json::Value;
 use std::collections::BTreeSet;
 

@@ -173,7 +173,7 @@ fn numbered(text: &str) -> Option<Named> {
 mod tests {
     use super::*;
     use crate::translation::redis::printed;
-    use firedrill_input::{Ledger, Place};
+    use firedrill_files::input::{Ledger, Place};
 
     #[test]
     fn the_output_of_info_tells_the_release_of_each_server() {

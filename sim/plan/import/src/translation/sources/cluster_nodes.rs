@@ -7,8 +7,8 @@ use crate::translation::deployment::machines::{Machines, identifying, numbered, 
 use crate::translation::deployment::{Deployment, Nodes};
 use crate::translation::redis::line::Line;
 use firedrill_checkers::text::{count, plural};
-use firedrill_input::{Ledger, Place, limits};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::input::{Ledger, Place, limits};
 
 /// A cluster has so many slots.
 const SLOTS: u32 = 16_384;

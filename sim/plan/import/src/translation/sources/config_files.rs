@@ -11,7 +11,7 @@ use crate::translation::redis::line::{Line, last};
 use crate::translation::redis::release::{self, Release};
 use crate::translation::redis::stated::Stated;
 use crate::translation::redis::{conf, foreign, pika, printed, sides};
-use firedrill_input::{Ledger, Place};
+use firedrill_files::input::{Ledger, Place};
 use std::path::PathBuf;
 
 #[derive(Default)]

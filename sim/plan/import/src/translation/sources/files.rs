@@ -1,8 +1,8 @@
 //! Holds the input files, sorted by the reader that gets them.
 
 use super::other_software::Software;
-use firedrill_input::Error;
-use firedrill_input::yaml::Node;
+use firedrill_files::input::Error;
+use firedrill_files::input::yaml::Node;
 use std::path::PathBuf;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -17,8 +17,8 @@ use crate::translation::redis::release::{self, Named, Release};
 use config_files::ConfigFiles;
 use files::{Documents, Sorted, TextKind};
 use firedrill_drills::{Draft, Request};
-use firedrill_input::yaml::{self, Node};
-use firedrill_input::{Ledger, Place};
+use firedrill_files::input::yaml::{self, Node};
+use firedrill_files::input::{Ledger, Place};
 use memgraph::chart;
 use std::path::{Path, PathBuf};
 

@@ -2,15 +2,15 @@
 
 use crate::Error;
 use crate::translation::AS_PROGRAMS;
+use firedrill_files::input::Place;
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::yaml::Cursor;
 use firedrill_gallery as gallery;
-use firedrill_input::Place;
-use firedrill_input::rules::is_listed;
-use firedrill_input::yaml::Cursor;
-use firedrill_servers::Catalog;
+use firedrill_gallery::profiles::Catalog;
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// A server or a tool. The fields are those of [`firedrill_servers::Files`], and its lists hold patterns for [`is_listed`].
+/// A server or a tool. The fields are those of [`firedrill_gallery::profiles::Files`], and its lists hold patterns for [`is_listed`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Software {
     pub name: &'static str,

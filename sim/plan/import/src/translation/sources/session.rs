@@ -2,7 +2,7 @@
 //! and splits a pasted session at its commands.
 
 use crate::Error;
-use firedrill_input::{Ledger, Place};
+use firedrill_files::input::{Ledger, Place};
 
 const NOISE: &str = "a tool printed it around the actual output";
 

@@ -1,17 +1,17 @@
-//! Runs scenarios on real processes in real time. The world itself is [`firedrill_worlds::tcp`].
+//! Runs scenarios on real processes in real time. The world itself is [`firedrill_simulator::tcp`].
 
 mod standalone;
 mod support;
 
-pub use firedrill_worlds::tcp::{Assignment, Child, Network, Tcp, read_assignment, run_node};
+pub use firedrill_simulator::tcp::{Assignment, Child, Network, Tcp, read_assignment, run_node};
 pub use standalone::{be_alone, be_alone_in, processes};
 pub(super) use support::can_run;
 
 use super::stoppable::{self, Stoppable};
 use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
 use crate::scenario::{Scenario, layout_of, parse};
-use crate::systems::{SystemUnderTest, Visit, written_for};
-use crate::trace::TraceHash;
+use firedrill_simulator::trace::TraceHash;
+use firedrill_systems::{SystemUnderTest, Visit, written_for};
 use standalone::no_wire;
 use std::io;
 use std::path::Path;
@@ -48,7 +48,7 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail, program: &Path) -> i
             let has_servers = layout.processes.iter().any(|process| process.server.is_some());
             let masking = has_servers.then(|| super::masking::begin(scenario));
             let mut world = Tcp::new(layout, &settings, wire, child).map_err(|error| {
-                io::Error::new(error.kind(), firedrill_secrets::run::mask(&error.to_string()))
+                io::Error::new(error.kind(), firedrill_files::secrets::run::mask(&error.to_string()))
             })?;
             let mut records = drive(scenario, setup, &mut Stoppable::new(&mut world), seed);
             records.truth = None;

@@ -1,11 +1,11 @@
 //! Runs one process of a scenario's system as a standalone server, outside any drill, so that real clients can connect.
 
 use crate::scenario::Scenario;
-use crate::systems::{SystemUnderTest, Visit};
-use crate::world::{Layout, Resolution};
-use firedrill_node::driver::{Resolved, Resolver};
+use firedrill_contract::{SocketAddrV4, System};
+use firedrill_driver::driver::{Resolved, Resolver};
 use firedrill_node::process::{Post, serve};
-use firedrill_protocols::contract::{SocketAddrV4, System};
+use firedrill_simulator::world::{Layout, Resolution};
+use firedrill_systems::{SystemUnderTest, Visit};
 use std::io;
 use std::path::PathBuf;
 

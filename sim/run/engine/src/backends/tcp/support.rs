@@ -1,12 +1,12 @@
 //! Decides whether real servers can run a scenario in real time, and what they need for it.
 
-use crate::faults::Fault;
 use crate::scenario::Scenario;
-use crate::systems::Servers;
-use crate::world::Layout;
-use firedrill_protocols::contract::System;
+use crate::scenario::faults::Fault;
+use firedrill_contract::System;
 use firedrill_protocols::redis::persistence::Persistence;
-use firedrill_worlds::tcp::check_private_hosts;
+use firedrill_simulator::tcp::check_private_hosts;
+use firedrill_simulator::world::Layout;
+use firedrill_systems::Servers;
 use std::path::Path;
 
 /// Whether real servers can run a scenario; if not, why and what to do.

@@ -24,7 +24,7 @@ pub use names::{COVER, PATCH, REPORTS, ROLLOUT_PATCH, ROLLOUT_SCRIPT, SEED_CHOIC
 use super::made::MADE;
 use super::{Job, MadeRuns, Plan, Runs};
 use crate::files::{Content, FolderError, OutputFolder, State, beginning};
-use crate::gallery::RUNS;
+use firedrill_gallery::RUNS;
 use firedrill_reports::result::RunLine;
 use names::{ADVICE, PLAN, SUBFOLDERS, Subject};
 use std::collections::BTreeSet;

@@ -2,7 +2,7 @@
 
 use super::super::PACKED;
 use super::super::made::MADE;
-use crate::gallery::RUNS;
+use firedrill_gallery::RUNS;
 use firedrill_reports::html::STYLE_SHEET;
 use firedrill_reports::text::file_stem;
 use std::path::{Path, PathBuf};

@@ -6,8 +6,8 @@ use super::names::{
 };
 use super::{Runs, names, read_plan};
 use crate::files::{Kind, OutputFolder, beginning};
-use crate::gallery::RUNS;
 use crate::scenario::load_recorded;
+use firedrill_gallery::RUNS;
 use std::path::Path;
 
 /// Counts as Firedrill's each file that has both the name and the contents of a file of that campaign. What the user has added

@@ -1,10 +1,10 @@
 //! Sends the commands of faults through the operator's client, and decides from each answer whether it had an effect.
 
 use super::{Harness, request_ids};
-use crate::faults::{Command, Fault};
-use crate::world::World;
+use crate::scenario::faults::{Command, Fault};
 use firedrill_checkers::record::{NodeIndex, Sentence};
-use firedrill_protocols::contract::{Failure, Observation, Op, Outcome, RequestId};
+use firedrill_contract::{Failure, Observation, Op, Outcome, RequestId};
+use firedrill_simulator::world::World;
 
 /// The distance between the request ids of one injection's commands. It exceeds the number of injections in any run.
 const REQUEST_IDS_APART: u64 = 1 << 20;

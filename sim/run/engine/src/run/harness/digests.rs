@@ -3,10 +3,10 @@
 use super::{Harness, request_ids};
 use crate::run::alarms::Alarm;
 use crate::run::time::Moment;
-use crate::world::World;
 use firedrill_checkers::judge::digests_among;
 use firedrill_checkers::record::programs::Digest;
-use firedrill_protocols::contract::{Op, Outcome, RequestId};
+use firedrill_contract::{Op, Outcome, RequestId};
+use firedrill_simulator::world::World;
 use std::time::Duration;
 
 const REQUEST_IDS_PER_ROUND: u64 = 1 << 16;

@@ -4,8 +4,8 @@ use super::Harness;
 use super::faults::Injection;
 use crate::run::time::{Moment, START, moment};
 use crate::scenario::{Span, shortened};
-use crate::world::World;
 use firedrill_checkers::record::SimTime;
+use firedrill_simulator::world::World;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -4,16 +4,16 @@
 //! because faults may begin in another order than they are written, and because a repeated fault is injected several times.
 
 use super::Harness;
-use crate::faults::{Fault, Plan};
 use crate::run::alarms::Alarm;
 use crate::run::purpose;
 use crate::run::time::{Moment, NEVER, moment};
 use crate::scenario::Span;
-use crate::units::{BEGAN, READY, WHOLE};
-use crate::world::{Action, FaultId, HostIndex, World};
+use crate::scenario::faults::{Fault, Plan};
+use crate::scenario::units::{BEGAN, READY, WHOLE};
 use firedrill_checkers::record::impacts::Impact;
 use firedrill_checkers::record::{Life, NodeIndex, Sentence, SimTime};
-use firedrill_protocols::contract::stream;
+use firedrill_contract::stream;
+use firedrill_simulator::world::{Action, FaultId, HostIndex, World};
 use std::time::Duration;
 
 /// The event that follows the healing of a fault.

@@ -3,10 +3,10 @@
 use super::{Harness, Setup};
 use crate::run::purpose;
 use crate::scenario::{At, Scenario};
-use crate::view::View;
-use crate::world::World;
 use firedrill_checkers::record::Records;
-use firedrill_protocols::contract::{Random, stream};
+use firedrill_contract::{Random, stream};
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::World;
 use rand_chacha::ChaCha8Rng;
 
 /// Makes a run until its first fault, and returns the view from which that fault has chosen its targets. The view is

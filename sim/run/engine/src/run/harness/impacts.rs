@@ -1,10 +1,10 @@
 //! Records what each fault takes away from the deployment, so that the judges need not know the kinds of faults.
 
 use super::Harness;
-use crate::faults::{DiskHarm, DnsHarm, Fault, Plan};
-use crate::world::{Action, HostIndex};
+use crate::scenario::faults::{DiskHarm, DnsHarm, Fault, Plan};
 use firedrill_checkers::record::impacts::{Impact, Withheld};
 use firedrill_checkers::record::{NodeIndex, SimTime};
+use firedrill_simulator::world::{Action, HostIndex};
 use std::collections::BTreeSet;
 
 impl Harness<'_> {

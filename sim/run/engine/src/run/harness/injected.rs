@@ -1,11 +1,12 @@
 //! Reports the faults of one run as its seed resolved them, for tools that repeat the run elsewhere.
 
 use super::{Detail, Harness, Setup, kernel_settings};
-use crate::faults::Plan;
+use crate::scenario::faults::Plan;
 use crate::scenario::{Scenario, layout_of};
-use crate::systems::{SIMULATED, SystemUnderTest, Visit};
-use crate::world::World;
 use firedrill_checkers::record::{Records, SimTime};
+use firedrill_simulator::layout::SIMULATED;
+use firedrill_simulator::world::World;
+use firedrill_systems::{SystemUnderTest, Visit};
 use std::cell::RefCell;
 
 /// The plans of a run so far, each with the index of its fault in the scenario.

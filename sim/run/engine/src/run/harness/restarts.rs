@@ -3,10 +3,10 @@
 
 use super::Harness;
 use super::faults::Target;
-use crate::faults::{Fault, Plan};
 use crate::run::time::Moment;
-use crate::world::{Action, HostIndex, World};
+use crate::scenario::faults::{Fault, Plan};
 use firedrill_checkers::record::NodeIndex;
+use firedrill_simulator::world::{Action, HostIndex, World};
 
 impl Harness<'_> {
     /// Lets Docker or the kubelet restart the containers whose processes a fault kills, unless the fault says when they return.

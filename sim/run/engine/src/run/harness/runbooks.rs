@@ -2,14 +2,14 @@
 
 use super::commands::describe_failure;
 use super::{Harness, request_ids};
-use crate::faults::{Answer, Fault, OperatorSession, RunbookStep};
 use crate::run::alarms::Alarm;
 use crate::run::time::{Moment, moment};
-use crate::view::View;
-use crate::world::World;
+use crate::scenario::faults::{Answer, Fault, OperatorSession, RunbookStep};
 use firedrill_checkers::record::runbooks::Runbook;
 use firedrill_checkers::record::{NodeIndex, SimTime};
-use firedrill_protocols::contract::{Op, Outcome, RequestId};
+use firedrill_contract::{Op, Outcome, RequestId};
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::World;
 use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;

@@ -1,16 +1,16 @@
 //! Collects what a world and the harness need to know about a scenario's system before a run begins.
 
 use super::{Branch, Detail};
-use crate::kernel;
 use crate::run::time::moment;
 use crate::scenario::Scenario;
-use crate::systems::SystemUnderTest;
-use crate::view::View;
-use crate::world::{HostIndex, Layout};
 use firedrill_checkers::linear::online::Watch;
 use firedrill_checkers::record::{NodeClass, NodeIndex, NodeInfo, Shard, SimTime, Topology};
-use firedrill_protocols::contract::System;
-use firedrill_worlds::load::ClientSetup;
+use firedrill_contract::System;
+use firedrill_simulator::kernel;
+use firedrill_simulator::shared::load::ClientSetup;
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::{HostIndex, Layout};
+use firedrill_systems::SystemUnderTest;
 use std::rc::Rc;
 use std::time::Duration;
 

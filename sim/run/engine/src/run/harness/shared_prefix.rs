@@ -2,11 +2,12 @@
 //! a copy of the world.
 
 use super::{Branch, Detail, Harness, Outcome, Setup, kernel_settings};
-use crate::faults::Fault;
 use crate::run::alarms::Alarm;
+use crate::scenario::faults::Fault;
 use crate::scenario::{At, Scenario, Seeds, clients_of, layout_of};
-use crate::systems::{SIMULATED, SystemUnderTest, Visit};
-use crate::world::{Happening, World};
+use firedrill_simulator::layout::SIMULATED;
+use firedrill_simulator::world::{Happening, World};
+use firedrill_systems::{SystemUnderTest, Visit};
 
 /// One of several runs that share a prefix.
 #[derive(Clone, Copy, Debug)]

@@ -3,9 +3,9 @@
 use super::Harness;
 use crate::run::alarms::Alarm;
 use crate::run::time::{Moment, moment};
-use crate::units::Trigger;
-use crate::world::{Point, World};
+use crate::scenario::units::Trigger;
 use firedrill_checkers::record::{FAILOVER_BLOCKED, NodeIndex, SimTime};
+use firedrill_simulator::world::{Point, World};
 use regex_lite::Regex;
 use std::ops::Range;
 

@@ -2,9 +2,9 @@
 
 use super::Harness;
 use crate::run::backups;
-use crate::world::World;
 use firedrill_checkers::record::{Choice, GroundTruth, KeyIndex, NodeIndex, NodeTruth, Shard, Unfinished};
-use firedrill_protocols::contract as node;
+use firedrill_contract as node;
+use firedrill_simulator::world::World;
 
 impl Harness<'_> {
     /// Adds the present logs of the data nodes to the evidence about backups.

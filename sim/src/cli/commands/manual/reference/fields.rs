@@ -1,9 +1,9 @@
 //! Generates the reference of scenario fields, faults and systems from the schema of scenario files.
 
 use super::{cell, code, table};
-use crate::scenario::form::form;
-use crate::systems::SystemConfig;
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_engine::scenario::form::form;
+use firedrill_systems::SystemConfig;
 use serde_json::Value;
 
 /// The definitions that stand for a text with a unit, and what to call them.
@@ -143,9 +143,9 @@ pub(super) fn scenario() -> String {
 }
 
 pub(super) fn faults() -> String {
-    let targets = crate::view::WORDS
+    let targets = firedrill_simulator::view::WORDS
         .iter()
-        .chain([&crate::view::CAUSE])
+        .chain([&firedrill_simulator::view::CAUSE])
         .map(|(word, meaning)| vec![code([word]), (*meaning).to_owned()]);
     let mut out = format!(
         "# Faults\n\nUse this page to look up a fault for the list `faults` of a scenario, such as \

@@ -1,12 +1,12 @@
 //! Derives one entry of `accept` for each cause that still fails each drill.
 
-use crate::campaign::Job;
 use crate::cli::support::accept::{self, Accepted, drill_name};
 use crate::cli::support::risk_terms::{Drill, Entry, bound_for, names_harm, terms};
-use crate::scenario::Span;
-use crate::scenario::risks::{Bound, Day, Kind, Risk, Risks};
 use firedrill_checkers::expect::Expectation;
-use firedrill_compose::settings::FILE_NAME;
+use firedrill_containers::compose::settings::FILE_NAME;
+use firedrill_engine::campaign::Job;
+use firedrill_engine::scenario::Span;
+use firedrill_engine::scenario::risks::{Bound, Day, Kind, Risk, Risks};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cause::{Figure, Harm, NamedCause, Symptom};
 use firedrill_reports::result::{Campaign, Judgement, ScenarioSummary, Verdict};

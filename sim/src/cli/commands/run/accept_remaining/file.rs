@@ -2,9 +2,9 @@
 
 use super::yaml::{self, scalar};
 use crate::cli::Failure;
-use crate::files::{Content, must_be_replaceable};
-use crate::scenario::risks::{Risk, Risks, Settings};
-use firedrill_compose::settings::is_settings_file;
+use firedrill_containers::compose::settings::is_settings_file;
+use firedrill_engine::files::{Content, must_be_replaceable};
+use firedrill_engine::scenario::risks::{Risk, Risks, Settings};
 use firedrill_reports::text::printable;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -128,7 +128,7 @@ fn list_fields(risk: &Risk) -> [(&'static str, Vec<String>); 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_compose::settings::FILE_NAME;
+    use firedrill_containers::compose::settings::FILE_NAME;
     use serde_json::{Value, json};
 
     const ENTRY: &str = "  lag:\n    cause: not-replicated\n    reason: \"no: #1\"\n    rpo: 5s\n";

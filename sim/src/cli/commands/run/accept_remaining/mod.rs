@@ -8,15 +8,15 @@ mod file;
 mod yaml;
 
 use super::{Args, Session};
-use crate::campaign::{Job, Plan};
 use crate::cli::Failure;
 use crate::cli::support::progress::say;
 use crate::cli::support::project::is_same_file;
 use crate::cli::support::{accept, seed_choice, signals};
-use crate::faults::Fault;
 use entries::Entries;
 use file::SettingsFile;
-use firedrill_compose::settings::FILE_NAME;
+use firedrill_containers::compose::settings::FILE_NAME;
+use firedrill_engine::campaign::{Job, Plan};
+use firedrill_engine::scenario::faults::Fault;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::text::printable;
 use std::ops::RangeInclusive;

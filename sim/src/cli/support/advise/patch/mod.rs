@@ -8,9 +8,9 @@ mod delta;
 mod tests;
 mod unified;
 
-use crate::campaign::{Store, StoreError};
-use crate::files::Content;
-use firedrill_secrets::{Passwords, is_private_file};
+use firedrill_engine::campaign::{Store, StoreError};
+use firedrill_engine::files::Content;
+use firedrill_files::secrets::{Passwords, is_private_file};
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -44,7 +44,7 @@ pub(super) fn write(changed: &[(&Path, &str)], store: &Store, name: &str) -> Res
     if results != folder && changed.iter().any(|(path, _)| path.starts_with(&results)) {
         return Err(PatchError::OfCopies);
     }
-    let patch = patch(changed, &folder, firedrill_secrets::known())?;
+    let patch = patch(changed, &folder, firedrill_files::secrets::known())?;
     store.write(name, Content::Exact(patch.as_bytes()))?;
     Ok(store.folder().join(name))
 }

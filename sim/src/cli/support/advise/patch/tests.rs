@@ -146,7 +146,7 @@ fn git_applies_an_encoded_change_whether_or_not_it_converts_line_ends() {
 
 #[test]
 fn each_line_keeps_its_end_in_a_file_that_mixes_them() {
-    use firedrill_servers::edit::{Changed, changed_text};
+    use firedrill_gallery::profiles::edit::{Changed, changed_text};
     let old = "a 1\r\nb no\nc no\r\nd 1\n";
     let changes = [Changed::new(1, "b no", "b yes"), Changed::new(2, "c no", "c yes")];
     applied(

@@ -4,7 +4,7 @@
 //! subfolder it skips the patch without an error.
 
 use super::{File, differences, quoted};
-use firedrill_secrets::{Passwords, is_secret_name, places};
+use firedrill_files::secrets::{Passwords, is_secret_name, places};
 use similar::{DiffOp, DiffTag};
 use std::ops::Range;
 

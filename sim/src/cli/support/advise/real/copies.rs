@@ -7,12 +7,12 @@ use super::damage::Damage;
 use super::drills::Drills;
 use super::risk;
 use super::search::{Change, Lab, Reversal, START_WORK};
-use crate::backends::binary;
-use crate::campaign::{Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::ProgressBar;
-use crate::files::TemporaryFolder;
+use firedrill_engine::backends::binary;
+use firedrill_engine::campaign::{Job, judge, line_without_digest, spread};
+use firedrill_engine::files::TemporaryFolder;
+use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::ScenarioResult;
-use firedrill_servers::edit::Located;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
@@ -83,7 +83,7 @@ impl<'a> Copies<'a> {
     pub(super) fn new_drills(&self, made: &[Change]) -> Vec<String> {
         let names = |jobs: &[Job]| {
             let folder = jobs.first().and_then(|job| Path::new(&job.loaded.path).parent());
-            let all = folder.map(crate::gallery::scenarios).unwrap_or_default();
+            let all = folder.map(firedrill_gallery::scenarios).unwrap_or_default();
             BTreeSet::from_iter(all.iter().filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned())))
         };
         names(self.jobs(made).unwrap_or_default()).difference(&names(&self.drills.jobs)).cloned().collect()

@@ -1,9 +1,9 @@
 //! Sums up how badly a drill has failed, so that two versions of a deployment can be compared.
 
-use crate::campaign::Job;
 use crate::cli::support::accept::Accepted;
 use firedrill_checkers::expect::Subject;
 use firedrill_checkers::expect::registry::Unit;
+use firedrill_engine::campaign::Job;
 use firedrill_reports::result::{ExpectationResult, Judgement, ScenarioResult, Verdict};
 
 /// A smaller difference may be noise. This one is a time that changes by two thirds, or half of a broken expectation.

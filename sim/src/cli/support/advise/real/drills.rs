@@ -4,7 +4,7 @@ use super::super::{Depth, expects_damage};
 use super::damage::nearness;
 use super::risk::Exposure;
 use super::search::START_WORK;
-use crate::campaign::{Job, Runs, judge};
+use firedrill_engine::campaign::{Job, Runs, judge};
 use firedrill_reports::result::cover::{Cover, Figures};
 use firedrill_reports::result::{Campaign, RunLine, ScenarioResult, ScenarioSummary, Verdict};
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 //! A server profile states the cost of each change in the words of the field, such as "a server exits when its disk is
 //! full". A drill whose name or title shares rare words with that text is the likeliest to show the cost.
 
-use firedrill_checkers::CompactSort;
+use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::cover::Topic;
 use std::collections::BTreeSet;
 

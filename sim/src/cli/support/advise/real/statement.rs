@@ -5,9 +5,9 @@ use super::Rehearsals;
 use super::copies::Copies;
 use super::damage::{CLEAR, Damage};
 use super::search::{Change, Choice, Lab, Reason, Rejected, Search};
+use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::{Advice, AdvisedChange, Figures, Gain, Objection, Outcome, Rejection};
-use firedrill_servers::edit::Located;
 use std::collections::BTreeSet;
 
 pub(super) struct Statement<'s, 'a> {

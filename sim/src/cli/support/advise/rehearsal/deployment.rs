@@ -3,14 +3,14 @@
 use super::super::Candidate;
 use super::NO_CONTAINER;
 use super::settings::{Group, groups_of};
-use crate::campaign::Job;
-use crate::scenario::Scenario;
-use crate::systems::compose::{self, ContainerChange, Node, NodeRole};
-use crate::systems::kubernetes::{self, ChangedObject};
-use crate::systems::servers::Advisor;
-use crate::systems::{SystemConfig, servers};
-use firedrill_servers::Catalog;
-use firedrill_servers::rollout::{Procedure, Setting};
+use firedrill_deployments::compose::{self, ContainerChange, Node, NodeRole};
+use firedrill_deployments::kubernetes::{self, ChangedObject};
+use firedrill_engine::campaign::Job;
+use firedrill_engine::scenario::Scenario;
+use firedrill_gallery::profiles::Catalog;
+use firedrill_gallery::profiles::rollout::{Procedure, Setting};
+use firedrill_systems::servers::Advisor;
+use firedrill_systems::{SystemConfig, servers};
 use std::path::{Path, PathBuf};
 
 /// A position in [`Deployment::members`].
@@ -68,7 +68,8 @@ impl Deployment {
     pub(super) fn of(changes: &[&Candidate], before: &[Job], after: &[Job]) -> Result<Deployment, String> {
         let first = &before[0].loaded;
         // The user may have selected other drills than this one.
-        let restart = crate::scenario::load(&Path::new(&first.path).with_file_name("planned-restart.json"));
+        let restart =
+            firedrill_engine::scenario::load(&Path::new(&first.path).with_file_name("planned-restart.json"));
         let mut drill = restart.map_or_else(|_| first.scenario.clone(), |loaded| loaded.scenario);
         drill.system = first.scenario.system.clone();
         let catalog = servers::read_catalog(&drill.system).map_err(|error| error.to_string())?;

@@ -2,9 +2,9 @@
 
 use super::deployment::MemberIndex;
 use super::run::{Console, until};
-use crate::faults::RunEnded;
-use crate::units::Span;
-use crate::world::{Action, Data};
+use firedrill_engine::scenario::faults::RunEnded;
+use firedrill_engine::scenario::units::Span;
+use firedrill_simulator::world::{Action, Data};
 
 const TICK: Span = Span::millis(100);
 /// Docker takes about this long to replace a container.

@@ -4,8 +4,8 @@ use super::deployment::Deployment;
 use super::settings::{Group, Read, Values};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::text::plural;
+use firedrill_gallery::profiles::rollout::Setting;
 use firedrill_reports::result::rehearsal::{Rehearsal, Value, Verdict};
-use firedrill_servers::rollout::Setting;
 use std::fmt;
 
 /// Two runs of the same steps can differ by this many lost writes, which the clients send in about a second.

@@ -5,9 +5,9 @@ use super::judge::{self, Effect};
 use super::run::{self, Console, until};
 use super::settings::{self, Group, Values};
 use super::usual::{self, Usual};
-use crate::faults::RunEnded;
-use crate::units::Span;
-use firedrill_servers::rollout::{Addressee, Step};
+use firedrill_engine::scenario::faults::RunEnded;
+use firedrill_engine::scenario::units::Span;
+use firedrill_gallery::profiles::rollout::{Addressee, Step};
 use std::sync::Arc;
 
 /// A step may wait this long for its answer.

@@ -19,10 +19,10 @@ mod usual;
 
 use super::Candidate;
 use super::files::Files;
-use crate::backends::activity;
-use crate::campaign::{Interrupt, Job};
 use crate::cli::support::progress;
 use deployment::Deployment;
+use firedrill_engine::backends::activity;
+use firedrill_engine::campaign::{Interrupt, Job};
 use firedrill_reports::result::rehearsal::{Rehearsal, Verdict};
 use judge::{Effect, Harm};
 use script::{Patch, Script};

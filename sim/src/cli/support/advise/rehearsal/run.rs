@@ -1,15 +1,15 @@
 //! Runs an operator's work on the simulated deployment, while the clients write.
 
 use super::deployment::{Deployment, MemberIndex, Platform};
-use crate::backends::binary;
-use crate::faults::{Answer, Fault, Operator, RunEnded, Runbook, Terminal};
-use crate::run::{Detail, measure};
-use crate::scenario::{Evidence, Rate, Scenario, Workload};
-use crate::systems::SystemConfig;
-use crate::units::{At, Span, WHOLE};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{NodeIndex, SimTime};
-use firedrill_servers::rollout::Step;
+use firedrill_engine::backends::binary;
+use firedrill_engine::run::{Detail, measure};
+use firedrill_engine::scenario::faults::{Answer, Fault, Operator, RunEnded, Runbook, Terminal};
+use firedrill_engine::scenario::units::{At, Span, WHOLE};
+use firedrill_engine::scenario::{Evidence, Rate, Scenario, Workload};
+use firedrill_gallery::profiles::rollout::Step;
+use firedrill_systems::SystemConfig;
 use std::sync::{Arc, Mutex};
 
 /// The drills' first seed, whose start is the likeliest to have a snapshot.

@@ -2,10 +2,10 @@
 
 use super::deployment::{Deployment, Member, MemberIndex};
 use super::run::{Console, until};
-use crate::faults::{Answer, RunEnded};
-use crate::units::Span;
-use firedrill_secrets::{is_secret_name, mask};
-use firedrill_servers::rollout::{Addressee, Rule, Setting, Step};
+use firedrill_engine::scenario::faults::{Answer, RunEnded};
+use firedrill_engine::scenario::units::Span;
+use firedrill_files::secrets::{is_secret_name, mask};
+use firedrill_gallery::profiles::rollout::{Addressee, Rule, Setting, Step};
 use std::collections::BTreeMap;
 
 /// The settings of one change that share a rule, and the members that get them.

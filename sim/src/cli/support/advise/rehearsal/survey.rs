@@ -3,8 +3,8 @@
 use super::deployment::{Deployment, MemberIndex};
 use super::run::Console;
 use super::settings::{self, Values};
-use crate::faults::RunEnded;
 use firedrill_checkers::text::shell_word;
+use firedrill_engine::scenario::faults::RunEnded;
 
 /// The answers may hold passwords, so they have no `Debug`.
 #[derive(Clone, Default)]

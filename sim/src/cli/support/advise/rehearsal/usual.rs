@@ -8,11 +8,11 @@ use super::run::{self, Console, until};
 use super::settings::{self, Values};
 use super::survey::Survey;
 use super::{Objection, docker};
-use crate::faults::RunEnded;
-use crate::systems::compose::NodeRole;
-use crate::systems::kubernetes::{ChangedObject, OPERATOR_QUIET};
-use crate::units::Span;
 use firedrill_checkers::text::{listed, shell_word};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::kubernetes::{ChangedObject, OPERATOR_QUIET};
+use firedrill_engine::scenario::faults::RunEnded;
+use firedrill_engine::scenario::units::Span;
 use firedrill_reports::result::rehearsal::Verdict;
 use std::sync::Arc;
 

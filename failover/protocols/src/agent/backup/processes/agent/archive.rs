@@ -7,7 +7,7 @@
 
 use super::*;
 use crate::agent::wal::{Entry, Lsn, Term, WalRecord};
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
 
 /// Positions that a new primary is asked for at most.
 const KNOWN: usize = 8;

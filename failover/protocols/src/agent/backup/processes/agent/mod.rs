@@ -305,7 +305,7 @@ impl BackupAgent {
             alloc::format!(
                 "backup {} ({}) begins at {}",
                 plan.id.0,
-                firedrill_terms::in_words(&plan.kind),
+                firedrill_contract::terms::in_words(&plan.kind),
                 offer.applied
             )
         });

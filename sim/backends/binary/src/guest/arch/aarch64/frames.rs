@@ -4,7 +4,7 @@ use super::instruction::Instruction;
 use super::registers::{VECTOR_BYTES, further_state};
 use super::stub::SIGNAL_RETURN;
 use crate::guest::{Memory, stub};
-use firedrill_stacks::Architecture;
+use crate::stacks::Architecture;
 use nix::libc::user_regs_struct;
 
 pub const ARCHITECTURE: Architecture = Architecture::Aarch64;

@@ -1,7 +1,7 @@
 //! Shows a thread's registers to unwinders and debuggers as they would be without the stub and its trampolines.
 
 use crate::guest::{Memory, raw};
-use firedrill_stacks::Architecture;
+use crate::stacks::Architecture;
 use nix::libc::{self, user_regs_struct};
 
 pub const ARCHITECTURE: Architecture = Architecture::X86_64;

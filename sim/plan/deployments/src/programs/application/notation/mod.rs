@@ -11,7 +11,7 @@ use firedrill_binary::application::{Check, CheckMethod};
 use firedrill_clients::http::script::{
     Encoding, Part, Script, ScriptedRequest, Text, Url, Variables, Visitor,
 };
-use firedrill_secrets::is_secret_name;
+use firedrill_files::secrets::is_secret_name;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,7 +49,8 @@ pub(crate) fn is_request(line: &str) -> bool {
 /// # Errors
 /// The file cannot be read, or has a mistake.
 pub fn content_of(path: &std::path::Path) -> Result<String, String> {
-    let text = firedrill_input::text::read(&Default::default(), path).map_err(|why| why.to_string())?;
+    let text =
+        firedrill_files::input::text::read(&Default::default(), path).map_err(|why| why.to_string())?;
     let text = format!("{}{text}", hurl::FIRST_LINE);
     Requests::read(&text).map(|_| text.clone()).map_err(|why| format!("{}: {why}", path.display()))
 }

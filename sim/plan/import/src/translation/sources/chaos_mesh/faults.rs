@@ -5,10 +5,10 @@ use super::steps::Step;
 use super::units;
 use crate::Error;
 use crate::translation::deployment::{Deployment, Experiment, Kind};
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::yaml::Cursor;
 
 use firedrill_drills::DELETE;
-use firedrill_scenario::merge;
+use firedrill_engine::scenario::merge;
 use serde_json::{Value, json};
 
 /// A deleted pod has a successor after this time.

@@ -16,8 +16,8 @@ use crate::translation::redis::line::Line;
 use crate::translation::redis::release::Release;
 use faults::Translator;
 use firedrill_checkers::text::plural;
-use firedrill_input::Ledger;
-use firedrill_input::yaml::{Cursor, Node};
+use firedrill_files::input::Ledger;
+use firedrill_files::input::yaml::{Cursor, Node};
 
 const RULES: [&str; 1] = [include_str!("../../../../rules/chaos-mesh.txt")];
 

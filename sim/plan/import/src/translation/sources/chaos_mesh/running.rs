@@ -2,8 +2,8 @@
 
 use super::selector::Selection;
 use crate::Error;
-use firedrill_input::yaml::Cursor;
-use firedrill_systems::kubernetes::SeenPod;
+use firedrill_deployments::kubernetes::SeenPod;
+use firedrill_files::input::yaml::Cursor;
 use serde_json::Value;
 
 fn has_all(wanted: Cursor<'_>, own: &Value) -> bool {
@@ -112,5 +112,6 @@ pub(super) fn containers(selection: &Selection, names: Cursor<'_>, all: &[SeenPo
 
 /// Whether an object among manifests is not applied, because of its hint or its hook.
 pub(super) fn is_left_out(object: Cursor<'_>) -> bool {
-    firedrill_systems::kubernetes::reason_to_skip(&object.peek_json()).is_ok_and(|reason| reason.is_some())
+    firedrill_deployments::kubernetes::reason_to_skip(&object.peek_json())
+        .is_ok_and(|reason| reason.is_some())
 }

@@ -3,9 +3,9 @@
 
 use crate::Error;
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_input::yaml::Cursor;
-use firedrill_systems::kubernetes::SeenPod;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_deployments::kubernetes::SeenPod;
+use firedrill_files::input::yaml::Cursor;
 use std::collections::BTreeMap;
 
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";

@@ -2,9 +2,9 @@
 
 use super::units;
 use crate::Error;
-use firedrill_input::Ledger;
-use firedrill_input::yaml::Cursor;
-use firedrill_terms::CompactSort;
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::input::Ledger;
+use firedrill_files::input::yaml::Cursor;
 
 /// The limits of one object. They keep its scenario to a size that runs in minutes.
 const STEPS_MAX: usize = 200;

@@ -1,7 +1,7 @@
 //! Times, percentages and rates as Chaos Mesh writes them.
 
 use crate::Error;
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::yaml::Cursor;
 
 /// Parses a duration of Go, such as `1m30s` or `-0.5h`, into µs.
 fn micros_of(text: &str) -> Option<i64> {

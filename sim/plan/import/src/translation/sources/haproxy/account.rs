@@ -3,8 +3,8 @@
 use super::{HaProxy, OF_SERVER, cfg};
 use crate::Error;
 use crate::translation::redis::conf::TextLine;
-use firedrill_input::Ledger;
-use firedrill_input::rules::is_listed;
+use firedrill_files::input::Ledger;
+use firedrill_files::input::rules::is_listed;
 
 /// The keywords of `global` and of the sections that only serve others.
 pub(in crate::translation::sources) const OF_PROCESS: &str = "ca-base chroot cpu-map crt-base daemon debug description expose-* external-check gid group hard-stop-after \

@@ -11,8 +11,8 @@ use crate::translation::redis::conf::TextLine;
 pub(super) use account::OF_PROCESS;
 use cfg::Section;
 use firedrill_checkers::text::plural;
-use firedrill_input::{Ledger, Place};
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
+use firedrill_files::input::{Ledger, Place};
 use serde_json::{Map, Value, json};
 
 /// Where HAProxy is not told how often it checks, and how many results count.

@@ -5,8 +5,8 @@ use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::known_bugs::{Number, number};
 use crate::translation::redis::release::Release;
-use firedrill_input::Ledger;
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::Ledger;
+use firedrill_files::input::yaml::Cursor;
 use serde_json::Value;
 
 const RULES: [&str; 2] =

@@ -9,7 +9,7 @@ use super::chart::Values;
 use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::known_bugs::Number;
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::yaml::Cursor;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -208,9 +208,12 @@ mod tests {
     fn of(config: Value, release: Number) -> (Value, Vec<String>) {
         let server = |name: &str| json!({ "externalAccessAnnotations": { HOSTNAME: name } });
         let values = json!({ "externalAccessConfig": config, "data": [server("a"), server("b")], "coordinators": [{}] });
-        let documents =
-            firedrill_input::yaml::documents(&Default::default(), &values.to_string(), &Default::default())
-                .expect("JSON is YAML");
+        let documents = firedrill_files::input::yaml::documents(
+            &Default::default(),
+            &values.to_string(),
+            &Default::default(),
+        )
+        .expect("JSON is YAML");
         let mut found =
             Deployment { system: json!({ "memgraph": { "coordinators": 3 } }), ..Deployment::default() };
         apply(Values(documents[0].cursor()), Some(release), &mut found).expect("Helm takes it");

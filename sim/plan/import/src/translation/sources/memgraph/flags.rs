@@ -3,9 +3,9 @@
 use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::known_bugs::Number;
-use firedrill_input::rules::is_listed;
-use firedrill_input::yaml::Cursor;
-use firedrill_input::{Entry, Ledger, unknown};
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::yaml::Cursor;
+use firedrill_files::input::{Entry, Ledger, unknown};
 use firedrill_systems::release::MEMGRAPH_RESTORES_ROLES_SINCE;
 use serde_json::{Value, json};
 

@@ -10,9 +10,9 @@ use crate::translation::deployment::known_bugs::{self, Number};
 use crate::translation::deployment::{Deployment, Kind};
 use crate::translation::redis::release::Release;
 use firedrill_checkers::text::plural;
+use firedrill_contract::terms::CompactSort;
 use firedrill_protocols::memgraph::settings::OperatorSettings;
 use firedrill_protocols::memgraph::version::Version;
-use firedrill_terms::CompactSort;
 use flags::Flag;
 use serde_json::{Value, json};
 

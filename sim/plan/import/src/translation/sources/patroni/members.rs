@@ -3,9 +3,9 @@
 use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, Machines, host_and_port, hosts_of};
-use firedrill_input::yaml::Cursor;
+use firedrill_contract::terms::CompactSort;
+use firedrill_files::input::yaml::Cursor;
 use firedrill_protocols::redis::config::access::is_loopback;
-use firedrill_terms::CompactSort;
 
 const ASSUMED_MEMBERS: usize = 3;
 

@@ -3,8 +3,8 @@
 
 use crate::Error;
 use crate::translation::deployment::Deployment;
-use firedrill_input::rules::is_listed;
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::yaml::Cursor;
 use serde_json::{Map, Value};
 
 pub(super) type Options = Map<String, Value>;

@@ -3,7 +3,7 @@
 use super::options::{Options, listed};
 use super::placement::{DB, Placement, STORE};
 use crate::translation::deployment::Deployment;
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::yaml::Cursor;
 use serde_json::{Value, json};
 
 pub(super) const KEY: &str = "standby_cluster";

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Machines, hosts_of};
 use crate::translation::deployment::redundancy;
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::yaml::Cursor;
 use serde_json::{Value, json};
 use std::fmt;
 

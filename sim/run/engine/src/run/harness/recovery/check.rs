@@ -13,13 +13,13 @@ use super::restart_loops::Looping;
 use crate::run::harness::request_ids;
 use crate::run::time::Moment;
 use crate::scenario::{UntilWhole, Workload};
-use crate::systems::SystemConfig;
-use crate::world::World;
 use firedrill_checkers::record::roll_calls::Flaw as Problem;
 use firedrill_checkers::record::{
     Action, History, KeyIndex, NodeClass, NodeIndex, Operation, Shard, SimTime, Value,
 };
-use firedrill_protocols::contract::{Failure, Key, Op, Outcome, RequestId};
+use firedrill_contract::{Failure, Key, Op, Outcome, RequestId};
+use firedrill_simulator::world::World;
+use firedrill_systems::SystemConfig;
 use std::time::Duration;
 
 /// Each check has its own range of request ids, so that it ignores a late answer to an earlier check.

@@ -15,15 +15,15 @@ mod roles;
 
 use self::health::Health;
 use super::Harness;
-use crate::faults::Fault;
 use crate::run::alarms::Alarm;
 use crate::run::time::{Moment, START};
+use crate::scenario::faults::Fault;
+use crate::scenario::units::WHOLE;
 use crate::scenario::{At, Evidence, Scenario, UntilWhole};
-use crate::units::WHOLE;
-use crate::world::World;
 use firedrill_checkers::expect::{Expectation, Need};
 use firedrill_checkers::record::roll_calls::{Flaw as Problem, RollCalls};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, Operation, Shard, SimTime};
+use firedrill_simulator::world::World;
 use std::time::Duration;
 
 /// How often the harness looks whether a check is due or overdue.

@@ -3,13 +3,13 @@
 use super::check::last_acknowledged_write;
 use super::health::Status;
 use super::{Harness, Recovery, waits_for_health};
-use crate::faults::Fault;
 use crate::run::alarms::Alarm;
 use crate::run::time::Moment;
 use crate::scenario::At;
-use crate::units::WHOLE;
-use crate::world::World;
+use crate::scenario::faults::Fault;
+use crate::scenario::units::WHOLE;
 use firedrill_checkers::record::{Purpose, SimTime};
+use firedrill_simulator::world::World;
 use std::time::Duration;
 
 /// The first fault waits at most this long for a deployment that is still forming.

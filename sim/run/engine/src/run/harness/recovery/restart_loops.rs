@@ -5,9 +5,9 @@
 
 use super::Harness;
 use crate::run::time::Moment;
-use crate::world::{RepeatedFailure, World};
 use firedrill_checkers::record::roll_calls::Flaw as Problem;
 use firedrill_checkers::record::{NodeIndex, SimTime};
+use firedrill_simulator::world::{RepeatedFailure, World};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Checks the roles that the data nodes have announced: all of them serve, and each shard has its primary and its copies.
 
 use super::Harness;
-use crate::faults::Fault;
+use crate::scenario::faults::Fault;
 use firedrill_checkers::record::roll_calls::Flaw as Problem;
 use firedrill_checkers::record::{NodeClass, NodeIndex, Role, Shard, SimTime};
 use firedrill_reports::cover::listed;

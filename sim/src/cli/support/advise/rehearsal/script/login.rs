@@ -2,9 +2,9 @@
 //! other passwords than the test, so it names only the place of a secret.
 
 use super::super::survey::Login;
-use crate::systems::compose::ContainerChange;
 use firedrill_checkers::text::shell_word;
-use firedrill_secrets::{is_secret_name, known, mask};
+use firedrill_deployments::compose::ContainerChange;
+use firedrill_files::secrets::{is_secret_name, known, mask};
 
 /// `between TEXT BEFORE AFTER` prints the part of a text between these two.
 const BETWEEN: &str =

@@ -3,10 +3,10 @@
 use super::super::deployment::{Compose, Deployment, Member, MemberIndex, Platform};
 use super::super::survey::Survey;
 use super::login;
-use crate::systems::compose::NodeRole;
 use firedrill_checkers::text::shell_word;
-use firedrill_secrets::mask;
-use firedrill_servers::rollout::Step;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_files::secrets::mask;
+use firedrill_gallery::profiles::rollout::Step;
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -11,11 +11,11 @@ use super::judge::{self, Reported};
 use super::live::Live;
 use super::settings::{self, Group};
 use super::survey::Survey;
-use crate::campaign::{PATCH, ROLLOUT_PATCH};
-use crate::systems::compose::NodeRole;
 use firedrill_checkers::text::{listed, shell_word};
-use firedrill_secrets::mask;
-use firedrill_servers::rollout::{Addressee, Setting, Step};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_engine::campaign::{PATCH, ROLLOUT_PATCH};
+use firedrill_files::secrets::mask;
+use firedrill_gallery::profiles::rollout::{Addressee, Setting, Step};
 use members::Members;
 use std::path::PathBuf;
 

@@ -5,8 +5,8 @@ use super::super::judge;
 use super::super::live::Live;
 use super::super::survey::Survey;
 use super::members::Members;
-use crate::systems::compose::NodeRole;
-use firedrill_servers::rollout::{Addressee, Setting};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_gallery::profiles::rollout::{Addressee, Setting};
 
 /// Whether a member needs a new container. It does not if it has all new values already, and keeps them when Docker restarts it.
 fn is_needed(at: MemberIndex, deployment: &Deployment, survey: &Survey, live: &Live) -> bool {

@@ -6,9 +6,9 @@ use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::sources::haproxy::cfg::{self, Section};
 use crate::translation::sources::haproxy::{INTER_MS, NOTICES_MAX_MS, OF_PROCESS, RISE, charge, time};
-use firedrill_input::rules::is_listed;
-use firedrill_input::{Entry, Ledger, Place};
-use firedrill_scenario::Span;
+use firedrill_engine::scenario::Span;
+use firedrill_files::input::rules::is_listed;
+use firedrill_files::input::{Entry, Ledger, Place};
 
 /// The paths at which Patroni answers with the status 200 only on the primary.
 const OF_PRIMARY: &str = "/ /master /primary /leader /read-write";

@@ -2,7 +2,7 @@
 
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, Machines, hosts_of, identifying};
-use firedrill_input::yaml::Cursor;
+use firedrill_files::input::yaml::Cursor;
 use std::collections::BTreeMap;
 
 /// The ports of each simulated node, which are also Patroni's usual ones.
