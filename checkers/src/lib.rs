@@ -29,15 +29,14 @@
 #[doc = include_str!("../../docs/manual/histories.md")]
 pub struct Page;
 
-/// The crate's first page; its example is compiled.
-#[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-pub struct Readme;
+// The generators name this crate as the tests beside it do.
+#[cfg(test)]
+extern crate self as firedrill_checkers;
+#[cfg(test)]
+#[path = "../tests/generated/mod.rs"]
+mod generated;
 
 pub mod backup;
-// Generated histories for tests and the benchmark; public because programs written for the first release may use them.
-#[path = "../bench/mod.rs"]
-pub mod bench;
 pub mod expect;
 pub mod import;
 pub mod injections;
@@ -57,3 +56,8 @@ pub mod stats;
 pub mod symptoms;
 pub mod text;
 pub mod transactions;
+
+/// The crate's first page; its example is compiled.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+pub struct Readme;

@@ -1,6 +1,6 @@
 //! Compares every checker with a search that tries all orders, on small random histories.
 
-use firedrill_checkers::bench::proof::{Flavour, compare};
+use crate::generated::proof::{Flavour, compare};
 
 fn agrees(flavour: Flavour, seed: u64) {
     let tally = compare(flavour, seed, 10_000).unwrap_or_else(|found| panic!("{flavour:?}: {found:#?}"));

@@ -1,8 +1,8 @@
 //! Writes small random histories in every dialect that the importer supports, with the most unusual spellings
 //! that it allows. The verdict must always match the definition of linearizability.
 
-use firedrill_checkers::bench::proof::{Answer, Asked, Flavour, Small, SmallOperation, draw, naive};
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::proof::{Answer, Asked, Flavour, Small, SmallOperation, draw, naive};
+use crate::generated::rng::Rng;
 use firedrill_checkers::import::{self, Model, Options};
 use firedrill_checkers::linear::{self, Overall};
 

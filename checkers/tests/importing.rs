@@ -1,6 +1,6 @@
 //! Tests the import of every format, and that errors give the position and the cause.
 
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use firedrill_checkers::import::{self, Format, ImportError, Model, Options, Times};
 use firedrill_checkers::linear::{self, Overall};
 
@@ -263,7 +263,7 @@ fn a_missing_file_is_named() {
 
 #[test]
 fn damaged_files_are_errors_or_histories_and_never_a_panic() {
-    use firedrill_checkers::bench::rng::Rng;
+    use crate::generated::rng::Rng;
     let write = etcd(&[(1, 10, 20, &put("a", 1), &done(2)), (2, 30, 40, &get("a"), &found(2, "a", 1, 2))]);
     let whole: [&[u8]; 6] = [
         write.as_bytes(),

@@ -1,6 +1,6 @@
 //! Tests the weaker consistency levels that are reported for histories that are not linearizable.
 
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use firedrill_checkers::import;
 use firedrill_checkers::linear::levels::{Level, Levels, Sessions, grade};
 use firedrill_checkers::linear::{self, Options};

@@ -1,6 +1,6 @@
 //! Tests the checking of locks: who holds a lock, who may release it, and how violations are described.
 
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use firedrill_checkers::import::{self, Options};
 use firedrill_checkers::linear::model::{self, Call, Model};
 use firedrill_checkers::linear::{self, Class, Overall, Report};

@@ -5,6 +5,7 @@ mod as_found;
 mod bursts;
 mod dialects;
 mod documentation;
+mod generated;
 mod importing;
 mod levels;
 mod locks;

@@ -1,8 +1,8 @@
 //! Tests changes to a history that can only make it easier to linearize. A history that was linearizable
 //! before such a change must be linearizable after it.
 
-use firedrill_checkers::bench::proof::{self, Answer, Asked, Flavour, Small};
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::proof::{self, Answer, Asked, Flavour, Small};
+use crate::generated::rng::Rng;
 use firedrill_checkers::linear::{self, Options, Overall};
 
 fn verdict(history: &Small, flavour: Flavour) -> Overall {

@@ -1,7 +1,7 @@
 //! Tests user-defined models, and that a linearization is returned on request.
 
-use firedrill_checkers::bench::proof::{self, Answer, Asked, Flavour, SmallOperation};
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::proof::{self, Answer, Asked, Flavour, SmallOperation};
+use crate::generated::rng::Rng;
 use firedrill_checkers::linear::model::{Call, Model, check, explains};
 use firedrill_checkers::linear::{self, Options, Overall};
 

@@ -1,8 +1,8 @@
 //! Tests that the online checker reports only real violations, and misses none in the cases for which it
 //! promises that.
 
-use firedrill_checkers::bench::proof::{self, Answer, Asked, Flavour, Small};
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::proof::{self, Answer, Asked, Flavour, Small};
+use crate::generated::rng::Rng;
 use firedrill_checkers::linear::online::{EarlyViolation, OnlineChecker};
 use firedrill_checkers::record::{
     Action, Failure, History, Instant, KeyIndex, KeyInfo, NodeIndex, Operation, Outcome, Purpose, Returned,

@@ -1,6 +1,6 @@
 //! Tests that the checkers reach the known verdicts on histories that others recorded and checked.
 
-use firedrill_checkers::bench::PORCUPINE;
+use crate::generated::PORCUPINE;
 use firedrill_checkers::import;
 use firedrill_checkers::linear::{self, Overall};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Tests histories that only a search can decide. The search must finish in few steps for every seed.
 
-use firedrill_checkers::bench::generate::{Sample, Shape, generate};
+use crate::generated::generate::{Sample, Shape, generate};
 use firedrill_checkers::linear::columns::{Kind, OPEN};
 use firedrill_checkers::linear::{self, Options, Overall};
 

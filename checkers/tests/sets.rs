@@ -1,7 +1,7 @@
 //! Tests sets and counters. Small random histories are compared with a search over a plain model, and
 //! recorded histories are imported.
 
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use firedrill_checkers::import::{self, Model as Kind, Options};
 use firedrill_checkers::linear::model::{self, Call, Model};
 use firedrill_checkers::linear::{self, Class, Overall};

@@ -1,6 +1,6 @@
 //! Tests the checker for stores with revisions, using random histories of a correct store and planted bugs.
 
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use firedrill_checkers::linear::Overall;
 use firedrill_checkers::transactions::OPEN;
 use firedrill_checkers::transactions::store::{

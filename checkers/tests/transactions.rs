@@ -1,7 +1,7 @@
 //! Tests the transaction checkers against a search that tries all orders, with one planted anomaly of each
 //! kind, and with imported histories.
 
-use firedrill_checkers::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use firedrill_checkers::import::{self, Transactional};
 use firedrill_checkers::linear::{self, Ending, Overall};
 use firedrill_checkers::transactions::bank::{self, Action, Bank};

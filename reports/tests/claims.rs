@@ -1,7 +1,10 @@
 //! Generates campaigns, and checks each figure and claim of the first page and of the terminal against their runs. The expected values
 //! come from the plain numbers below, without the code that summarises runs.
 
-use firedrill_checkers::bench::rng::Rng;
+#[path = "../../checkers/tests/generated/rng.rs"]
+#[expect(dead_code, reason = "the checkers use the rest")]
+mod rng;
+
 use firedrill_checkers::expect::parse;
 use firedrill_checkers::measure::{Measurement, Span};
 use firedrill_reports::Report;
@@ -11,6 +14,7 @@ use firedrill_reports::result::{Campaign, RunLine, ScenarioResult, Seed, Verdict
 use firedrill_reports::screen::Screen;
 use firedrill_reports::summarise::summarise;
 use firedrill_reports::text::Style;
+use rng::Rng;
 
 const FAULTS: [(&str, &str); 3] =
     [("crash", "a killed process"), ("cut", "a network partition"), ("host_crash", "power loss")];

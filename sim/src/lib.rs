@@ -43,32 +43,21 @@
 //! }
 //! ```
 //!
-//! # The recommended API
-//!
-//! | task | start at |
-//! |---|---|
-//! | test your own tokio server | [`own::Drill`] |
-//! | run a scenario file from a test | [`testing::hold`] |
-//! | write a protocol as a model | [`firedrill_contract`] and [`systems::SystemUnderTest`] |
-//! | check a recorded history | [`firedrill_checkers`] |
-//! | read or render results | [`firedrill_reports::result::Campaign`] and [`firedrill_reports::Report`] |
-//!
-//! `firedrill_protocols`, `firedrill_checkers` and `firedrill_reports` are separate crates, which you add as dependencies.
-//! Add this crate with `default-features = false` to leave the command line out. The other modules are what the program
-//! itself is made of. They keep compiling in later releases, but they are not designed for other callers.
+//! [`own::Drill`] tests your own tokio server, and [`testing::hold`] runs a scenario file of a built-in system. Add this crate with
+//! `default-features = false` to compile neither the command line nor those systems. The feature `systems` brings them back.
 
 #[cfg(feature = "cli")]
 #[macro_use(eprintln)]
 extern crate firedrill_engine;
+// A program knows the built-in systems if it links this crate.
+#[cfg(feature = "systems")]
+extern crate firedrill_systems;
+#[cfg(feature = "cli")]
+#[macro_use(print, println)]
+extern crate firedrill_workflow;
 
 #[cfg(feature = "cli")]
+#[doc(hidden)]
 pub mod cli;
 
-pub use firedrill_engine::scenario;
-pub use firedrill_engine::scenario::{faults, units};
 pub use firedrill_engine::{own, testing};
-pub use firedrill_files::input::nearest;
-pub use firedrill_gallery as gallery;
-pub use firedrill_simulator::shared::certificates;
-pub use firedrill_simulator::{kernel, trace, view, world};
-pub use firedrill_systems as systems;

@@ -18,7 +18,7 @@ struct Allocator;
 fn without_memory() -> ! {
     let message = "error: Firedrill has run out of memory\n  help: raise `ulimit -v` and `ulimit -d`, or lower `--jobs`\n";
     let _ = rustix::io::write(std::io::stderr(), message.as_bytes());
-    std::process::exit(firedrill::cli::Exit::Io.code().into())
+    std::process::exit(firedrill_workflow::exit::Exit::Io.code().into())
 }
 
 #[inline(always)]

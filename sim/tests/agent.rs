@@ -94,8 +94,10 @@ fn a_quorum_survives_the_loss_of_its_primary_within_the_targets() {
 fn clients_beyond_the_limit_of_connections_are_told_so_and_counted_apart() {
     let mut scenario = scenario("agent/primary-crash-quorum");
     scenario.faults.clear();
-    let SystemConfig::Agent(agent) = &mut scenario.system else { panic!("it is one of agent") };
-    agent.routing.max_connections = 9;
+    SystemConfig::edit(&mut scenario, |system| {
+        let SystemConfig::Agent(agent) = system else { panic!("it is one of agent") };
+        agent.routing.max_connections = 9;
+    });
     let Workload::Append(load) = &mut scenario.workload else { panic!("it appends") };
     load.clients = 12;
     let records = run(&scenario, 1, &Detail::default()).records;

@@ -1,9 +1,9 @@
 //! Tests that runs which share a common prefix give the same results as runs that are executed separately.
 
 use firedrill_checkers::record::SimTime;
-use firedrill_engine::explore::set_text;
 use firedrill_engine::run::{Branch, Continuation, Detail, Outcome, beginning, run, run_alike};
 use firedrill_engine::scenario::Scenario;
+use firedrill_search::explore::set_text;
 
 /// One of each system.
 const NAMES: [&str; 5] = [

@@ -59,8 +59,10 @@ fn removed_keys_come_back_where_deltas_lack_tombstones_unless_the_state_is_compa
     let returned =
         |broken: &BrokenRule| broken.rule == "B1" && broken.why.contains("keys are there that were removed");
     assert!(backup.broken_total > 0 && backup.broken.iter().all(returned), "{:?}", backup.broken);
-    let SystemConfig::Agent(agent) = &mut forgetful.system else { panic!("another system") };
-    agent.backup.as_mut().expect("it has backups").state_digest = true;
+    SystemConfig::edit(&mut forgetful, |system| {
+        let SystemConfig::Agent(agent) = system else { panic!("another system") };
+        agent.backup.as_mut().expect("it has backups").state_digest = true;
+    });
     let (_, backup) = measured(&forgetful, 1);
     assert!(backup.refused > 0 && backup.broken_total == 0, "{backup:?}");
 }

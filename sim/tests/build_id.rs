@@ -10,24 +10,33 @@ use std::process::Command;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-fn engine() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("run/engine")
+fn systems() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("plan/systems")
 }
 
 #[test]
-fn the_build_id_has_the_sources_of_every_crate_below_the_engine() {
+fn the_build_id_has_the_sources_of_every_crate_below_the_systems() {
     let tree = Command::new(env!("CARGO"))
-        .args(["tree", "--offline", "--package", "firedrill-engine", "--edges", "normal", "--prefix", "none"])
-        .current_dir(engine())
+        .args([
+            "tree",
+            "--offline",
+            "--package",
+            "firedrill-systems",
+            "--edges",
+            "normal",
+            "--prefix",
+            "none",
+        ])
+        .current_dir(systems())
         .output()
         .expect("cargo runs");
     let tree = String::from_utf8(tree.stdout).expect("names are text");
     let names = tree.lines().filter_map(|line| line.split(' ').next());
     let expected: BTreeSet<&str> = names.filter(|name| name.starts_with("firedrill")).collect();
-    assert!(expected.contains("firedrill-kubelet") && expected.contains("firedrill-images"), "{tree}");
+    assert!(expected.contains("firedrill-kubelet") && expected.contains("firedrill-engine"), "{tree}");
 
-    let found = crates(&engine(), VERSION);
-    let files = files(&engine(), VERSION);
+    let found = crates("firedrill-systems", &systems(), VERSION);
+    let files = files("firedrill-systems", &systems(), VERSION);
     assert_eq!(found.keys().map(String::as_str).collect::<BTreeSet<_>>(), expected);
     for (name, folder) in found {
         assert!(files.contains(&folder.join("src/lib.rs")), "{name}");
@@ -37,7 +46,7 @@ fn the_build_id_has_the_sources_of_every_crate_below_the_engine() {
     }
     assert_eq!(
         format!("{:016x}", digest(&files)),
-        firedrill_engine::campaign::ENGINE,
+        firedrill_engine::campaign::build_id(),
         "after adding a server's folder, touch sim/formats/gallery/build.rs"
     );
 }
@@ -49,7 +58,7 @@ fn in_unpacked_packages_a_source_changes_the_build_id_and_a_test_does_not() {
         let path = root.path().join(format!("registry/firedrill-{name}-1.0.0/{file}"));
         std::fs::create_dir_all(path.parent().expect("it has a folder")).expect("there is room");
         std::fs::write(path, text).expect("there is room");
-        digest(&files(&root.path().join("registry/firedrill-engine-1.0.0"), "1.0.0"))
+        digest(&files("firedrill-engine", &root.path().join("registry/firedrill-engine-1.0.0"), "1.0.0"))
     };
     write(
         "engine",

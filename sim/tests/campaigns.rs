@@ -150,8 +150,7 @@ fn a_stopped_campaign_is_resumed_and_takes_the_place_of_the_earlier_one() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_campaign_whose_messages_nobody_reads_ends_as_any_other() {
     let out = fresh("unread");
-    let arguments =
-        ["run", "raft/leader-killed", "--seeds", "1..2", "-v", "--cross-check", "1", "--out", text(&out)];
+    let arguments = ["run", "raft/leader-killed", "--seeds", "1..2", "-v", "--out", text(&out)];
     let mut run = program(&arguments)
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
@@ -318,7 +317,6 @@ fn parts_that_cannot_be_joined_are_refused_before_they_run() {
         (run(&["slice:0/4"]), "counted from 1"),
         (run(&["3/4"]), "slice:K/N"),
         (run(&["slice:1/2", "--seeds", "random:5"]), "name the seeds"),
-        (run(&["slice:1/2", "--backend", "tcp"]), "on one machine"),
     ] {
         ends(&arguments.iter().map(String::as_str).collect::<Vec<_>>(), 2, &[word]);
     }

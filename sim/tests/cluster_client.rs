@@ -3,13 +3,14 @@
 
 use crate::live::{eventually, wait_for_replicas};
 use firedrill_contract::SocketAddrV4;
-use firedrill_engine::backends::tcp::{Network, processes};
 use firedrill_engine::scenario::load;
+use firedrill_systems::backends::standalone::processes;
 use redis::Commands;
 use redis::cluster::{ClusterClient, ClusterConnection};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
+use xtask::tcp::Network;
 
 /// Its node timeout is longer than a busy machine lets a process stand still.
 const SCENARIO: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/cluster/hand-over-crash.json");

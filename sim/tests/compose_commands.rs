@@ -5,30 +5,20 @@ use crate::user::Folder;
 const POSTGRES: &str = "services:\n  db:\n    image: postgres:$NO_SUCH_TAG\n    pid: host\n";
 
 #[test]
-fn a_compose_file_starts_nothing_without_real_and_each_refusal_names_the_next_step() {
+fn each_refusal_names_the_next_step() {
     let folder = Folder::new("compose-refusals");
     folder.write("compose.yaml", POSTGRES);
     folder.write("redis.conf", "appendonly yes\n");
     folder.write("values.yaml", "replicas: 3\n");
     for (line, words) in [
-        ("new --from compose.yaml --pull --out results", "add --real"),
-        ("run compose.yaml --pull --out results", "add --real"),
         ("run compose.yaml frozen --real", "--drill"),
-        ("replay compose.yaml --real --seed 1", "firedrill new --from compose.yaml --real"),
-        ("list compose.yaml", "firedrill new --from compose.yaml --real"),
+        ("replay compose.yaml --real --seed 1", "firedrill new --from compose.yaml"),
+        ("list compose.yaml", "firedrill new --from compose.yaml"),
         ("run sentinel/primary-crash --rto 5s", "need a Compose file"),
         ("new --from compose.yaml redis.conf --real --out results", "give only Compose files"),
         ("new --from values.yaml --real --out results", "firedrill test CHART VALUES"),
     ] {
         folder.says(line, 2, &[words]);
-    }
-    for line in [
-        "new --from compose.yaml --out results",
-        "run compose.yaml --out results",
-        "compare compose.yaml compose.yaml",
-        "sweep compose.yaml --vary A=1,2",
-    ] {
-        folder.says(line, 65, &["PostgreSQL", "add --real"]);
     }
     assert!(!folder.0.join("results").exists());
     folder.says("new --from redis.conf --real --out drills", 0, &["firedrill run drills --real"]);
@@ -247,8 +237,7 @@ secrets: {login: {file: login}}
         );
         let run = "run ci/drills/process-killed.json --real --seeds 1 --out results";
         folder.run(run, 0);
-        folder.says("new --update --out ci/drills", 2, &["add --real"]);
-        folder.says("new --update --real --out ci/drills", 0, &["up to date"]);
+        folder.says("new --update --out ci/drills", 0, &["up to date"]);
         folder.write("cured.yaml", &(folder.read("cured.yaml") + "    pre_stop: [{command: sync}]\n"));
         folder.says(run, 2, &["not simulated has changed", "new --update"]);
         folder.says("new --update --real --out ci/drills", 0, &["cured.yaml:8"]);

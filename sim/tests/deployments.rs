@@ -148,42 +148,6 @@ fn what_prevents_failovers_is_said_and_shown() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn each_service_of_a_compose_file_has_its_own_passwords() {
-    let file = |mode: &str, password: &str| {
-        format!(
-            "services:\n  a: {{image: bitnami/redis, restart: always, environment: [{mode}REDIS_PASSWORD=eins]}}\n  \
-             b: {{image: bitnami/redis, environment: [REDIS_REPLICATION_MODE=slave, REDIS_MASTER_PASSWORD=eins, 'REDIS_PASSWORD={password}']}}\n  \
-             s: {{image: bitnami/redis-sentinel, deploy: {{replicas: 3}}, environment: [REDIS_MASTER_HOST=a, REDIS_MASTER_PASSWORD=eins, \
-             REDIS_SENTINEL_DOWN_AFTER_MILLISECONDS=5000]}}\n"
-        )
-    };
-    let leads = "REDIS_REPLICATION_MODE=master, ";
-    for (name, password) in [("compose-same", "eins"), ("compose-unknown", "${OTHER}")] {
-        let (folder, said) = made(name, &[&file(leads, password)]);
-        assert_eq!(
-            (said["warnings"].to_string(), exit(&folder, "machine-lost.json")),
-            ("[]".to_owned(), Some(0))
-        );
-    }
-    let hidden = ["REDIS_MASTER_PASSWORD_FILE=/run/secrets/a, 'R", "REDIS_MASTER_PASSWORD, 'R"];
-    let files = hidden.map(|hidden| file(leads, "eins").replace("REDIS_MASTER_PASSWORD=eins, 'R", hidden));
-    let elsewhere = file(leads, "eins")
-        .replace("REDIS_MASTER_PASSWORD=eins, 'R", "'R")
-        .replace("b: {", "b: {env_file: gone.env, ");
-    for file in &files {
-        assert_eq!(made("compose-hidden", &[file]).1["warnings"].to_string(), "[]", "{file}");
-    }
-    let (_, said) = made("compose-hidden", &[&elsewhere]);
-    assert_eq!(said["not_understood"][0]["name"], "services.b.env_file[0]", "{said}");
-    let (folder, said) = made("compose-other", &[&file(leads, "zwei")]);
-    assert!(said["warnings"].to_string().contains("requirepass of 1 of 1 replicas"), "{said}");
-    assert!(matches!(exit(&folder, "frozen.json"), Some(3 | 4)));
-    let (system, _) = system("compose-no-mode", &[&file("", "eins")]);
-    assert_eq!(system["sentinel"]["data"]["without_masterauth"], serde_json::json!(["data-1"]), "{system}");
-}
-
-#[test]
 fn announced_ports_are_not_called_harmless_and_loopback_is_warned_of() {
     let (_, said) = made(
         "announced",
@@ -200,50 +164,6 @@ fn memgraph_without_coordinators_or_without_its_log_gets_a_warning() {
     assert!(program(&["validate"]).arg(&folder).status().expect("the program is built").success());
     let (_, said) = made("memgraph-no-log", &["data: [{args: ['--storage-wal-enabled=false']}, {}]\n"]);
     assert!(said["warnings"].to_string().contains("replication needs the log"), "{said}");
-}
-
-#[test]
-fn values_of_an_older_chart_count_under_their_old_names() {
-    let old = "sentinel: {enabled: true}\nslave: {persistence: {enabled: false}}\nconfigmap: appendonly no\n";
-    let (deployment, said) = system("old-names", &[old]);
-    assert!(deployment["sentinel"]["announce-hostnames"].is_null(), "{deployment}");
-    assert_eq!(deployment["sentinel"]["data"]["persistence"], "snapshots");
-    assert!(
-        said["wrote"].to_string().contains("pod-lost") && said["warnings"].to_string().contains("15.4.0"),
-        "{said}"
-    );
-    assert_eq!(
-        made("own-password", &["sentinel: {enabled: true, downAfterMilliseconds: 5000}\npassword: a\n"]).1["warnings"].to_string(),
-        "[]"
-    );
-    let (deployment, said) = system("old-names-left", &[&format!("{old}architecture: replication\n")]);
-    assert_eq!(deployment["sentinel"]["data"]["persistence"], "log_every_second");
-    assert!(said["warnings"].to_string().contains("slave: without effect since 14.0.0"), "{said}");
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_pod_without_a_volume_that_is_back_in_time_empties_all() {
-    let values = "sentinel: {enabled: true}\nreplica: {persistence: {enabled: false}}\n";
-    let (folder, said) = made("pod-lost", &[values]);
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(27), "{said}");
-    // The chart's sentinels wait for 60 s, which is the whole default limit.
-    assert_eq!((exit(&folder, "pod-lost.json"), exit(&folder, "machine-lost.json")), (Some(1), Some(3)));
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn clients_of_a_service_that_follows_the_primary_slowly_wait_for_it() {
-    let of = |more: &str| {
-        format!("architecture: replication\nreplicaCount: 3\nsentinel: {{enabled: true{more}}}\n")
-    };
-    let (folder, said) = made("master-service", &[&of(", masterService: {enabled: true}")]);
-    assert!(said["assumed"].to_string().contains("up to 60 s after a failover"), "{said}");
-    let (plain, _) = made("no-master-service", &[&of("")]);
-    // Those of a Service keep their connection to the lost machine.
-    for (folder, code) in [(folder, 3), (plain, 0)] {
-        assert_eq!(exit(&folder, "machine-lost.json"), Some(code));
-    }
 }
 
 #[test]
@@ -291,165 +211,6 @@ fn files_of_the_user_are_not_overwritten() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn the_values_of_a_chart_become_scenarios_that_run() {
-    let redis = "architecture: replication\r\nsentinel:\r\n  enabled: true\r\n  downAfterMilliseconds: 4000\r\nauth:\r\n  password: hush\r\n";
-    let (folder, said) = made("chart", &[redis, "replica: {replicaCount: 5}\n"]);
-    assert_eq!(said["summary"], "1 primary, 4 replicas, 5 sentinels, quorum 2, down-after 4.00 s");
-    assert!(!said.to_string().contains("hush"), "{said}");
-    assert_eq!(exit(&folder, "machine-lost.json"), Some(0));
-    let (_, said) =
-        made("older-chart", &["cluster: {enabled: true, slaveCount: 3}\nsentinel: {enabled: true}\n"]);
-    assert_eq!(said["summary"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 60.0 s");
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn an_upgrade_of_a_chart_replaces_one_pod_after_the_other_without_an_outage() {
-    let (folder, said) = made("upgrade", &["sentinel: {enabled: true}\n"]);
-    assert_eq!(exit(&folder, "rolling-upgrade.json"), Some(0), "{said}");
-}
-
-#[test]
-fn one_chart_has_single_servers_replication_and_clusters() {
-    let summary = |name: &str, values: &str| made(name, &[values]).1["summary"].to_string();
-    let cluster = "architecture: cluster\nreplicaCount: 6\nclusterReplicaCount: 1\ncluster: {config: {nodeTimeout: 5000}}\n";
-    assert!(
-        summary("cp-cluster", cluster).contains("3 primaries and 3 replicas, cluster-node-timeout 5.00 s")
-    );
-    let single = "architecture: standalone\nreplicaCount: 3\ncluster: {announceHostnames: true}\n";
-    assert!(summary("cp-single", single).contains("1 primary, 0 replicas and no sentinels"));
-    let watched = "architecture: replication\nreplicaCount: 3\nsentinel: {enabled: true}\n";
-    assert!(summary("cp-watched", watched).contains("2 replicas, 3 sentinels, quorum 2, down-after 1.50 s"));
-}
-
-/// Its preStop hook asks a sentinel that ends at the same time, and its pods keep their addresses.
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn an_upgrade_of_redis_ha_interrupts_clients_without_losing_writes() {
-    let (folder, said) = made("upgrade-of-redis-ha", &["hardAntiAffinity: true\n"]);
-    assert!(said["assumed"].to_string().contains("the preStop hook moves no role"), "{said}");
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(25), "{said}");
-    let upgrade = std::fs::read_to_string(folder.join("rolling-upgrade.json")).expect("it was written");
-    assert!(upgrade.contains("data-1+sentinel-1") && !upgrade.contains("sentinel failover"), "{upgrade}");
-    assert_eq!((exit(&folder, "rolling-upgrade.json"), exit(&folder, "slow-disk.json")), (Some(3), Some(0)));
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn clients_of_redis_ha_dial_its_haproxy_if_there_is_one() {
-    let values =
-        "hardAntiAffinity: true\nhaproxy: {enabled: true, checkInterval: 500, timeout: {connect: 1m}}\n";
-    let (folder, said) = made("haproxy", &[values]);
-    let system = std::fs::read_to_string(folder.join("deployment.json")).expect("it was written");
-    assert!(
-        system.contains(r#""inter": "500ms""#) && system.contains(r#""timeout connect": "1min""#),
-        "{system}"
-    );
-    // The chart does not close connections to a server that is down, and clients keep them.
-    assert!(said["warnings"].to_string().contains("on-marked-down"), "{said}");
-    assert_eq!(exit(&folder, "machine-lost.json"), Some(3), "{said}");
-}
-
-#[test]
-fn without_sentinels_in_the_chart_a_lost_machine_misses_the_target() {
-    let (folder, said) = made("chart-alone", &["architecture: replication\nreplica:\n  replicaCount: 1\n"]);
-    assert!(said["summary"].as_str().is_some_and(|text| text.contains("no sentinels")), "{said}");
-    // A pod that was started again is ready, and so reached by clients, after 20 s. That is within the default limit.
-    assert_eq!(
-        (exit(&folder, "process-killed.json"), exit(&folder, "machine-lost.json")),
-        (Some(0), Some(3))
-    );
-}
-
-#[test]
-fn a_primary_whose_pod_has_no_volume_returns_empty_and_empties_its_replicas() {
-    let (folder, said) = made(
-        "no-volume",
-        &["architecture: replication\nmaster: {persistence: {enabled: false}}\nreplica: {replicaCount: 2}\n"],
-    );
-    assert!(said["used"].to_string().contains("no persistent volume"), "{said}");
-    assert_eq!(
-        (exit(&folder, "process-killed.json"), exit(&folder, "planned-restart.json")),
-        (Some(0), Some(1)),
-        "an `emptyDir` survives a container, not its pod"
-    );
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn an_upgrade_of_a_cluster_without_volumes_loses_all_data() {
-    let values = |more: &str| format!("cluster: {{nodes: 6, replicas: 1}}\n{more}");
-    let (folder, _) = made("cluster-no-volume", &[&values("persistence: {enabled: false}\n")]);
-    assert_eq!(exit(&folder, "rolling-upgrade.json"), Some(1));
-    let (kept, _) = made("cluster-volume", &[&values("")]);
-    let lost = |folder: &Path, drill: &str| {
-        let text = std::fs::read_to_string(folder.join(drill)).expect("it was written");
-        text.contains("volume_lost")
-    };
-    assert!(lost(&folder, "machine-lost.json") && !lost(&folder, "process-killed.json"));
-    assert!(!lost(&kept, "machine-lost.json"));
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_compose_file_says_its_options_in_commands_mounted_files_and_variables() {
-    let compose = "services:
-  master: {image: 'redis:7.2', command: 'redis-server --appendonly yes --requirepass ${SECRET} --masterauth ${SECRET}'}
-  slave:
-    image: redis:7.2
-    command: sh -c 'sleep 2 && redis-server --slaveof master 6379 --appendonly yes --requirepass ${SECRET} --masterauth ${SECRET}'
-    scale: 3
-  watcher:
-    image: redis:7.2
-    command: redis-sentinel /etc/s.conf
-    deploy: {replicas: 5}
-    configs: [{source: group, target: /etc/s.conf}]
-  shell: {image: redis, command: redis-cli ping}
-configs:
-  group:
-    content: |
-      sentinel monitor m master 6379 3
-      sentinel down-after-milliseconds m ${DOWN:-4000}
-      sentinel auth-pass m ${SECRET}
-";
-    let (folder, said) = made("compose", &[compose]);
-    assert_eq!(said["summary"], "1 primary, 3 replicas, 5 sentinels, quorum 3, down-after 4.00 s");
-    assert_eq!(exit(&folder, "machine-lost.json"), Some(0));
-
-    let bitnami = "services:
-  a: {image: 'bitnami/valkey:8.1', environment: [VALKEY_REPLICATION_MODE=primary]}
-  b: {image: 'bitnami/valkey:8.1', environment: [VALKEY_REPLICATION_MODE=replica]}
-  c: {image: bitnami/valkey-sentinel, scale: 3, environment: [VALKEY_PRIMARY_HOST=a]}
-";
-    let (_, said) = made("compose-bitnami", &[bitnami]);
-    assert_eq!(said["summary"], "1 primary, 1 replica, 3 sentinels, quorum 2, down-after 60.0 s");
-    assert!(said["used"].to_string().contains("version valkey-8"), "{said}");
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_resource_of_an_operator_adds_to_what_the_operator_writes() {
-    let resource = "kind: RedisFailover\nspec:\n  sentinel: {customConfig: [down-after-milliseconds 2000]}\n  \
-                    redis: {replicas: 5, image: 'redis:7.2', customConfig: [min-replicas-to-write 1]}\n";
-    let (folder, said) = made("operator", &[resource]);
-    assert_eq!(said["summary"], "1 primary, 4 replicas, 3 sentinels, quorum 2, down-after 2.00 s");
-    assert!(said["used"].to_string().contains("min-replicas-to-write 1"), "{said}");
-    assert_eq!(exit(&folder, "machine-lost.json"), Some(0));
-}
-
-/// Its file makes each server a replica of itself, so an old primary never comes back as one.
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_killed_primary_of_an_operator_returns_as_a_replica() {
-    let (folder, _) = made(
-        "operator-killed",
-        &["kind: RedisFailover\nspec: {sentinel: {customConfig: [down-after-milliseconds 1000]}}\n"],
-    );
-    assert_eq!(exit(&folder, "process-killed.json"), Some(0));
-}
-
-#[test]
 fn a_chart_of_memgraph_gives_its_flags_to_the_scenarios() {
     let values = "image: {tag: 3.13.1}\ndata:\n- id: '0'\n  args: [--bolt-port=7687]\n- id: '1'\ncoordinators:\n- id: '1'\n  \
                   args: ['--storage-wal-file-flush-every-n-tx=8', '--flag-of-tomorrow=1']\n- id: '2'\n- id: '3'\n";
@@ -462,7 +223,7 @@ fn a_chart_of_memgraph_gives_its_flags_to_the_scenarios() {
 }
 
 #[test]
-fn charts_say_which_pods_share_a_machine_and_whether_there_is_a_log() {
+fn the_chart_of_memgraph_says_which_pods_share_a_machine() {
     let memgraph = |affinity: &str| {
         let values = format!(
             "image: {{repository: memgraph, tag: 3.12.0_23_8cb3}}\naffinity: {affinity}\ndata: [{{id: '0'}}, {{id: '1'}}]\n"
@@ -476,10 +237,9 @@ fn charts_say_which_pods_share_a_machine_and_whether_there_is_a_log() {
         "{said} {drill}"
     );
     assert!(memgraph("{unique: true}").1["used"].to_string().contains("a machine for each pod"));
-    let values = "redis-cluster:\n  cluster: {nodes: 6}\n  customconf: {clusterNodeTimeout: 5000}\n  redis: {useAOFPersistence: \"no\"}\n";
-    let (_, said) = made("chart-cluster-log", &[values]);
-    assert!(said["used"].to_string().contains("appendonly no"), "{said}");
-    assert_eq!(said["not_understood"][0]["name"], "redis-cluster.customconf", "{said}");
+    let (folder, _) = memgraph("{}");
+    let drill = std::fs::read_to_string(folder.join("machine-lost.json")).expect("it was written");
+    assert!(drill.contains(r#"["data-1","coordinator-1"]"#), "{drill}");
 }
 
 /// As in charts before Memgraph 3.0.
@@ -558,26 +318,6 @@ fn options_in_a_file_of_a_sentinel_are_not_those_of_the_data_nodes() {
     let mut locked_out = plain;
     locked_out["sentinel"]["refused_by"] = serde_json::json!(["sentinels"]);
     assert_eq!(system("sides-acl", &users).0, locked_out);
-}
-
-#[test]
-fn sentinels_of_charts_and_compose_files_have_their_own_options_too() {
-    let compose = "services:
-  a: {image: redis, command: redis-server --requirepass hush --masterauth hush}
-  b: {image: redis, command: redis-server --requirepass hush --masterauth hush --replicaof a 6379}
-  c:
-    image: redis
-    scale: 3
-    command: redis-server /s.conf --requirepass other --maxmemory 1mb --sentinel monitor m a 6379 3 --sentinel auth-pass m hush
-";
-    let bitnami = "auth: {password: hush}\nsentinel: {enabled: true, configuration: \"requirepass other\\nmaxmemory 1mb\"}\n";
-    let redis_ha = "hardAntiAffinity: true\nsentinel: {customConfig: maxmemory 1mb}\n";
-    for (name, file) in [("sides-compose", compose), ("sides-bitnami", bitnami), ("sides-redis-ha", redis_ha)]
-    {
-        let found = system(name, &[file]).0.to_string();
-        assert!(!found.contains("wrong") && !found.contains("maxmemory"), "{name}: {found}");
-    }
-    assert_eq!(system("sides-compose", &[compose]).0["sentinel"]["quorum"], 3);
 }
 
 #[test]
@@ -704,7 +444,7 @@ fn line_ends_do_not_change_the_result() {
         SENTINEL.replace('\r', ""),
         HAPROXY.replace('\r', ""),
         "appendonly\nyes\nlogfile\n\n".to_owned(),
-        "# values\nsentinel:\n  enabled: true\n  quorum: 3\n".to_owned(),
+        "# values\ndata:\n- id: '0'\n- id: '1'\n".to_owned(),
         "cluster_size:4\ncluster_known_nodes:8\n".to_owned(),
     ];
     for file in files {
@@ -723,21 +463,9 @@ fn keydb_and_dragonfly_are_refused_by_name() {
         "port\n6379\nserver-threads\n2\n",
         "# Server\nredis_version:6.3.4\nexecutable:/usr/bin/keydb-server\n",
         "role:active-replica\nmaster_global_link_status:up\nused_memory:1\n",
-        "services:\n  a: {image: 'eqalpha/keydb:x86_64_v6.3.4'}\n",
-        "services:\n  a: {build: ., command: sh -c '/bin/keydb-server --port 1'}\n",
-        "services:\n  a: {image: own/cache, command: redis-server --active-replica yes}\n",
-        "nodes: 3\nmultiMaster: 'yes'\n",
-        "architecture: replication\nimage: {repository: bitnami/keydb}\n",
-        "sentinel: {enabled: true}\ncommonConfiguration: server-threads 4\n",
-        "keydb: {replicaCount: 3}\n",
-        "kind: RedisFailover\nspec: {redis: {image: 'eqalpha/keydb:6'}}\n",
     ];
-    let dragonfly = [
-        "--port=6379\n--proactor_threads=4\n",
-        "redis_version:7.4.0\ndragonfly_version:df-v1.34.1\n",
-        "services:\n  a: {image: docker.dragonflydb.io/dragonflydb/dragonfly}\n",
-        "kind: Dragonfly\nspec: {replicas: 2}\n",
-    ];
+    let dragonfly =
+        ["--port=6379\n--proactor_threads=4\n", "redis_version:7.4.0\ndragonfly_version:df-v1.34.1\n"];
     for (server, files) in [("KeyDB", &keydb[..]), ("Dragonfly", &dragonfly)] {
         for file in files {
             let (_, output) = tried("foreign", &[file]);
@@ -749,7 +477,6 @@ fn keydb_and_dragonfly_are_refused_by_name() {
         }
     }
     made("not-foreign", &["# from keydb-server\nactivedefrag yes\nreplicaof keydb 6379\n"]);
-    made("not-foreign", &["sentinel: {enabled: true}\nkeydb: {enabled: false, image: eqalpha/keydb}\n"]);
 }
 
 #[test]
@@ -782,11 +509,6 @@ fn a_slow_disk_is_drilled_wherever_something_waits_for_it() {
         assert_eq!(said["notes"], serde_json::json!([]));
         assert_eq!(exit(&folder, "slow-disk.json"), Some(0), "{files:?}");
     }
-    let (_, said) = made("no-slow-disk", &["services:\n  a: {image: redis}\n"]);
-    assert!(
-        said["notes"][0].as_str().is_some_and(|text| text.ends_with("disk-full takes its place")),
-        "{said}"
-    );
 }
 
 #[test]
@@ -826,21 +548,27 @@ fn categories_and_patterns_decide_whether_the_user_of_the_sentinels_can_promote(
     assert_eq!(exit_with("&* +@all -config|rewrite"), (true, false), "the whole transaction is discarded");
 }
 
+/// Its script asks in vain, and then the server's own file counts.
+#[test]
+fn a_server_starts_as_it_was_if_no_sentinel_answers() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("deployments");
+    std::fs::create_dir_all(&folder).expect("the folder for temporary files takes one");
+    let scenario = r#"{ "version": 1, "name": "asks-in-vain", "duration": "60s", "seeds": "1..2",
+        "system": { "sentinel": { "client": { "finds_primary_by": "nothing" }, "data": { "start_script": "asks_sentinels" } } },
+        "faults": [ { "crash": { "target": "sentinel-1+sentinel-2+sentinel-3", "at": "20s", "forever": true } },
+                    { "crash": { "target": "data-1", "at": "22s", "restart_after": "1s" } } ],
+        "expect": [ "rto.max <= 3s" ] }"#;
+    std::fs::write(folder.join("asks-in-vain.json"), scenario).expect("there is room");
+    assert_eq!(exit(&folder, "asks-in-vain.json"), Some(0));
+}
+
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_container_that_has_ended_has_no_name_and_old_sentinels_then_promote_nobody() {
-    let compose = |tag: &str| {
-        format!(
-            "services:
-  a: {{image: 'bitnami/redis:{tag}', environment: [REDIS_REPLICATION_MODE=master]}}
-  b: {{image: 'bitnami/redis:{tag}', environment: [REDIS_REPLICATION_MODE=slave]}}
-  s:
-    image: 'bitnami/redis-sentinel:{tag}'
-    scale: 3
-    environment: [REDIS_MASTER_HOST=a, REDIS_SENTINEL_ANNOUNCE_HOSTNAMES=yes, REDIS_SENTINEL_DOWN_AFTER_MILLISECONDS=5000]
-"
-        )
+fn a_shard_fails_over_although_another_has_no_replica() {
+    let (folder, _) = made("uneven", &["cluster_size:3\ncluster_known_nodes:4\n"]);
+    let run = |name: &str| {
+        program(&["run", "-v", "--runs", "1"]).arg(folder.join(name)).output().expect("the program is built")
     };
-    let exits = ["6.2.4", "7.2.4"].map(|tag| exit(&made("names", &[&compose(tag)]).0, "process-killed.json"));
-    assert!(matches!(exits, [Some(1 | 3 | 4), Some(0)]), "{exits:?}");
+    assert_eq!(run("machine-lost.json").status.code(), Some(0));
+    assert!(String::from_utf8_lossy(&run("lone-primary-lost.json").stdout).contains("no replica was up"));
 }

@@ -3,11 +3,11 @@
 use crate::program::{program, text};
 use firedrill_checkers::record::SimTime;
 use firedrill_engine::campaign::cores;
-use firedrill_engine::explore::hunt::{Hunt, Worst};
-use firedrill_engine::explore::{Lab, Promise, set_text};
 use firedrill_engine::run::{Branch, Detail};
 use firedrill_engine::scenario::faults::Fault;
 use firedrill_engine::scenario::{Scenario, load};
+use firedrill_search::explore::hunt::{Hunt, Worst};
+use firedrill_search::explore::{Lab, Promise, set_text};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;

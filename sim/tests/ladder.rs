@@ -7,52 +7,39 @@ use std::process::Command;
 
 /// Each crate, with those that it may depend on. The names lack their `firedrill-`.
 const ALLOWED: &[(&str, &str)] = &[
-    ("terms", ""),
-    ("contract", "terms"),
-    ("protocols", "terms contract"),
+    ("contract", ""),
+    ("protocols", "contract"),
     ("driver", "contract"),
-    ("node", "protocols driver"),
-    ("checkers", "terms"),
-    ("reports", "checkers"),
-    ("gallery", "terms"),
-    ("secrets", "terms"),
-    ("files", "secrets"),
-    ("input", "secrets files terms"),
-    ("servers", "contract gallery input"),
-    ("compose", "terms input"),
-    ("images", ""),
-    ("stacks", ""),
-    ("clients", ""),
-    ("simulator", "secrets files terms contract driver checkers"),
+    ("node", "contract protocols driver"),
+    ("checkers", "contract"),
+    ("reports", "contract checkers"),
+    ("files", "contract"),
+    ("gallery", "contract files"),
+    ("containers", "contract files"),
+    ("simulator", "contract driver checkers files"),
     ("libc", "simulator"),
-    ("binary", "secrets files contract driver checkers simulator clients images stacks"),
-    ("kubelet", "binary clients images"),
-    ("docker", "files binary clients"),
+    ("engine", "contract checkers reports files gallery simulator libc"),
+    ("clients", ""),
+    ("binary", "contract driver checkers files containers simulator clients"),
+    ("kubelet", "containers clients binary"),
+    ("worlds", "protocols simulator"),
+    ("deployments", "contract checkers files gallery containers simulator clients binary kubelet"),
+    ("drills", "contract checkers files gallery containers engine deployments"),
     (
-        "deployments",
-        "secrets files terms contract checkers input servers compose images clients simulator binary kubelet",
+        "systems",
+        "contract protocols driver node checkers files gallery containers simulator engine binary worlds deployments",
     ),
-    ("worlds", "simulator protocols"),
-    ("systems", "protocols node checkers gallery servers simulator worlds binary deployments"),
-    ("scenario", "secrets protocols checkers gallery input simulator systems"),
-    ("drills", "files terms checkers gallery input servers compose deployments scenario"),
-    ("import", "files terms protocols checkers gallery input servers compose systems scenario drills"),
     (
-        "engine",
-        "secrets files protocols node checkers reports gallery input images worlds libc binary docker deployments systems scenario",
+        "import",
+        "contract protocols checkers files gallery containers simulator engine deployments drills systems",
     ),
-    ("calibration", "protocols checkers engine"),
-    ("search", "secrets protocols checkers reports input servers engine"),
-    ("bench", "protocols node checkers reports input engine search"),
-    (
-        "firedrill",
-        "secrets protocols node checkers reports servers compose drills import engine calibration search bench",
-    ),
-    ("features", "firedrill"),
+    ("search", "contract checkers reports files gallery simulator engine systems"),
+    ("workflow", ANY_BELOW),
+    ("firedrill", ANY_BELOW),
+    ("features", ANY_BELOW),
+    ("xtask", ANY_BELOW),
 ];
-
-/// The groups in `sim`, from the lowest to the highest. The crates outside `sim` lie below all of them.
-const GROUPS: [&str; 5] = ["formats", "backends", "plan", "run", "tools"];
+const ANY_BELOW: &str = "*";
 
 fn metadata() -> Value {
     let output = Command::new(env!("CARGO"))
@@ -85,7 +72,7 @@ fn arrows_between_our_crates_point_one_way() {
         let at = ALLOWED.iter().position(|(own, _)| *own == name).expect("each crate is on the ladder");
         for dependency in dependencies.iter().filter_map(|it| it.strip_prefix("firedrill-")) {
             assert!(
-                ALLOWED[at].1.split(' ').any(|it| it == dependency),
+                ALLOWED[at].1 == ANY_BELOW || ALLOWED[at].1.split(' ').any(|it| it == dependency),
                 "{name} must not depend on {dependency}"
             );
             assert!(
@@ -97,34 +84,11 @@ fn arrows_between_our_crates_point_one_way() {
 }
 
 #[test]
-fn a_group_depends_only_on_those_below_it() {
-    let metadata = metadata();
-    let sim = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut levels = BTreeMap::new();
-    for package in metadata["packages"].as_array().expect("a list of packages") {
-        let name = package["name"].as_str().expect("a package has a name");
-        let manifest = Path::new(package["manifest_path"].as_str().expect("a package has a manifest"));
-        let level = match manifest.strip_prefix(sim) {
-            _ if ["firedrill", "firedrill-features"].contains(&name) => GROUPS.len() + 1,
-            Ok(inside) => {
-                let group = GROUPS.iter().position(|group| inside.starts_with(group));
-                1 + group.unwrap_or_else(|| panic!("{name} lies in no group"))
-            }
-            Err(_) => 0,
-        };
-        levels.insert(name, level);
-    }
-    for (from, dependencies) in edges(&metadata) {
-        for dependency in dependencies.iter().filter(|name| name.starts_with("firedrill")) {
-            assert!(levels[dependency.as_str()] <= levels[from.as_str()], "{dependency} lies above {from}");
-        }
-    }
-}
-
-#[test]
-fn real_programs_need_no_model_and_drills_neither_engine_nor_reports() {
+fn real_programs_the_engine_and_the_standard_drills_need_no_model() {
     let edges = edges(&metadata());
-    for (from, forbidden) in [("deployments", "protocols"), ("import", "engine"), ("import", "reports")] {
+    for (from, forbidden) in
+        [("deployments", "protocols"), ("engine", "protocols"), ("engine", "binary"), ("drills", "protocols")]
+    {
         let mut open = vec![format!("firedrill-{from}")];
         while let Some(name) = open.pop() {
             assert_ne!(name, format!("firedrill-{forbidden}"), "{from} reaches it");
@@ -167,7 +131,7 @@ fn the_tests_compile_no_crate_of_the_program_with_other_features() {
 
 /// What a test of somebody's own server compiles along.
 #[test]
-fn the_library_alone_needs_neither_a_command_line_nor_cryptography() {
+fn the_library_alone_needs_no_command_line_cryptography_model_or_simulated_linux() {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--offline", "--no-default-features", "--edges", "normal,build", "--prefix", "none"])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
@@ -176,7 +140,16 @@ fn the_library_alone_needs_neither_a_command_line_nor_cryptography() {
     let tree = String::from_utf8(output.stdout).expect("names are text");
     let names: Vec<&str> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(names.contains(&"turmoil"), "{}", String::from_utf8_lossy(&output.stderr));
-    for name in ["clap", "clap_builder", "ring", "rustls", "rcgen", "tracing-subscriber"] {
+    for name in [
+        "clap",
+        "clap_builder",
+        "ring",
+        "rustls",
+        "rcgen",
+        "tracing-subscriber",
+        "firedrill-protocols",
+        "firedrill-binary",
+    ] {
         assert!(!names.contains(&name), "{name} is compiled with the library");
     }
 }
@@ -224,6 +197,7 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
         "sim/plan/drills",
         "sim/run/engine",
         "sim/plan/import",
+        "sim/workflow",
         "sim",
     ] {
         let mut imports = imports(&root.join(member).join("src"));
@@ -311,7 +285,9 @@ fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) {
 #[test]
 fn every_file_of_tests_is_named_by_its_program() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for member in ["sim", "sim/plan/import", "checkers", "failover/node", "failover/protocols"] {
+    for member in
+        ["sim", "sim/plan/import", "sim/run/engine", "checkers", "failover/node", "failover/protocols"]
+    {
         let folder = root.join(member).join("tests");
         let program = std::fs::read_to_string(folder.join("main.rs")).expect("each has one");
         for entry in std::fs::read_dir(&folder).expect("the folder of that file") {

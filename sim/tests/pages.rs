@@ -17,9 +17,8 @@ fn root() -> PathBuf {
 fn pages() -> BTreeMap<PathBuf, String> {
     let mut paths =
         vec![root().join("README.md"), root().join("ARCHITECTURE.md"), root().join("checkers/README.md")];
-    let mut folders = ["docs", "sim/tools/calibration", "failover/protocols/src/agent"]
-        .map(|name| root().join(name))
-        .to_vec();
+    let mut folders =
+        ["docs", "xtask/calibration", "failover/protocols/src/agent"].map(|name| root().join(name)).to_vec();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("docs are there") {
             let path = entry.expect("readable").path();

@@ -319,32 +319,6 @@ fn a_full_disk_behind_the_output_is_an_error_and_a_reader_that_left_is_none() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn ctrl_c_ends_comparisons_too_and_keeps_what_is_done() {
-    let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("interrupted");
-    let _ = std::fs::remove_dir_all(&out);
-    let mut run =
-        program(&["run", "sentinel/primary-*", "--seeds", "1", "--cross-check", "1", "--out", text(&out)])
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the program is built");
-    let told = BufReader::new(run.stderr.take().expect("piped")).lines().map_while(Result::ok);
-    let mut compared = 0;
-    for _ in told.filter(|line| line.contains("equal on turmoil")) {
-        compared += 1;
-        let process = Pid::from_raw(run.id() as i32).expect("a process");
-        kill_process(process, Signal::INT).expect("it is ours");
-        if compared > 1 {
-            break;
-        }
-    }
-    assert_eq!((run.wait().expect("it ends").code(), compared), (Some(130), 1));
-    let report = std::fs::read_to_string(out.join("report.txt")).expect("it is written");
-    assert!(report.contains("sentinel/primary-crash "), "{report}");
-}
-
-#[test]
 fn a_campaign_that_was_stopped_is_reported_as_what_it_is() {
     let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("stopped");
     let _ = std::fs::remove_dir_all(&out);

@@ -82,8 +82,6 @@ fn drills_of_containers_keep_what_their_first_start_found() {
         let file = read["system"][sample]["files"][0].as_str().expect("it names its files");
         assert!(folder.0.join(file).is_file(), "{file}");
         assert_kept(&released[sample], &read["system"][sample], sample);
-        // Only the import record tells an update that these drills run containers.
-        folder.says(&format!("new --update --out {drills}"), 2, &["run containers", "add --real"]);
     }
 }
 

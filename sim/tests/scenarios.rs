@@ -6,6 +6,7 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Job, line_of, line_until_broken, warnings};
 use firedrill_engine::run::Detail;
 use firedrill_engine::scenario::{decode, form, load, load_recorded, load_text, schema};
+use firedrill_engine::system::SystemUnderTest;
 use firedrill_systems::SystemConfig;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -3,18 +3,21 @@
 use super::deployments::tried;
 use firedrill_contract::Op;
 use firedrill_engine::scenario::faults::{Command, Fault};
+use firedrill_engine::scenario::view_of;
 use firedrill_engine::scenario::{LoadError, load_text};
 use firedrill_protocols::redis::auth::login::Login;
 use firedrill_protocols::redis::wire::message::{self as redis, Message};
 use firedrill_simulator::trace::Tracer;
-use firedrill_systems::{SystemConfig, view_of_system};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 use serde_json::json;
 
 #[test]
 fn commands_are_shown_without_passwords_and_sent_with_them() {
-    let view = view_of_system(&SystemConfig::Sentinel(Box::default()));
+    let view = view_of(
+        &firedrill_engine::scenario::reread(r#"{"name": "a", "system": {"sentinel": {}}}"#)
+            .expect("it is valid"),
+    );
     for (words, shown) in [
         ("acl setuser replica resetpass >new <old +ping", "acl setuser replica resetpass >*** <*** +ping"),
         ("CONFIG SET RequirePass a\"b maxmemory 5", "CONFIG SET RequirePass *** maxmemory 5"),
@@ -200,49 +203,11 @@ fn a_reproducer_refers_to_the_password_in_the_earlier_one_from_which_it_is_deriv
 }
 
 #[test]
-fn a_model_gets_the_settings_of_a_private_file_and_stand_ins_for_its_names() {
-    let folder = crate::user::Folder::new("private-settings");
-    let secrets = ["correct horse battery", "Tangerinelamp", "orders-group-7", "replicator-77"];
-    let [ident, file, group, user] = secrets;
-    let settings = "BEHAVIOUR=panic-on-replicas\nLIMIT=replica 256mb 64mb 60\nRULES=~* resetchannels +@all\n";
-    folder.write(".env", &format!("IDENT={ident}\nFILE={file}\nGROUP={group}\nLOGIN={user}\n{settings}"));
-    let server = r#"redis-server --syslog-ident "${IDENT}" --dbfilename ${FILE} --propagation-error-behavior ${BEHAVIOUR}
-        --client-output-buffer-limit ${LIMIT} --user ${LOGIN} on nopass ${RULES} --masteruser ${LOGIN} --masterauth any"#
-        .replace('\n', " ");
-    let sentinel = r#"printf "sentinel resolve-hostnames yes\nsentinel monitor ${GROUP} a 6379 2\n" > /s.conf; redis-sentinel /s.conf"#;
-    let services = json!({"services": {
-        "a": {"image": "redis:7", "command": server},
-        "b": {"image": "redis:7", "command": format!("{server} --replicaof a 6379")},
-        "s": {"image": "redis:7", "deploy": {"replicas": 3}, "command": ["sh", "-c", sentinel]},
-    }});
-    folder.write("compose.yaml", &services.to_string());
-    let output = folder.command("run compose.yaml --drill process-killed --seeds 1 --out results").output();
-    let output = output.expect("the program is built");
-    let printed = ("the terminal".into(), [output.stdout, output.stderr].concat());
-    for (name, bytes) in crate::campaigns::content(&folder.0.join("results")).into_iter().chain([printed]) {
-        let text = String::from_utf8_lossy(&bytes);
-        assert!(!secrets.iter().any(|secret| text.contains(secret)), "{}: {text}", name.display());
-    }
-
-    let copy = folder.read("results/drills/real/data-1.conf");
-    for line in [
-        "syslog-ident \"private-1\"\n",
-        "dbfilename private-2\n",
-        "propagation-error-behavior panic-on-replicas\n",
-        "client-output-buffer-limit replica 256mb 64mb 60\n",
-        "user private-3 on nopass ~* resetchannels +@all\n",
-    ] {
-        assert!(copy.contains(line), "{line}is not in {copy}");
-    }
-    assert!(folder.read("results/drills/deployment.json").contains(r#""masteruser": "private-3""#));
-}
-
-#[test]
 fn no_password_is_found_in_a_built_in_file_unless_it_speaks_of_one() {
     let mut warned = Vec::new();
     for path in firedrill_gallery::scenarios(firedrill_gallery::BUILT_IN.as_ref()) {
         let scenario = firedrill_engine::scenario::load(&path).expect("it is built in").scenario.to_value();
-        let fields = firedrill_engine::campaign::fields_with_passwords(&scenario);
+        let fields = firedrill_files::secrets::fields::with_passwords(&scenario);
         if !fields.is_empty() {
             let text = json!([scenario["system"], scenario["faults"]]).to_string().to_lowercase();
             warned.push((text.contains("pass"), path, fields));

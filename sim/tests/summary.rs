@@ -216,13 +216,13 @@ fn writes_that_were_acknowledged_and_lost_are_no_outage() {
     assert!(run["rto"]["longest"]["counted"]["ms"].as_f64() < Some(1_000.0), "{run}");
 }
 
-const CACHE: &str = "services:\n  cache:\n    image: redis:7\n    restart: always\n";
+const CACHE: &str = "port 6379\nappendonly no\n";
 
 #[test]
 fn every_output_of_a_change_has_its_preconditions_and_its_source() {
     let folder = Folder::new("summary-rollout");
-    folder.write("compose.yaml", CACHE);
-    let run = "run compose.yaml --rpo 0s --drill process-killed --seeds 1 --out out";
+    folder.write("redis.conf", CACHE);
+    let run = "run redis.conf --rpo 0s --drill process-killed --seeds 1 --out out";
     for options in ["", " --advise"] {
         let printed = folder.run(&format!("{run}{options}"), 1);
         let files = ["out/report.md", "out/report.html", "out/cover.json"].map(|name| folder.read(name));
@@ -239,17 +239,14 @@ fn every_output_of_a_change_has_its_preconditions_and_its_source() {
 }
 
 #[test]
-fn the_verdict_on_a_model_of_a_deployment_says_so_and_is_no_pass_beside_another_database() {
+fn the_verdict_on_a_model_of_a_deployment_says_so() {
     let folder = Folder::new("summary-model");
-    let durable = format!("{CACHE}    command: redis-server --appendonly yes --appendfsync always\n");
-    let run = "run compose.yaml --drill process-killed --seeds 1 --out out";
-    folder.write("compose.yaml", &durable);
+    let run = "run redis.conf --drill process-killed --seeds 1 --out out";
+    folder.write("redis.conf", "appendonly yes\nappendfsync always\n");
     folder.says(run, 0, &["1 drill passed (on a model; try --real)"]);
     for page in ["out/report.md", "out/report.html"] {
         assert!(folder.read(page).contains("Yes (on a model; try --real)"), "{page}");
     }
-    folder.write("compose.yaml", &format!("{durable}  db:\n    image: postgres:15\n"));
-    folder.says(run, 6, &["INCONCLUSIVE", "the PostgreSQL of `db` (to test it, add `--real`"]);
     assert!(!folder.run("run sentinel/primary-crash --seeds 1", 0).contains("on a model"));
 }
 
@@ -375,7 +372,7 @@ fn the_first_page_has_the_method_plain_titles_a_diff_both_pictures_and_the_prove
         "data-1, primary",
         "class=\"timeline\"",
         "<dd>firedrill run sentinel.conf redis.conf --rpo 0s --drill long-cut --seeds 4</dd>",
-        firedrill_engine::campaign::ENGINE,
+        firedrill_engine::campaign::build_id(),
     ] {
         assert!(page.contains(words), "no `{words}`: {}", folder.read("out/report.md"));
     }

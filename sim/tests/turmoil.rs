@@ -1,6 +1,6 @@
 //! Tests Sentinel on turmoil, which exercises the production driver and RESP under faults.
 
-use firedrill_engine::backends::turmoil;
+use firedrill_engine::backends::Backend;
 use firedrill_engine::run::{Detail, Outcome, measure};
 use firedrill_engine::scenario::{Loaded, Scenario, load_text};
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ const PRIMARY_CRASH: &str = r#"{
 /// Digest of a run, and the time until the first acknowledged write after the crash.
 fn run(seed: u64) -> (u64, f64) {
     let loaded = scenario(PRIMARY_CRASH);
-    let outcome = turmoil::run(&loaded.scenario, seed, &Detail::default()).expect("sentinel has a wire form");
+    let outcome = Backend::Turmoil.run(&loaded.scenario, seed, &Detail::default());
     let measurement = measure(&loaded.scenario, &outcome.records);
     let rto = measurement.rto.first.expect("the fault had an effect");
     assert!(!rto.censored, "a replica took over");
@@ -60,8 +60,7 @@ fn bytes(run: impl FnOnce(&Scenario) -> Outcome) -> [f64; 2] {
 #[test]
 fn replication_costs_as_many_bytes_as_in_the_kernel() {
     let kernel = bytes(|scenario| firedrill_engine::run::run(scenario, 1, &Detail::default()));
-    let turmoil =
-        bytes(|scenario| turmoil::run(scenario, 1, &Detail::default()).expect("it has a wire form"));
+    let turmoil = bytes(|scenario| Backend::Turmoil.run(scenario, 1, &Detail::default()));
     for (kernel, turmoil) in kernel.into_iter().zip(turmoil) {
         assert!((turmoil / kernel - 1.0).abs() < 0.05, "{turmoil} bytes, {kernel} in the kernel");
     }
@@ -82,7 +81,7 @@ const EXPIRED: &str = r#"{
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn streams_are_encrypted_who_shows_an_expired_certificate_is_refused_and_a_seed_is_one_run() {
     let loaded = scenario(EXPIRED);
-    let run = || turmoil::run(&loaded.scenario, 1, &Detail::default()).expect("it has a wire form");
+    let run = || Backend::Turmoil.run(&loaded.scenario, 1, &Detail::default());
     let first = run();
     let again = run();
     assert_eq!(first.trace.digest, again.trace.digest);

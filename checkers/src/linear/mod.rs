@@ -79,11 +79,6 @@ pub fn check_history(history: &History, options: &Options) -> Report {
     check_columns(&columns_of(history), history, options)
 }
 
-/// Judges the operations of a run, with the final reads on which all nodes agree.
-pub fn check_run(records: &Records, options: &Options) -> Report {
-    check_columns(&columns_of(&records.history), records, options)
-}
-
 /// Checks a history that was recorded elsewhere, such as a [`crate::import::ImportedHistory`].
 pub fn check_imported<H: Checkable>(history: &H, options: &Options) -> Report {
     let (columns, source) = history.columns_and_source();
@@ -509,8 +504,8 @@ fn spread<S, T: Send>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::proof::{self, Flavour};
-    use crate::bench::rng::Rng;
+    use crate::generated::proof::{self, Flavour};
+    use crate::generated::rng::Rng;
 
     /// The rules in front of the search leave little for it to refute, so here it stands alone.
     #[test]

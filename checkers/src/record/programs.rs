@@ -5,6 +5,12 @@ use super::{Sentence, SimTime};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The key of the digest that covers the variables of the shell.
+pub const SHELL: &str = "a variable of the shell";
+
+/// Begins the keys of those digests that are the mode of a mounted file or folder.
+pub const MODE: &str = "the mode of ";
+
 /// The beginning of the note about a program that starts with another address than before.
 pub const NEW_ADDRESS: &str = "returned with the new address ";
 

@@ -1,7 +1,7 @@
 //! Judges the histories of reference stores. None may show an anomaly beyond its model, and each must show its typical ones.
 
 use super::{judged, kinds_at};
-use firedrill_checkers::bench::stores::{Failover, Isolation, Setup, records};
+use crate::generated::stores::{Failover, Isolation, Setup, records};
 use firedrill_checkers::measure::transactions::{Anomaly, Dependency, Kind, Transactions};
 use firedrill_checkers::transactions::Level;
 use std::collections::BTreeSet;

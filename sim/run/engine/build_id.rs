@@ -1,12 +1,12 @@
-//! Finds the files that can change a run: those of the engine and of all our crates below it, and `Cargo.lock`.
+//! Finds the files that can change a run: those of a crate and of all our crates below it, and `Cargo.lock`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// Returns the files in an order that does not depend on where they lie.
-pub fn files(engine: &Path, version: &str) -> Vec<PathBuf> {
-    let mut files = vec![engine.join("../../../Cargo.lock"), engine.join("Cargo.lock")];
-    for folder in crates(engine, version).values() {
+pub fn files(name: &str, top: &Path, version: &str) -> Vec<PathBuf> {
+    let mut files = vec![top.join("../../../Cargo.lock"), top.join("Cargo.lock")];
+    for folder in crates(name, top, version).values() {
         collect(&folder.join("src"), &mut files);
         collect(&folder.join("clients"), &mut files);
         // A scenario is the input of a run. The files that describe servers are read beside it.
@@ -18,16 +18,14 @@ pub fn files(engine: &Path, version: &str) -> Vec<PathBuf> {
     files
 }
 
-/// Returns the folders of the engine and of our crates that it depends on, by their names.
-pub fn crates(engine: &Path, version: &str) -> BTreeMap<String, PathBuf> {
+/// Returns the folders of a crate and of our crates that it depends on, by their names.
+pub fn crates(name: &str, top: &Path, version: &str) -> BTreeMap<String, PathBuf> {
     let mut found = BTreeMap::new();
-    let mut open = vec![("firedrill-engine".to_owned(), engine.to_owned())];
+    let mut open = vec![(name.to_owned(), top.to_owned())];
     while let Some((name, folder)) = open.pop() {
         let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
         if found.insert(name, folder).is_none() {
-            open.extend(
-                dependencies(&manifest).map(|name| (name.to_owned(), folder_of(name, engine, version))),
-            );
+            open.extend(dependencies(&manifest).map(|name| (name.to_owned(), folder_of(name, top, version))));
         }
     }
     found
@@ -47,20 +45,16 @@ fn dependencies(manifest: &str) -> impl Iterator<Item = &str> {
 }
 
 /// In a checkout, the workspace's manifest has the path. Packages are unpacked side by side.
-fn folder_of(name: &str, engine: &Path, version: &str) -> PathBuf {
-    let root = engine.join("../../..");
+fn folder_of(name: &str, top: &Path, version: &str) -> PathBuf {
+    let root = top.join("../../..");
     let workspace = std::fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
     let line = workspace.lines().find(|line| line.split(' ').next() == Some(name));
     let in_checkout =
         line.and_then(|line| line.split_once("path = \"")?.1.split('"').next()).map(|path| root.join(path));
     // `cargo vendor` leaves the version out.
-    let unpacked = [format!("../{name}-{version}"), format!("../{name}")].map(|path| engine.join(path));
+    let unpacked = [format!("../{name}-{version}"), format!("../{name}")].map(|path| top.join(path));
     // Where the crate lies elsewhere, its version and the checksum in `Cargo.lock` stand for its files.
-    in_checkout
-        .into_iter()
-        .chain(unpacked)
-        .find(|folder| folder.is_dir())
-        .unwrap_or_else(|| engine.join(name))
+    in_checkout.into_iter().chain(unpacked).find(|folder| folder.is_dir()).unwrap_or_else(|| top.join(name))
 }
 
 /// Tests decide no run, and neither do hidden files or Python's caches.

@@ -1,17 +1,17 @@
 //! Builds the top-level help, which groups the commands by task.
 
 use super::Cli;
-use super::support::exit::CODES;
 use clap::{Command, CommandFactory};
+use firedrill_workflow::exit::CODES;
 
 /// Each task with its commands. Everyday ones come first.
-pub(super) const GROUPS: [(&str, &[&str]); 6] = [
+pub const GROUPS: [(&str, &[&str]); 6] = [
     ("Test your deployment", &["test", "new", "run", "replay", "report", "list", "images", "doctor"]),
     ("Choose settings", &["sweep", "compare", "availability"]),
     ("Understand a failure", &["why", "shrink", "hunt", "known-bugs", "check"]),
     ("Write scenarios and run them elsewhere", &["validate", "schema", "export", "merge", "exec"]),
     ("Get help", &["manual", "completions"]),
-    ("Check Firedrill itself", &["calibrate", "bench", "node"]),
+    ("Check Firedrill itself", &["calibrate", "node"]),
 ];
 
 /// `-h` shows only these.
@@ -27,7 +27,7 @@ const EXAMPLES: &str = "Examples:
   firedrill help test                                     explain a command";
 
 /// The options of `run` in groups. `-h` shows only the first group.
-const RUN_OPTIONS: [(&str, &[&str]); 6] = [
+const RUN_OPTIONS: [(&str, &[&str]); 5] = [
     (
         "Options",
         &[
@@ -81,16 +81,14 @@ const RUN_OPTIONS: [(&str, &[&str]); 6] = [
     ),
     ("Output", &["full", "title", "keep"]),
     ("Comparisons", &["accept", "baseline", "gate", "save_baseline", "twins"]),
-    ("Checks of Firedrill itself", &["cross_check", "table"]),
 ];
 
 const WHERE_IT_RUNS: &str = "What runs:
-  no option        Firedrill's model of the servers, in virtual time
-  --real           the containers of your files, or the installed servers, in virtual time
+  no option        the containers of your files, or else Firedrill's model of the servers, in virtual time
+  --real           the installed servers instead of a model, or the containers of stored drills
   --run PROGRAM    as --real, with this installation of the server
-  --backend tcp    real processes in real time: the model's nodes, or with --run your server
 
-With --real and the files of a deployment, each drill runs one seed, and up to two more where they can differ.
+With the files of a deployment, each drill runs one seed, and up to two more where they can differ.
 --runs 3 runs all three.";
 
 /// `firedrill test -h` shows only these options.
@@ -145,13 +143,17 @@ fn with_help_of_test(test: Command) -> Command {
             arg.display_order(order.unwrap_or(EVERYDAY_OF_TEST.len())).hide_short_help(order.is_none())
         });
     }
+    // These concern only models and installed servers.
+    for id in ["real", "run", "with", "version", "chart"] {
+        test = test.mut_arg(id, |arg| arg.hide(true));
+    }
     let manual = "`firedrill manual test` explains firedrill.yaml.";
     test.after_help(format!("{ABOUT_TEST}\n\n`firedrill test --help` shows all options, and {manual}"))
         .after_long_help(format!("{ABOUT_TEST}\n\n{manual}"))
 }
 
 /// The command line's definition with its grouped help.
-pub(super) fn command() -> Command {
+pub fn command() -> Command {
     let command =
         Cli::command().mut_subcommand("test", with_help_of_test).mut_subcommand("run", with_help_of_run);
     let heading = command.get_styles().get_header();

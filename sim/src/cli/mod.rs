@@ -1,21 +1,18 @@
-//! Parses the command line and dispatches to the command. The commands are in `commands`, and what they share
-//! is in `support`. The work itself is done by the libraries.
-
-#[macro_use]
-mod support;
+//! Parses the command line and dispatches to the command. The work itself is done by `firedrill-workflow` and the crates below it.
 
 mod commands;
-mod help;
-
-pub use support::exit::{Exit, Failure};
+pub mod help;
 
 use clap::{FromArgMatches, Parser, Subcommand};
 use commands::{
-    availability, bench, calibrate, check, compare, completions, doctor, exec, export, hunt, images,
-    known_bugs, list, manual, merge, new, node, replay, report, run, schema, shrink, sweep, validate, why,
+    availability, calibrate, check, compare, completions, doctor, exec, hunt, images, known_bugs, list,
+    manual, merge, new, node, replay, report, schema, shrink, sweep, validate, why,
 };
 use firedrill_engine::files::Content;
-use support::{log, progress, project, signals, stdout};
+use firedrill_workflow::console::{last_line, log, progress, signals, stdout, trouble};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::project;
+use firedrill_workflow::{export, test_run as run};
 
 /// Tests database failover in a simulation, and measures recovery time, lost writes and split-brain.
 #[derive(Debug, Parser)]
@@ -42,7 +39,8 @@ struct Cli {
     command: Command,
 }
 
-fn default_scenarios() -> std::path::PathBuf {
+/// Returns the folder of the scenarios that are given by name.
+pub fn default_scenarios() -> std::path::PathBuf {
     let folder = std::path::Path::new("scenarios");
     if folder.is_dir() { folder } else { std::path::Path::new(firedrill_gallery::BUILT_IN) }.to_owned()
 }
@@ -86,10 +84,8 @@ enum Command {
     Doctor(doctor::Args),
     /// Reproduce known bugs of real servers, and test their fixes.
     KnownBugs(known_bugs::Args),
-    /// Compare the model with measured failovers of real servers.
+    /// Measure the rates of --data-size for a server on this machine.
     Calibrate(calibrate::Args),
-    /// Run the benchmarks and compare with their targets.
-    Bench(bench::Args),
     /// Estimate a year's availability from measured outages.
     Availability(availability::Args),
     /// Run one node of a model as a real server.
@@ -99,7 +95,7 @@ enum Command {
     /// List or empty the cache of container images.
     Images(images::Args),
     /// Relay connections inside a container of the backend docker.
-    #[command(name = firedrill_engine::backends::docker::AGENT_COMMAND, hide = true)]
+    #[command(name = firedrill_binary::docker::AGENT_COMMAND, hide = true)]
     DockerAgent,
     /// Print a page of the manual.
     Manual(manual::Args),
@@ -120,9 +116,7 @@ impl Command {
     }
 
     fn runs_scenarios(&self) -> bool {
-        use Command::{
-            Bench, Calibrate, Compare, Doctor, Hunt, KnownBugs, Merge, Replay, Run, Shrink, Sweep, Why,
-        };
+        use Command::{Compare, Doctor, Hunt, KnownBugs, Merge, Replay, Run, Shrink, Sweep, Why};
         matches!(
             self,
             Run(_)
@@ -136,24 +130,16 @@ impl Command {
                 | Merge(_)
                 | Doctor(_)
                 | KnownBugs(_)
-                | Calibrate(_)
-                | Bench(_)
                 | Command::New(_)
         ) || matches!(self, Command::Availability(args) if args.real.chosen().is_some())
     }
-}
-
-/// Writes a file that the user named.
-fn write(path: &std::path::Path, content: Content<'_>) -> Result<(), Failure> {
-    firedrill_engine::files::replace(path, content)
-        .map_err(|source| Failure::Unwritable { path: path.to_owned(), source })
 }
 
 /// Runs the program and returns its exit code.
 pub fn main() -> std::process::ExitCode {
     let mut cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     log::begin(cli.verbose);
-    support::trouble::listen();
+    trouble::listen();
     // They may hold copies of secrets. Those that stay have files of other users, of which the backend `docker` warns.
     firedrill_engine::files::remove_abandoned();
     progress::name_long_computations();
@@ -168,18 +154,18 @@ pub fn main() -> std::process::ExitCode {
     };
     let exit = exit_of(work);
     // Processes that end with this program would stay as zombies in a container without an init.
-    firedrill_engine::backends::binary::drop_snapshots();
+    firedrill_systems::backends::binary::drop_snapshots();
     // The signal decides unless the command has failed for another reason, such as a full disk.
     let is_failure_of_command = !matches!(exit, Exit::Holds | Exit::Verdict(_) | Exit::Interrupted);
     let exit = if is_failure_of_command { exit } else { signals::heard().unwrap_or(exit) };
-    std::process::ExitCode::from(support::last_line::print(exit).code())
+    std::process::ExitCode::from(last_line::print(exit).code())
 }
 
 /// Runs `work`, prints its error if it fails, and returns the exit status. A panic is an internal error, and the panic
 /// hook has already printed its message.
 fn exit_of(work: impl FnOnce() -> Result<Exit, Failure> + std::panic::UnwindSafe) -> Exit {
     let ended = std::panic::catch_unwind(work);
-    if let Some(exit) = support::trouble::conclude() {
+    if let Some(exit) = trouble::conclude() {
         return exit;
     }
     match ended {
@@ -190,15 +176,15 @@ fn exit_of(work: impl FnOnce() -> Result<Exit, Failure> + std::panic::UnwindSafe
             }
             failure.exit()
         }
-        Err(payload) if firedrill_engine::backends::activity::is_stop(&*payload) => Exit::Interrupted,
+        Err(payload) if firedrill_simulator::activity::is_stop(&*payload) => Exit::Interrupted,
         Err(_) => Exit::Internal,
     }
 }
 
 fn execute(cli: &Cli) -> Result<Exit, Failure> {
     match &cli.command {
-        Command::Test(args) => run::test(cli, args),
-        Command::Run(args) => run::main(cli, args),
+        Command::Test(args) => run::test(&cli.scenarios, args),
+        Command::Run(args) => run::main(&cli.scenarios, args),
         Command::Sweep(args) => sweep::main(cli, args),
         Command::Compare(args) => compare::main(cli, args),
         Command::Replay(args) => replay::main(cli, args),
@@ -209,17 +195,16 @@ fn execute(cli: &Cli) -> Result<Exit, Failure> {
         Command::Report(args) => report::main(args),
         Command::Check(args) => check::main(args),
         Command::New(args) => new::main(args),
-        Command::Export(args) => export::main(cli, args),
+        Command::Export(args) => export::main(&cli.scenarios, args),
         Command::List(args) => list::main(cli, args),
         Command::Validate(args) => validate::main(cli, args),
         Command::DockerAgent => {
-            firedrill_engine::backends::docker::serve_as_agent().map(|()| Exit::Holds).map_err(Failure::Io)
+            firedrill_binary::docker::serve_as_agent().map(|()| Exit::Holds).map_err(Failure::Io)
         }
         Command::Schema(args) => Ok(schema::main(args)),
         Command::Doctor(args) => doctor::main(cli, args),
         Command::KnownBugs(args) => known_bugs::main(cli, args),
-        Command::Calibrate(args) => calibrate::main(cli, args),
-        Command::Bench(args) => bench::main(cli, args),
+        Command::Calibrate(args) => calibrate::main(args),
         Command::Availability(args) => availability::main(cli, args),
         Command::Node(args) => node::main(cli, args),
         Command::Images(args) => images::main(args),

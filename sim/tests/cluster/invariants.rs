@@ -14,7 +14,7 @@ use firedrill_simulator::kernel::Kernel;
 use firedrill_simulator::layout::{Client, Network, SIMULATED};
 use firedrill_simulator::world::{Layout, Machine};
 use firedrill_systems::cluster::Config;
-use firedrill_systems::{SystemConfig, SystemUnderTest};
+use firedrill_systems::{SystemConfig, SystemSettings};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 use std::cell::RefCell;
@@ -99,7 +99,7 @@ impl Watched {
     }
 }
 
-impl SystemUnderTest for Watched {
+impl SystemSettings for Watched {
     type System = Cluster;
 
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<Cluster> {
@@ -231,7 +231,7 @@ fn scenario(seed: u64) -> (Scenario, Config) {
     });
     // Not by serde_json itself: each way to read scenarios takes its time to compile.
     let scenario = load_recorded(&scenario.to_string(), "made up").expect("it is valid").scenario;
-    let SystemConfig::Cluster(config) = &scenario.system else { panic!("made up as a cluster") };
+    let SystemConfig::Cluster(config) = SystemConfig::of(&scenario) else { panic!("made up as a cluster") };
     let config = (**config).clone();
     (scenario, config)
 }
@@ -241,7 +241,7 @@ fn broken_by(seed: u64) -> Vec<String> {
     let (scenario, config) = scenario(seed);
     let system = Watched { config, heard: Rc::default() };
     let layout = system.layout(SIMULATED, &clients_of(&scenario));
-    let setup = Setup::new(&scenario, &system, &layout);
+    let setup = Setup::new(&scenario, &layout);
     let settings = kernel_settings(&scenario, &layout, seed, &Detail::default());
     let mut kernel = Kernel::new(layout, settings);
     let records = drive(&scenario, setup, &mut kernel, seed);

@@ -172,7 +172,7 @@ fn a_run_that_ends_while_slots_move_says_how_many_are_left() {
     let under_load = scenario("cluster/slots-move-under-load");
     assert!(measured(&under_load, 1).under_way.is_empty(), "all have moved");
     let short =
-        firedrill_engine::explore::set_text(&under_load, "duration", "13s").expect("it is a time").scenario;
+        firedrill_search::explore::set_text(&under_load, "duration", "13s").expect("it is a time").scenario;
     let under_way = measured(&short, 1).under_way;
     let left = under_way
         .iter()

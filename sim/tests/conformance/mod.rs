@@ -14,15 +14,15 @@ use firedrill_contract::{
     SocketAddrV4, System, Token,
 };
 use firedrill_driver::driver::Frames;
-use firedrill_engine::backends::tcp::{self, Tcp};
-use firedrill_engine::backends::turmoil::Turmoil;
 use firedrill_simulator::kernel::{Kernel, Latency, Settings};
 use firedrill_simulator::layout::{Network, SIMULATED};
+use firedrill_simulator::turmoil::Turmoil;
 use firedrill_simulator::world::*;
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+use xtask::tcp::{self, Tcp};
 
 struct Puppets;
 
@@ -993,7 +993,7 @@ fn the_table_of_faults_in_the_docs_is_the_programs_own() {
     let end = "\n<!-- end of faults -->";
     let (before, rest) = docs.split_once(begin).expect("the table has a beginning");
     let (_, after) = rest.split_once(end).expect("the table has an end");
-    let fresh = [before, begin, &firedrill_engine::backends::abilities::markdown(), end, after].concat();
+    let fresh = [before, begin, &xtask::abilities::markdown(), end, after].concat();
     if std::env::var_os("FIREDRILL_WRITE_DOCS").is_some() {
         std::fs::write(path, &fresh).expect("the page can be written");
     }

@@ -23,7 +23,7 @@ fn real_selects_the_backend_binary_and_appears_in_hints() {
     folder.says("run a.json --backend binary", 1, &["firedrill replay a.json --seed 1 --real"]);
     let digest = |flags| folder.json(&format!("run a.json {flags} --format jsonl"))["trace_hash"].clone();
     assert_eq!(digest("--real --progress-every 0s"), digest("--backend binary"));
-    folder.says("run a.json --real --backend tcp", 2, &["--real"]);
+    folder.says("run a.json --real --backend turmoil", 2, &["--real"]);
     folder.says("run sentinel/primary-crash --with redis-py", 2, &["add --real"]);
 }
 

@@ -158,16 +158,6 @@ fn an_interrupted_shrink_writes_the_capsule_of_its_smallest_run() {
 }
 
 #[test]
-fn a_run_in_real_time_is_stopped_too() {
-    let folder = Folder::new("interrupted-real-time");
-    let idle =
-        json!({"duration": "1h", "faults": [], "workload": {"append": {"start": "50m"}}, "seeds": "1"});
-    folder.scenario("a", &idle);
-    let Ended { stderr, .. } = interrupted(&folder, "run a.json --backend tcp", "workload");
-    assert!(stderr.contains("stopped: a seed 1: workload"), "{stderr}");
-}
-
-#[test]
 fn the_verdict_is_the_last_line_and_pictures_need_no_replay() {
     let folder = Folder::new("verdict-last");
     scenario(&folder, "a", &json!({}), &json!({}));

@@ -52,7 +52,7 @@ pub(crate) fn inside_string(bytes: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::rng::Rng;
+    use crate::generated::rng::Rng;
 
     /// Random bytes around the borders of each class, read byte by byte.
     #[test]

@@ -382,9 +382,9 @@ fn values(lane: &Lane<'_>) -> Vec<Token> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::generate::{Shape, generate};
-    use crate::bench::proof::{self, Answer, Flavour};
-    use crate::bench::rng::Rng;
+    use crate::generated::generate::{Shape, generate};
+    use crate::generated::proof::{self, Answer, Flavour};
+    use crate::generated::rng::Rng;
     use crate::linear::{Method, Options, Verdict, check_history};
     use crate::record::{Operation, Outcome, Returned};
 

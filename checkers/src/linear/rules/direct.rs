@@ -452,8 +452,8 @@ fn plain(operation: &Operation) -> Option<(bool, Value)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::proof::{Flavour, draw, naive, to_record};
-    use crate::bench::rng::Rng;
+    use crate::generated::proof::{Flavour, draw, naive, to_record};
+    use crate::generated::rng::Rng;
 
     /// A store that answers an append with the length it made: a run of it, and what may go wrong with one answer.
     #[test]

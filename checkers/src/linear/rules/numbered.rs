@@ -235,7 +235,7 @@ fn unwritten(lane: &Lane<'_>, read: usize, value: Token) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::rng::Rng;
+    use crate::generated::rng::Rng;
     use crate::linear::columns::{Builder, Columns, KeyMeta};
 
     /// An operation with what its store did: `(kind, a, b, version, invoked, completed)`.

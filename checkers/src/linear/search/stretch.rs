@@ -106,8 +106,8 @@ fn stretch(problem: &Problem, machine: &impl Machine, from: u32, to: u32) -> Pro
 mod tests {
     use super::super::machine::Register;
     use super::{Found, Problem, search};
-    use crate::bench::proof::{self, Flavour};
-    use crate::bench::rng::Rng;
+    use crate::generated::proof::{self, Flavour};
+    use crate::generated::rng::Rng;
 
     /// Every stretch of small histories, so that many begin and end in the middle of operations.
     #[test]

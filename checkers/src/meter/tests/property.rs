@@ -2,7 +2,7 @@
 //! millisecond by millisecond and write by write.
 
 use super::builder::*;
-use crate::bench::rng::Rng;
+use crate::generated::rng::Rng;
 use crate::measure::*;
 use crate::meter::measure;
 use crate::record::*;

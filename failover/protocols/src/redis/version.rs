@@ -3,7 +3,7 @@
 //! Sentinels have the same release as the servers that they monitor. The sentinels of Pika are Redis 7.0.
 //!
 //! The comments cite functions of `redis/redis` (branches 6.2 to 8.0), `valkey-io/valkey` (8.0 and 9.1) and
-//! `OpenAtomFoundation/pika`. `sim/tools/calibration/versions.py` confirms the differences with real servers.
+//! `OpenAtomFoundation/pika`. `xtask/calibration/versions.py` confirms the differences with real servers.
 
 use alloc::borrow::Cow;
 use core::fmt;
@@ -180,12 +180,6 @@ impl Version {
     /// it the smallest run id decides.
     pub fn reports_its_offset(self) -> bool {
         !matches!(self, Version::Pika3_5 | Version::Pika3_5_4)
-    }
-
-    /// It knows transactions, but not CLIENT KILL TYPE, which a sentinel sends in one with SLAVEOF: EXEC then discards all of it (pikiwidb
-    /// #2854; `ClientCmd::DoInitial` and `ExecCmd` of 3.5.4).
-    pub fn discards_orders_of_sentinels(self) -> bool {
-        self == Version::Pika3_5_4
     }
 
     /// SENTINEL FAILOVER .. COORDINATED (valkey #1292, 9.0).

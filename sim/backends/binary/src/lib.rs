@@ -13,7 +13,6 @@
 
 #![deny(unsafe_code)]
 
-pub mod activity;
 pub mod application;
 mod container;
 pub mod data;
@@ -44,12 +43,12 @@ mod world;
 
 pub use container::{Condition, Container, HealthCheck, Restart, signal_number};
 pub use fingerprint::{cpu_fingerprint, file_fingerprint, file_mode};
+pub use firedrill_simulator::world::programs::{ASSERTIONS, DurableStep, Exit, Reuse};
 pub use program::{
-    ASSERTIONS, Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start,
-    Upgrade,
+    Additions, Capability, Command, HOME, Launch, Monitor, PATH, Program, Query, Start, Upgrade,
 };
 pub use sandbox::{Mount, Running, Sandbox, Source};
-pub use snapshots::{Branching, Reuse, Snapshots};
+pub use snapshots::{Branching, Snapshots};
 pub use startup::{ContainerState, Seen, Startup, TwoWatchers, Watcher};
 pub use startup::{Conversation, Refusal};
 
@@ -409,42 +408,4 @@ pub fn start<S: System>(
     }
     #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Err(Error::Platform)
-}
-
-pub use firedrill_simulator::shared::disk::Tear;
-
-/// A completed call that changes or syncs a file. A crash at such a moment can leave a server's files half changed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DurableStep {
-    /// The time since the beginning of the run.
-    pub at: Duration,
-    pub node: usize,
-    pub call: firedrill_simulator::world::Syscall,
-    pub path: std::sync::Arc<str>,
-    /// The beginning of its thread's time slice. A fault that waits from then on sees all steps of that slice.
-    pub slice_began: Duration,
-    pub pid: i32,
-    pub tid: i32,
-    /// The name of the system call, such as `renameat`.
-    pub name: &'static str,
-    /// Whether the call has changed anything. A fault that waits for such calls counts the others too.
-    pub has_effect: bool,
-    /// The length of the file afterwards, if the call has used a descriptor.
-    pub length: Option<u64>,
-    /// Whether a power loss could then take back data of that file.
-    pub is_unsynced: bool,
-    /// Among the node's other files with such data, the one that it has changed last.
-    pub other_unsynced: Option<std::sync::Arc<str>>,
-    /// Whether a power loss could then take back a creation, rename or removal.
-    pub has_unsynced_names: bool,
-    /// Whether the file had unsynced data before this call.
-    pub was_unsynced: bool,
-    /// The size of an unsynced write, and the ways in which the disk's mode lets it tear.
-    pub written: u64,
-    pub tears: [Option<Tear>; Tear::ALL.len()],
-}
-
-impl DurableStep {
-    /// A run records no more than these of one node, because each snapshot copies the list.
-    pub const MAX: usize = 40_000;
 }

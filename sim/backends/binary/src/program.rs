@@ -1,5 +1,6 @@
 //! Describes a real program: the files on its disk, how it is started, and how its state is read.
 
+use crate::{ASSERTIONS, Exit};
 use firedrill_checkers::record::Sentence;
 use firedrill_clients::tls::Tls;
 use firedrill_contract::{Ipv4Addr, Observation, Shard};
@@ -11,8 +12,6 @@ use std::time::Duration;
 
 /// The working directory and the home of every program.
 pub const HOME: &str = "/data";
-/// The usual output of the Antithesis SDKs. Some truncate their output, so they need a regular file.
-pub const ASSERTIONS: &str = "/dev/shm/antithesis.jsonl";
 
 /// Where programs are searched, unless a command has another `PATH`.
 pub const PATH: &str = "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin";
@@ -49,24 +48,6 @@ impl Command {
             [("HOME", HOME), ("LC_ALL", "C.UTF-8"), ("PATH", PATH), ("TZ", "UTC"), ("USER", "firedrill")];
         let usual = usual.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
         usual.chain(self.environment.clone()).collect()
-    }
-}
-
-/// How a process ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Exit {
-    Code(u8),
-    Signal(u8),
-}
-
-/// Writes `exit code 3` or `signal 9`. The alternate form, `{:#}`, writes `code 3`, which reads better after "exited with".
-impl fmt::Display for Exit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Exit::Code(code) if f.alternate() => write!(f, "code {code}"),
-            Exit::Code(code) => write!(f, "exit code {code}"),
-            Exit::Signal(signal) => f.write_str(&Sentence::Signal.with(&[signal])),
-        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Defines the interface through which runs share a start of their servers.
 
+use crate::Reuse;
 use crate::{Deployment, Error, ProgramWorld};
 use firedrill_contract::System;
 use firedrill_driver::driver::Wire;
@@ -22,17 +23,6 @@ pub struct Branching {
     /// Whether other runs will have the same first fault, and differ only after it.
     pub shares_first_fault: bool,
     pub reuse: Reuse,
-}
-
-/// The way in which later runs will build on a run. It decides only where snapshots are taken.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Reuse {
-    #[default]
-    Unknown,
-    /// Many runs will leave this one, each at another moment.
-    Trunk,
-    /// It is one of those, and the next will leave the trunk a little later.
-    Twig,
 }
 
 /// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.

@@ -1,7 +1,7 @@
 //! Checks that this machine can simulate real programs.
 
 use crate::error::HostError;
-use firedrill_binary::activity::{self, Activity};
+use firedrill_simulator::activity::{self, Activity};
 use std::sync::OnceLock;
 
 /// Checks that this machine can simulate real programs.

@@ -1,9 +1,9 @@
 //! Holds this process's choice of where container images come from.
 
-use firedrill_binary::activity;
 use firedrill_binary::host::Trouble;
 pub use firedrill_containers::images::{Cache, CachedImage, Error};
 use firedrill_containers::images::{Progress, Store};
+use firedrill_simulator::activity;
 use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock, PoisonError};
 

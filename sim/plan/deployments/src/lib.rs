@@ -15,7 +15,6 @@ pub mod images;
 pub mod installed;
 pub mod kubernetes;
 mod log_notes;
-pub mod passwords;
 pub mod programs;
 mod quoted;
 mod real_programs;

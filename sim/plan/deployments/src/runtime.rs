@@ -52,7 +52,7 @@ impl ContainerRuntime for Simulation {
         let settings = Settings { notes: kept.is_some(), ..Settings::usual(TwoWatchers::SEED) };
         let mut world = kept.unwrap_or_default();
         let report = world.survey(layout, &settings, deployment)?;
-        firedrill_binary::activity::leave_if_stopped();
+        firedrill_simulator::activity::leave_if_stopped();
         KEPT.with_borrow_mut(|kept| {
             if let Some(kept) = kept {
                 *kept = world;

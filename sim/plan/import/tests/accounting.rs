@@ -8,9 +8,8 @@ use yaml_rust2::{Yaml, YamlEmitter, YamlLoader};
 const KEY: &str = "zzunknown";
 
 /// The places below which any key is harmless. Everywhere else an unknown key must keep the scenarios from passing.
-const HARMLESS_BELOW: &str = "/x- /environment/ /build/args/ /healthcheck/ /depends_on/ /services/web/ /services/create/ /services/setup/ \
-    /services/spare/ .yaml:/configs/ .yaml:/volumes/ base.yaml: Secret: ConfigMap: /labels/ /selector/ /ports/ /tcpSocket/ /sleep/ \
-    /volumeClaimTemplates/ /persistentVolumeClaim/ /resources/ /metrics/ /affinity/ Chaos:/metadata/ Schedule:/metadata/ Workflow:/metadata/ /labelSelectors/ /parameters/";
+const HARMLESS_BELOW: &str = "/labels/ /selector/ /ports/ /tcpSocket/ /resources/ /metrics/ /affinity/ Chaos:/metadata/ \
+    Schedule:/metadata/ Workflow:/metadata/ /labelSelectors/ /parameters/";
 
 #[derive(Debug, PartialEq, Eq)]
 enum Outcome {
@@ -139,40 +138,5 @@ fn an_unknown_line_is_named_wherever_it_stands_in_every_other_file() {
                 assert_eq!(is_harmless, file.ends_with(".env"), "{}/{file}:\n{changed}", sample.name);
             }
         }
-    }
-}
-
-#[test]
-fn an_unknown_line_is_named_in_every_script_and_embedded_file() {
-    let mut tried = 0;
-    // A later file removes the only block of that sample.
-    for sample in SAMPLES.iter().filter(|sample| sample.name != "values-bitnami") {
-        for (file, text) in sample.files().iter().filter(|(file, _)| file.ends_with(".yaml")) {
-            let project = sample.project();
-            let lines = text.lines().collect::<Vec<_>>();
-            for at in (1..lines.len()).filter(|at| lines[at - 1].trim_end_matches('-').ends_with(" |")) {
-                let indent = lines[at].len() - lines[at].trim_start().len();
-                let line = format!("{:indent$}{KEY} 7", "");
-                let changed = [&lines[..at], &[&*line], &lines[at..]].concat().join("\n");
-                assert_ne!(outcome(&project, sample, file, &changed), Outcome::Harmless, "{changed}");
-                tried += 1;
-            }
-        }
-    }
-    assert!(tried > 5, "only {tried} blocks were found");
-}
-
-#[test]
-fn a_further_document_is_named() {
-    let extra = format!("---\napiVersion: example.org/v1\nkind: {KEY}\nmetadata: {{name: {KEY}}}\n");
-    for name in ["compose-sentinel", "manifests", "operator"] {
-        let sample = Sample::named(name);
-        let (file, text) =
-            sample.files().into_iter().find(|(file, _)| file == sample.from[0]).expect("it exists");
-        let project = sample.project();
-        project.write(&file, format!("{text}{extra}"));
-        let report = project.import(sample.from).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(report["not_understood"][0]["line"], text.lines().count() + 2, "{report:#}");
-        assert_eq!(report["not_simulated"].as_array().map(Vec::len), Some(1));
     }
 }

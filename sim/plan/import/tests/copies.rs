@@ -45,16 +45,6 @@ fn only_what_is_in_the_copies_is_covered() {
 }
 
 #[test]
-fn a_value_that_only_the_deployment_knows_becomes_a_comment() {
-    let command = "[sh, -c, 'redis-server --maxclients $$(cat /run/limit) --hz 20']";
-    let project =
-        Project::new(&[("compose.yaml", &format!("services:\n  a: {{image: redis, command: {command}}}\n"))]);
-    project.import(&["compose.yaml"]).expect("it is valid");
-    let copy = project.copy("data-1.conf");
-    assert!(copy.contains("\n# maxclients ") && copy.contains("\nhz 20\n"), "{copy}");
-}
-
-#[test]
 fn an_update_renews_a_copy_and_loses_no_edit() {
     let project = imported("hz 10\n");
     project.write("redis.conf", "hz 20\n");
@@ -82,7 +72,7 @@ fn an_update_removes_a_copy_that_no_node_needs() {
 
 #[test]
 fn memgraph_gets_no_copies() {
-    let sample = Sample::named("compose-memgraph");
+    let sample = Sample::named("values-memgraph");
     assert_eq!(sample.project().import(sample.from).expect("it is valid")["copies"], json!([]));
 }
 

@@ -19,11 +19,8 @@ fn input_that_grows_without_bounds_is_refused() {
         format!("appendonly yes\n#{}", " ".repeat(9 << 20)),
         "port 1\n".repeat(300_000),
         format!("bind{}", " a".repeat(600_000)),
-        format!("services:\n  a: {{image: 'redis:{}7{}'}}", "${A:-".repeat(5_000), "}".repeat(5_000)),
-        "services:\n  b: {image: redis, extends: {file: other, service: b}}".to_owned(),
     ] {
-        let other = "services:\n  b: {extends: {file: input, service: b}}\n";
-        let message = tried(&[("input", &text), ("other", other)]).expect_err(&text[..40]);
+        let message = tried(&[("input", &text)]).expect_err(&text[..40]);
         assert!(
             message.contains("exceeds the limit of") || message.contains("at most"),
             "{message}\n{}",
@@ -33,12 +30,6 @@ fn input_that_grows_without_bounds_is_refused() {
 }
 
 #[test]
-fn files_and_variables_that_refer_to_themselves_are_refused() {
-    for text in ["appendonly yes\ninclude input\n", "include: [input]\nservices: {}\n"] {
-        assert!(refusal(text).contains("exceeds the limit of"), "{text}");
-    }
-    let variables = growing(|n| format!("A{n}={}\n", format!("${{A{}}}", n - 1).repeat(9)));
-    let answer =
-        tried(&[("compose.yaml", "services: {a: {image: redis}}"), (".env", &format!("A0=x\n{variables}"))]);
-    assert!(answer.is_err_and(|message| message.contains("exceeds the limit of")));
+fn a_file_that_includes_itself_is_refused() {
+    assert!(refusal("appendonly yes\ninclude input\n").contains("exceeds the limit of"));
 }

@@ -191,7 +191,10 @@ fn a_folder_without_a_record_keeps_its_expectations_and_a_copy_of_each_changed_f
     report(&options);
     report(&update(&project));
     let frozen = project.output("frozen.json");
-    assert_eq!((&frozen["expect"], &frozen["faults"][0]["pause"]["for"]), (&before["expect"], &json!("115s")));
+    assert_eq!(
+        (&frozen["expect"], &frozen["faults"][0]["pause"]["for"]),
+        (&before["expect"], &json!("115s"))
+    );
     assert_eq!(project.output("frozen.json.bak"), before);
     assert_eq!(project.output("long-cut.json")["expect"][0], "rto.longest.max <= 60s");
 }

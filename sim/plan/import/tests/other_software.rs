@@ -3,7 +3,7 @@
 use crate::project::{Project, assert_says, not_understood, read, refusal, tried};
 
 /// Each file is recognised by its content alone. The error has the two texts.
-const FILES: [(&str, &str, &str); 35] = [
+const FILES: &[(&str, &str, &str)] = &[
     ("dataDir=/zk\ntickTime=3000\nserver.1=a:2888:3888\n", "ZooKeeper", "firedrill run zookeeper --real"),
     ("name: one\ndata-dir: /etcd\ninitial-cluster: one=http://a:2380\n", "etcd", "firedrill run etcd --real"),
     ("ETCD_NAME=one\nETCD_DATA_DIR=/etcd\n", "etcd", "any-server"),
@@ -37,37 +37,13 @@ const FILES: [(&str, &str, &str); 35] = [
     ("apiVersion: v2\nname: cache\nversion: 1.0.0\n", "Chart.yaml", "helm template"),
     ("resources:\n  - redis.yaml\n", "kustomization", "kubectl kustomize"),
     ("- hosts: cache\n  roles: [redis]\n", "Ansible", "configuration files"),
-    (
-        "services:\n  a: {image: 'my/db', environment: [PATRONI_NAME=a]}\n  b: {image: haproxy}\n  c: {image: etcd}\n",
-        "Patroni",
-        "patroni.yml",
-    ),
-    ("services:\n  a: {image: 'mongo:7'}\n  web: {image: nginx}\n", "MongoDB", "any-server"),
-    ("services:\n  a: {image: 'my/store'}\n", "no service", "any-server"),
-    (
-        "kind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: ghcr.io/zalando/spilo-16}]}\n",
-        "Patroni",
-        "patronictl",
-    ),
-    (
-        "apiVersion: postgres-operator.crunchydata.com/v1beta1\nkind: PostgresCluster\n",
-        "Patroni",
-        "patronictl",
-    ),
-    ("apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\n", "PostgreSQL", "any-server"),
-    ("apiVersion: rabbitmq.com/v1beta1\nkind: RabbitmqCluster\n", "RabbitMQ", "any-server"),
-    ("apiVersion: example.org/v1\nkind: Store\n", "kind: Store", "kubectl get"),
-    ("architecture: replication\nprimary: {}\nreadReplicas: {replicaCount: 2}\n", "PostgreSQL", "any-server"),
-    ("architecture: replication\nimage: {repository: bitnami/mariadb}\n", "MariaDB", "any-server"),
-    ("auth: {password: hush, erlangCookie: hush}\nreplicaCount: 3\npdb: {}\n", "RabbitMQ", "any-server"),
-    ("architecture: replicaset\nreplicaCount: 3\n", "MongoDB", "any-server"),
     ("events {}\nhttp {\n  server {\n    server_name a;\n  }\n}\n", "nginx", "any-server"),
     ("once upon a time\n", "does not read this kind of file", "any-server"),
 ];
 
 #[test]
 fn the_error_names_the_kind_of_file_and_a_step_that_fits_it() {
-    for (text, kind, step) in FILES {
+    for (text, kind, step) in FILES.iter().copied() {
         let message = refusal(text);
         assert!(message.contains(kind) && message.contains(step), "{text}\n{message}");
         assert!(!message.contains("--chart") && !message.contains("hush"), "{text}\n{message}");
@@ -91,12 +67,6 @@ fn a_damaged_file_of_patroni_is_not_taken_for_one_of_postgresql() {
 
 #[test]
 fn other_software_beside_the_servers_does_not_hide_them() {
-    assert_says(
-        &read("postgresql: {enabled: true}\nredis:\n  sentinel: {enabled: true}\n"),
-        "summary",
-        "3 sentinels",
-    );
-    assert_says(&read("services:\n  a: {image: redis}\n  b: {image: postgres}\n"), "summary", "1 primary");
     let project = Project::new(&[
         ("a.yml", "scope: shop\nrestapi: {listen: 'a:8008'}\n"),
         ("pool.ini", "[pgbouncer]\npool_mode = session\n"),
@@ -105,40 +75,8 @@ fn other_software_beside_the_servers_does_not_hide_them() {
 }
 
 #[test]
-fn values_whose_topology_is_not_understood_are_refused_unless_their_chart_is_named() {
-    for (values, key) in [
-        ("auth: {existingSecret: a}\ncluster: {shards: 3, replicasPerShard: 1}\n", "cluster"),
-        ("architecture: replication\nauth: {password: hush, database: shop}\n", "auth.database"),
-        ("architecture: replication\nshardCount: 3\n", "shardCount"),
-        ("pdb: {}\nengine: {appendonly: 'no'}\nstorage: {class: fast}\nui: true\n", "engine, storage, ui"),
-    ] {
-        let message = refusal(values);
-        assert!(message.contains(key) && message.contains("helm template"), "{message}");
-        let project = Project::new(&[("values.yaml", values)]);
-        let mut options = project.options(&["values.yaml"]);
-        options.chart = "redis-23.1.1".parse().ok();
-        assert!(!not_understood(&project.import_with(&options).expect("it is read")).is_empty());
-    }
-}
-
-#[test]
 fn files_that_resemble_those_of_redis_get_no_drills_and_point_to_describing_the_programs() {
-    let login = "auth: {username: app, password: hush}\n";
     for (name, text, sign) in [
-        (
-            "values.yaml",
-            "image: {repository: grafana/grafana}\nreplicas: 3\nhardAntiAffinity: true\n",
-            "`grafana`",
-        ),
-        ("values.yaml", "image: {repository: acme/shop}\nreplicas: 3\npersistentVolume: {}\n", "`shop`"),
-        ("values.yaml", "image: {repository: bitnami/memcached}\nreplicaCount: 3\n", "Memcached"),
-        (
-            "values.yaml",
-            "architecture: replication\nauth: {rootPassword: hush}\nprimary: {}\n",
-            "auth.rootPassword",
-        ),
-        ("values.yaml", &format!("architecture: replication\n{login}primary: {{}}\n"), "auth.username"),
-        ("rabbitmq-values.yaml", "replicaCount: 3\nauth: {password: hush}\n", "RabbitMQ"),
         ("info.txt", "kvrocks_version:2.8.0\nredis_version:7.0.0\nrole:master\n", "Kvrocks"),
         ("info.txt", "garnet_version:1.0.8\nredis_version:7.2.5\nrole:master\n", "Garnet"),
         ("a.conf", "port 6666\nworkers 8\nrocksdb.compression snappy\n", "Kvrocks"),
@@ -150,17 +88,5 @@ fn files_that_resemble_those_of_redis_get_no_drills_and_point_to_describing_the_
     ] {
         let message = tried(&[(name, text)]).expect_err(text);
         assert!(message.contains(sign) && message.contains("any-server"), "{text}\n{message}");
-    }
-}
-
-#[test]
-fn an_image_of_redis_may_be_mirrored_under_another_name() {
-    for values in [
-        "image: {repository: vault.example.org/infra/cache}\nreplicas: 3\nhardAntiAffinity: true\n",
-        "image: {repository: example.org/base-17}\nsentinel: {enabled: true}\n",
-    ] {
-        let report = tried(&[("mysql-cache.yaml", values)]).expect(values);
-        assert_says(&report, "assumed", "is a copy of the chart's own");
-        assert!(not_understood(&report).is_empty(), "{values}");
     }
 }

@@ -2,8 +2,8 @@
 
 use crate::project::{Project, assert_says, not_understood, read, refusal};
 use crate::samples::Sample;
-use firedrill_engine::explore::{find, set_text};
 use firedrill_engine::scenario::load;
+use firedrill_search::explore::{find, set_text};
 use serde_json::json;
 
 const NODE: &str = "scope: shop\nrestapi: {listen: '10.0.0.1:8008'}\n";

@@ -63,13 +63,6 @@ fn a_password_is_not_shown_in_any_place_where_options_can_stand() {
         "appendonly yes\nport 6379\nOPTION\n",
         "sentinel monitor m 10.0.0.1 6379 2\nport 26379\nOPTION\n",
         "write-binlog : yes\nOPTION\n",
-        "sentinel: {enabled: true}\ncommonConfiguration: |\n  OPTION\n",
-        "sentinel: {enabled: true}\nreplica:\n  extraFlags:\n    - >-\n      --OPTION\n",
-        "kind: RedisFailover\nspec:\n  redis:\n    customConfig:\n      - >-\n        OPTION\n",
-        "services:\n  a:\n    image: redis\n    command: >-\n      redis-server --OPTION\n",
-        "services:\n  a:\n    image: redis\n    command:\n      - sh\n      - -c\n      - |\n        echo \"OPTION\" > /r.conf; redis-server /r.conf\n",
-        "services:\n  a:\n    image: bitnami/redis\n    environment:\n      REDIS_EXTRA_FLAGS: >-\n        --OPTION\n",
-        "services:\n  a: {image: redis}\n  b:\n    image: redis\n    command: >-\n      redis-cli config set OPTION\n",
         "image: {repository: memgraph}\nmemgraphConfig:\n  - >-\n    --OPTION\n",
     ];
     let project = Project::new(&[]);

@@ -1,9 +1,14 @@
-//! Lists the systems that can be tested. To add a system, write a file here with its settings, machines and processes,
-//! and add a line to `systems`.
+//! Lists the systems that can be tested, and builds their worlds for the engine. To add a system, write a file here with its settings,
+//! machines and processes, and add a line to `systems`.
 
 mod agent;
+#[macro_use(eprintln)]
+extern crate firedrill_engine;
+
+pub mod backends;
 pub mod cluster;
 mod error;
+mod kubernetes;
 mod memgraph;
 mod own;
 mod raft;
@@ -12,10 +17,11 @@ mod redis_server;
 pub mod release;
 mod sentinel;
 pub mod servers;
+mod warnings;
 
 pub use error::ProgramsError;
 use firedrill_deployments::{Containers, topology};
-use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
+use firedrill_deployments::{RealPrograms, compose, programs};
 use firedrill_simulator::simulation::Worlds;
 pub use redis_server::written_for;
 
@@ -26,6 +32,7 @@ use firedrill_checkers::record::{NodeClass, NodeIndex, SimTime};
 use firedrill_contract::units::Span;
 use firedrill_contract::{Key, Shard, SocketAddrV4, System};
 use firedrill_driver::driver::Wire;
+use firedrill_engine::system::{Mention, SystemUnderTest};
 use firedrill_protocols::redis::persistence::Persistence;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Layout, Zones};
@@ -33,8 +40,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 
-/// A system as the harness needs it: its settings are the value itself, the object in the scenario file.
-pub trait SystemUnderTest {
+/// A system with the type of its messages: its settings are the value itself, the object in the scenario file.
+pub trait SystemSettings {
     /// Its message types and so on.
     type System: System + Clone;
 
@@ -64,7 +71,7 @@ pub trait SystemUnderTest {
     }
 
     /// The real servers that are to run in the place of its nodes in real time, if any. This asks their program for its release.
-    fn servers(&self) -> Option<Servers> {
+    fn servers(&self) -> Option<RealTimeServers> {
         None
     }
 
@@ -141,7 +148,7 @@ pub trait SystemUnderTest {
 
 /// Real servers in the place of a system's nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Servers {
+pub struct RealTimeServers {
     /// The program, with its first arguments.
     pub program: String,
     /// Settings of this system with which it is not started.
@@ -149,19 +156,6 @@ pub struct Servers {
     pub persistence: Persistence,
     /// They look each other up by name.
     pub named: bool,
-}
-
-/// A name in a scenario that refers to a part of the system. One that is not known is refused before the run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mention {
-    /// Its path inside the system's settings, as `reshard.from`; of no meaning in a command.
-    pub place: String,
-    /// The name as it is written.
-    pub name: String,
-    /// What it should name: `node`, `group`, `command`.
-    pub is: &'static str,
-    /// The names that may stand there.
-    pub known: Vec<String>,
 }
 
 /// What is wrong with a system's settings, in words.
@@ -176,7 +170,7 @@ pub enum Problem {
 /// Something to be done with the nodes of a system, whichever it is.
 pub trait Visit {
     type Out;
-    fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out;
+    fn visit<T: SystemSettings>(self, system: &T) -> Self::Out;
 }
 
 /// Declares [`SystemConfig`]: each system by its module, which is its name in scenarios. (`$d` is a dollar sign for the macro that
@@ -240,17 +234,11 @@ systems! { $
     kubernetes::Kubernetes
 }
 
+// This module needs the macro `whichever`.
+mod registry;
+pub use registry::layout_of;
+
 impl SystemConfig {
-    /// Whether it consists of real programs, and has no model.
-    pub fn needs_real_programs(&self) -> bool {
-        matches!(self, SystemConfig::Programs(_)) || self.runs_containers()
-    }
-
-    /// Whether it consists of the user's own containers.
-    pub fn runs_containers(&self) -> bool {
-        self.containers().is_some()
-    }
-
     pub fn containers(&self) -> Option<&dyn Containers> {
         match self {
             SystemConfig::Compose(config) => Some(&**config),
@@ -274,43 +262,13 @@ impl SystemConfig {
         whichever!(self, system => system.problems())
     }
 
-    /// Says that the model runs in the place of a release that it does not describe, if it does.
-    pub fn stand_in(&self) -> Option<String> {
-        whichever!(self, system => system.stand_in())
-    }
-
-    /// The names that its settings refer to.
-    pub fn mentions(&self) -> Vec<Mention> {
-        whichever!(self, system => system.mentions())
-    }
-
-    /// The names in an operator's command, which is one of `all`.
-    pub fn mentions_in_command(&self, words: &str, all: &[String]) -> Vec<Mention> {
-        whichever!(self, system => system.mentions_in_command(words, all))
-    }
-
-    /// Why no node would take an operator's command, and what to write instead.
-    pub fn refuses_command(&self, words: &str) -> Option<(String, String)> {
-        whichever!(self, system => system.refuses_command(words))
-    }
-
-    /// The exit code with which a real server ends because an operator's command asks it to, if it does.
-    pub fn exit_code_on_command(&self, words: &str) -> Option<u8> {
-        whichever!(self, system => system.exit_code_on_command(words))
-    }
-
-    /// Who is there with these clients before anything has happened.
-    pub fn view(&self, clients: &[Client], zones: &Zones, heal_at: SimTime) -> View {
-        whichever!(self, system => View::new(&system.layout(SIMULATED, clients).placed(zones), heal_at))
-    }
-
     /// The real servers that are to run in the place of its nodes in real time, if any. This asks their program for its release.
-    pub fn servers(&self) -> Option<Servers> {
+    pub fn real_time_servers(&self) -> Option<RealTimeServers> {
         whichever!(self, system => system.servers())
     }
 
     /// Let this program run in the place of its nodes; false: no server can.
-    pub fn run(&mut self, program: &str) -> bool {
+    pub fn set_program(&mut self, program: &str) -> bool {
         match self {
             SystemConfig::Sentinel(sentinel) => sentinel.run = Some(program.to_owned()),
             SystemConfig::Cluster(cluster) => cluster.run = Some(program.to_owned()),
@@ -328,21 +286,6 @@ impl SystemConfig {
             SystemConfig::Programs(programs) => programs.run.as_deref(),
             _ => None,
         }
-    }
-
-    /// The kind of node that votes on failovers, if that is known.
-    pub fn voters(&self) -> Option<Voters> {
-        whichever!(self, system => system.voters())
-    }
-
-    /// Whether its nodes can come back with another address.
-    pub fn follows_addresses(&self) -> bool {
-        whichever!(self, system => system.follows_addresses())
-    }
-
-    /// How long it needs to form before load may begin.
-    pub fn warmup(&self) -> Span {
-        whichever!(self, system => system.warmup())
     }
 
     /// Calls `visitor` with the system as its concrete type.
@@ -364,10 +307,4 @@ impl SystemConfig {
             names.enumerate().map(|(at, name)| (name, address(at))).collect()
         })
     }
-}
-
-/// The same for a system with one client.
-pub fn view_of_system(config: &SystemConfig) -> View {
-    let clients = [Client::new("client-1", NodeClass::Client)];
-    config.view(&clients, &Zones::default(), SimTime(0))
 }

@@ -1,49 +1,17 @@
-//! Defines the system `own`, which consists of a user's asynchronous servers. A test in the user's crate runs them
-//! through `firedrill::own`. This module defines only the machines, and the user's code runs on them.
+//! Lets a scenario name a user's asynchronous servers as its system. Only a test in the user's crate runs them.
 
-use super::{Builder, Client, Network, SystemUnderTest, Visit};
-use firedrill_checkers::record::NodeClass;
-use firedrill_contract::Shard;
+use super::{SystemSettings, Visit};
 use firedrill_contract::units::Span;
+pub(crate) use firedrill_engine::system::own::Config;
+use firedrill_simulator::layout::{Client, Network};
 use firedrill_simulator::own::OwnCode;
-use firedrill_simulator::world::{Layout, Machine};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use firedrill_simulator::world::Layout;
 
-/// Settings of the system `own`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct Config {
-    /// The names of the servers. Each runs on its own machine.
-    pub servers: Vec<String>,
-    /// The port at which clients reach a server, and by which observations identify it.
-    pub port: u16,
-    /// The time that the servers need before the workload may start.
-    pub warmup: Span,
-    /// The time that replication needs after the last write, before the final reads check what survived.
-    pub quiesce: Span,
-}
-
-impl Default for Config {
-    fn default() -> Self {
-        let servers = ["one", "two"].map(str::to_owned).to_vec();
-        Config { servers, port: 7000, warmup: Span::secs(1), quiesce: Span::secs(3) }
-    }
-}
-
-impl SystemUnderTest for Config {
+impl SystemSettings for Config {
     type System = OwnCode;
 
     fn layout(&self, network: Network, clients: &[Client]) -> Layout<OwnCode> {
-        let mut build = Builder::new(network);
-        for name in &self.servers {
-            let host = build.host(name, &format!("zone-{name}"), "here");
-            build.process(name, NodeClass::Data, host, &[(self.port, ())], Some(Shard(0)), no_role);
-        }
-        for client in clients {
-            build.client(client, "clients", "here", no_role);
-        }
-        build.build()
+        Config::layout(self, network, clients)
     }
 
     fn accept<V: Visit>(&self, _: V) -> Option<V::Out> {
@@ -61,9 +29,4 @@ impl SystemUnderTest for Config {
     fn follows_addresses(&self) -> bool {
         true
     }
-}
-
-/// Only `firedrill::own` runs this system, and it runs futures.
-fn no_role() -> Box<dyn Machine<OwnCode>> {
-    unreachable!("backends refuse the system `own`")
 }

@@ -1,6 +1,6 @@
 //! Defines the system `raft`, a small store that Raft replicates across several servers (three by default).
 
-use super::{Builder, Client, Mention, Network, SystemUnderTest};
+use super::{Builder, Client, Mention, Network, SystemSettings};
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::Shard;
 use firedrill_contract::settings;
@@ -33,7 +33,7 @@ settings! {
     }
 }
 
-impl SystemUnderTest for Config {
+impl SystemSettings for Config {
     type System = Service;
 
     fn worlds() -> Worlds<Self::System> {

@@ -1,6 +1,6 @@
 //! Lets a scenario name a deployment of real programs as its system.
 
-use crate::{Problem, ProgramsError, SystemUnderTest, Visit};
+use crate::{Problem, ProgramsError, SystemSettings, Visit};
 use firedrill_checkers::measure::Voters;
 use firedrill_contract::units::Span;
 use firedrill_contract::{Key, Shard, System};
@@ -13,7 +13,7 @@ use firedrill_simulator::world::{Layout, Process};
 
 macro_rules! systems_under_test {
     ($($config:ty),*) => {$(
-        impl SystemUnderTest for $config {
+        impl SystemSettings for $config {
             type System = OwnCode;
 
             fn layout(&self, network: Network, clients: &[Client]) -> Layout<OwnCode> {

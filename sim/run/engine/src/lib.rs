@@ -1,9 +1,7 @@
-//! This crate sets up the worlds of [`firedrill_worlds`] from scenarios, runs them, and evaluates the runs. The package
-//! `firedrill` re-exports it.
+//! Loads scenarios, runs them, and evaluates the runs.
 //!
-//! [`mod@run`] drives a world through one scenario with one seed, [`backends`] chooses that world, [`campaign`] makes all runs of a
-//! command and gives the verdict, and [`explore`] varies scenarios. [`scenario`], [`faults`], [`systems`], [`world`] and the other
-//! modules come from the crates below.
+//! [`scenario`] is the file, and [`system`] all that the engine knows about the system in it. [`mod@run`] drives a world through one
+//! scenario with one seed, [`backends`] names those worlds, and [`campaign`] makes all runs of a command and gives the verdict.
 
 #[macro_use]
 pub mod scenario;
@@ -11,9 +9,9 @@ pub mod stderr;
 
 pub mod backends;
 pub mod campaign;
-pub mod explore;
 pub mod files;
 pub mod own;
 pub mod passwords;
 pub mod run;
+pub mod system;
 pub mod testing;

@@ -43,14 +43,13 @@ use crate::backends::Backend;
 use crate::campaign::{Job, judge, line_from};
 use crate::run::{Detail, Outcome as Run, Setup, drive, kernel_settings, measure};
 use crate::scenario::faults::{Fault, Keeps};
-use crate::scenario::{Loaded, layout_of, load_text};
+use crate::scenario::{Loaded, clients_of, load_text};
 use crate::testing;
 use firedrill_reports::result::{Campaign, RunLine, Verdict};
 use firedrill_simulator::layout::SIMULATED;
 use firedrill_simulator::own::isolation::RealFiles;
 use firedrill_simulator::own::{Begin, Make, OwnWorld, Program, ended, isolation, operations, system};
 use firedrill_simulator::world::World;
-use firedrill_systems::SystemConfig;
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::io;
@@ -105,7 +104,7 @@ impl Drill {
     {
         firedrill_libc::link();
         let loaded = load_text(text, name).unwrap_or_else(|error| panic!("{error}"));
-        let own = matches!(loaded.scenario.system, SystemConfig::Own(_));
+        let own = loaded.scenario.system.own_servers().is_some();
         assert!(
             own,
             "{name}: the system for your own code must be `own`, not `{}`",
@@ -250,9 +249,9 @@ impl Drill {
 
     fn run_here(&self, seed: u64, events: bool) -> Run {
         let scenario = &self.loaded.scenario;
-        let SystemConfig::Own(system) = &scenario.system else { unreachable!("checked when it was made") };
-        let layout = layout_of(scenario, &**system, SIMULATED);
-        let setup = Setup::new(scenario, &**system, &layout);
+        let system = scenario.system.own_servers().expect("checked when it was made");
+        let layout = system.layout(SIMULATED, &clients_of(scenario)).placed(&scenario.zones);
+        let setup = Setup::new(scenario, &layout);
         let server = Make::Server(self.server.clone());
         let client = Make::Client(self.client.clone());
         let settings = kernel_settings(scenario, &layout, seed, &Detail::default());

@@ -5,15 +5,14 @@ use crate::includes::{self, Fields};
 use crate::kinds::Kind;
 use crate::repairs::Repair;
 use crate::rule_name::RuleName;
-use firedrill_deployments::topology::FirstStart;
 use firedrill_engine::scenario::{Loaded, decode};
+use firedrill_engine::system::{AnySystem, Servers, Started};
 use firedrill_files::input::{Ledger, Place, yaml};
 use firedrill_gallery as gallery;
 use firedrill_gallery::profiles::formula::{Formula, FormulaError, seconds_in};
 use firedrill_gallery::profiles::{Catalog, Job, Product};
 use firedrill_gallery::{BUILT_IN, DEPLOYMENT, PRODUCT, SERVER};
 use firedrill_simulator::world::REDIS_WORDS;
-use firedrill_systems::{SystemConfig, servers};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -133,20 +132,21 @@ impl Description {
     /// Returns the description, and the files that it comes from. The user's fields replace those of the gallery.
     pub fn find(loaded: &Loaded, gallery: &Path) -> Result<(Description, Vec<String>), Error> {
         let system = &loaded.scenario.system;
-        let catalog = servers::read_catalog(system).map_err(|why| Error::BadInput(why.to_string()))?;
-        let mut all = defaults(system, &catalog);
+        let servers = system.servers().map_err(Error::BadInput)?;
+        let catalog = &servers.catalog;
+        let mut all = defaults(system, catalog);
         let mut files = Vec::new();
         all.extend(of_containers(system).map_err(Error::BadInput)?);
-        add_files_of_servers(system, &catalog, gallery, &mut all, &mut files)?;
+        add_files_of_servers(system, &servers, gallery, &mut all, &mut files)?;
 
         // The folder of the user's scenario comes last, so that its fields win.
         let own = Path::new(&loaded.path).parent().map(Path::to_owned);
-        let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
+        let mut folders: Vec<PathBuf> = shipped(system, &servers, gallery).into_iter().chain(own).collect();
         folders.dedup();
         let own = folders.last().filter(|it| !it.starts_with(gallery) && !it.starts_with(BUILT_IN));
         let own = own.map(|it| it.join(FILE)).filter(|file| file.is_file());
         for folder in folders {
-            add_folder((&folder, gallery), system, &mut all, &mut files)?;
+            add_folder((&folder, gallery), &servers, &mut all, &mut files)?;
         }
         let wrong = |error| Error::BadInput(format!("{}: {error}\n  help: {HELP}", loaded.path));
         let mut description: Description = serde_json::from_value(all.into()).map_err(wrong)?;
@@ -156,7 +156,7 @@ impl Description {
     }
 }
 
-fn defaults(system: &SystemConfig, catalog: &Catalog) -> Fields {
+fn defaults(system: &AnySystem, catalog: &Catalog) -> Fields {
     // Containers and descriptions can have any of the servers.
     let needs_operator: Vec<&Value> = catalog.products().iter().flat_map(|it| &it.needs_operator).collect();
     fields(json!({
@@ -168,13 +168,13 @@ fn defaults(system: &SystemConfig, catalog: &Catalog) -> Fields {
 
 /// Adds the `search.yaml` from the profile of each server that the system runs.
 fn add_files_of_servers(
-    system: &SystemConfig,
-    catalog: &Catalog,
+    system: &AnySystem,
+    servers: &Servers,
     gallery: &Path,
     all: &mut Fields,
     files: &mut Vec<PathBuf>,
 ) -> Result<(), Error> {
-    let products = servers::products(system, catalog);
+    let products = Vec::from_iter(servers.ids.iter().filter_map(|id| servers.catalog.by_id(id)));
     if system.runs_containers() {
         let built_in = products.iter().filter_map(|it| Catalog::built_in().by_id(it.id()));
         for file in built_in.map(|it| it.folder.join(FILE)).filter(|file| gallery::is_file(file)) {
@@ -195,25 +195,23 @@ fn fields(value: Value) -> Fields {
 }
 
 /// Finds the gallery's folder for this model, or for the software that a description of programs names.
-fn shipped(system: &SystemConfig, gallery: &Path) -> Option<PathBuf> {
+fn shipped(system: &AnySystem, servers: &Servers, gallery: &Path) -> Option<PathBuf> {
     let roots = [gallery, Path::new(BUILT_IN)];
-    let SystemConfig::Programs(programs) = system else {
+    let Some((software, _)) = &servers.description else {
         return roots.iter().map(|root| root.join(system.name())).find(|it| gallery::is_file(&it.join(FILE)));
     };
     let names = [gallery::folders_with(FILE), gallery::servers()].concat();
     roots.iter().flat_map(|root| names.iter().map(|name| root.join(name))).find(|folder| {
         let bytes = gallery::read(&folder.join(DEPLOYMENT)).unwrap_or_default();
         let described: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        described["programs"]["software"]
-            .as_str()
-            .is_some_and(|name| name.eq_ignore_ascii_case(&programs.software))
+        described["programs"]["software"].as_str().is_some_and(|name| name.eq_ignore_ascii_case(software))
     })
 }
 
 /// Lets the fields of a folder replace the present ones, and adds the files that they come from.
 fn add_folder(
     (folder, gallery): (&Path, &Path),
-    system: &SystemConfig,
+    servers: &Servers,
     all: &mut Fields,
     files: &mut Vec<PathBuf>,
 ) -> Result<(), Error> {
@@ -222,7 +220,7 @@ fn add_folder(
     let search = present(FILE);
     let mut profile = server.as_deref().map(read).transpose()?;
     let mut formulas = Fields::new();
-    if let SystemConfig::Programs(config) = system
+    if let Some((_, settings)) = &servers.description
         && (server.is_some() || present(PRODUCT).is_some())
         && let Some(product) = Product::of_description(&folder.join(DEPLOYMENT))?
     {
@@ -230,7 +228,7 @@ fn add_folder(
         // These times must follow the settings that the search varies.
         let open = ["detection", "rejoins"].into_iter().filter(|name| !own.contains_key(*name));
         formulas.extend(open.filter_map(|name| Some((name.to_owned(), product.formula_of(name)?.into()))));
-        profile = Some(product.drills_with(&json!(config.settings))?.into_iter().chain(own).collect());
+        profile = Some(product.drills_with(settings)?.into_iter().chain(own).collect());
         if let Some(Value::Array(states)) = all.get_mut("needs_operator") {
             states.retain(|state| !product.needs_operator.contains(state));
             states.extend(product.needs_operator);
@@ -318,16 +316,17 @@ fn of_profile(profile: &Value) -> Fields {
 }
 
 /// Starts containers once, because only their servers can tell their timeouts.
-fn of_containers(system: &SystemConfig) -> Result<Fields, String> {
-    let Some(containers) = system.containers() else { return Ok(Fields::new()) };
-    let FirstStart { profile, topology, .. } = containers.first_start().map_err(|error| error.to_string())?;
+fn of_containers(system: &AnySystem) -> Result<Fields, String> {
+    let Some(containers) = system.container_set() else { return Ok(Fields::new()) };
+    let Started { profile, measures_loss, compares_copies, asks_sentinels, pods } =
+        containers.start_once()?;
     let mut all = Value::from(of_profile(&profile));
-    all["durable"] = (topology.measures_loss() && all["durable"] == true).into();
-    all["converges"] = topology.compares_copies().into();
-    if topology.asks_sentinels {
+    all["durable"] = (measures_loss && all["durable"] == true).into();
+    all["converges"] = compares_copies.into();
+    if asks_sentinels {
         all["rules"] = json!([{ "symptom": "the sentinels follow different primaries", "expect": "sentinels.primaries <= 1" }]);
     }
-    if let Some(pods) = topology.pods() {
+    if let Some(pods) = &pods {
         crate::kubernetes::extend(&mut all, pods);
     }
     Ok(fields(all))

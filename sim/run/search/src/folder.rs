@@ -1,5 +1,6 @@
 //! Keeps a search and its findings in a folder, and joins the folders of several machines.
 
+use crate::explore::terse;
 use crate::finding::Finding;
 use crate::lab::Shown;
 use crate::search::Search;
@@ -7,7 +8,6 @@ use crate::{Error, excuses, page};
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Capsule, Job, line_from};
-use firedrill_engine::explore::terse;
 use firedrill_engine::files::{Content, Kind, OutputFolder};
 use firedrill_engine::scenario::{Loaded, Scenario};
 use firedrill_reports::text::{escape, printable, shell_word};

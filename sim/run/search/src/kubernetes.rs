@@ -1,7 +1,7 @@
 //! Adds what operators do to pods, and the time that Kubernetes needs to bring pods back.
 
 use crate::description::Command;
-use firedrill_deployments::kubernetes::PodFacts;
+use firedrill_engine::system::DataPods;
 use serde_json::{Value, json};
 
 /// The kubelet waits up to this many seconds before it restarts a container that keeps failing.
@@ -20,17 +20,14 @@ pub(crate) fn moves_pods(command: &Command) -> bool {
     command.words.starts_with("kubectl ")
 }
 
-pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
+pub(crate) fn extend(description: &mut Value, pods: &DataPods) {
     // A pod without claims loses its data when it is replaced, and no system survives that on all nodes.
     let may_replace = pods.has_claims || description["durable"] != true;
     let commands = [
         (may_replace, "kubectl delete --namespace $NAMESPACE --wait=false pod $POD"),
         (may_replace, "kubectl delete --namespace $NAMESPACE --wait=false pod $POD --grace-period=1"),
         (may_replace, DRAIN),
-        (
-            may_replace && !pods.rolling_workloads.is_empty(),
-            "kubectl rollout restart --namespace $NAMESPACE $WORKLOAD",
-        ),
+        (may_replace && pods.can_roll, "kubectl rollout restart --namespace $NAMESPACE $WORKLOAD"),
     ];
     let added = commands
         .into_iter()

@@ -1,6 +1,7 @@
 //! Turns plans into scenarios, has the engine's runner run them, and judges the results by the rules.
 
 use crate::excuses::Excuses;
+use crate::explore::runner::{self, MeasuredRun, RunRequest, Runner};
 use crate::plan::Plan;
 use crate::repairs;
 use crate::rule_name::RuleName;
@@ -10,11 +11,10 @@ use crate::sweep::{Purpose, RESTART_CHECK_LASTS};
 use crate::variant::Variant;
 use crate::verdict::{self, Inconclusive, Verdict};
 use firedrill_checkers::measure::Measurement;
-use firedrill_engine::backends::Backend;
-use firedrill_engine::backends::binary::{DurableStep, Reuse};
-use firedrill_engine::explore::runner::{self, MeasuredRun, RunRequest, Runner, SnapshotUse};
+use firedrill_engine::backends::{Backend, RunOptions};
 use firedrill_engine::run::{Detail, Outcome};
 use firedrill_engine::scenario::{Scenario, Span};
+use firedrill_simulator::world::programs::{DurableStep, Reuse};
 use std::time::Duration;
 
 /// Seeds at this distance branch from the same start of real servers.
@@ -144,7 +144,7 @@ impl<'a> Lab<'a> {
             scenario: &ran.scenario,
             seed: plan.seed,
             detail: &with_log(),
-            snapshots: SnapshotUse::Never,
+            options: RunOptions { from_beginning: true, ..RunOptions::default() },
         };
         let replay = self.unless_stopped(|| self.runner.run_unmeasured(request))?;
         Ok(replay.trace.hex() == ran.outcome.trace.hex())
@@ -164,8 +164,8 @@ impl<'a> Lab<'a> {
         let expect = Vec::from_iter(with_last_event.iter().chain(further).map(|rule| rule.expect.as_str()));
         let scenario = plan.scenario(&variant, &expect)?;
 
-        let snapshots = snapshots_for(plan, origin);
-        let request = RunRequest { scenario: &scenario, seed: plan.seed, detail: &with_log(), snapshots };
+        let options = snapshots_for(plan, origin);
+        let request = RunRequest { scenario: &scenario, seed: plan.seed, detail: &with_log(), options };
         let MeasuredRun { outcome, measurement, durable_steps } = self.runner.run(request);
 
         let records = &outcome.records;
@@ -200,12 +200,12 @@ impl<'a> Lab<'a> {
 }
 
 /// The trials of a history continue from its snapshots. `origin` is the millisecond at which the schedule begins.
-fn snapshots_for(plan: &Plan, origin: u64) -> SnapshotUse {
+fn snapshots_for(plan: &Plan, origin: u64) -> RunOptions {
     let reuse = match plan.purpose {
         Purpose::Schedule => Reuse::Unknown,
         Purpose::History { .. } => Reuse::Trunk,
         Purpose::Trial { .. } => Reuse::Twig,
     };
     let until = plan.is_restart_check().then(|| Span::millis(origin + plan.inherited + RESTART_CHECK_LASTS));
-    SnapshotUse::Shared { reuse, until }
+    RunOptions { keeps_any_start: true, reuse, until, ..RunOptions::default() }
 }

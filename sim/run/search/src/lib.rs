@@ -10,6 +10,12 @@
 
 #![forbid(unsafe_code)]
 
+#[macro_use(eprintln)]
+extern crate firedrill_engine;
+// The tests search the built-in systems.
+#[cfg(test)]
+extern crate firedrill_systems;
+
 mod baseline;
 mod code;
 mod coverage;
@@ -17,6 +23,7 @@ mod description;
 mod draw;
 mod elections;
 mod excuses;
+pub mod explore;
 mod finding;
 mod folder;
 mod includes;

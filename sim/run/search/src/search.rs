@@ -5,6 +5,7 @@
 
 use crate::Error;
 use crate::coverage::Coverage;
+use crate::explore::runner::in_parallel;
 use crate::finding::Finding;
 use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::Plan;
@@ -15,7 +16,6 @@ use crate::subject::Subject;
 use crate::sweep::{Purpose, Sweep, is_suspect};
 use crate::verdict::is_early_crash;
 use firedrill_engine::campaign::Part;
-use firedrill_engine::explore::runner::in_parallel;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

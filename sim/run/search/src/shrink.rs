@@ -1,13 +1,13 @@
 //! Reduces a finding to the faults and settings that it needs. It changes the plan and not the scenario, because a scenario
 //! with less time to recover would break its rule without any bug.
 
+use crate::explore::holds;
 use crate::finding::Finding;
 use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::step::PlanStep;
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule};
-use firedrill_engine::explore::holds;
 use firedrill_engine::scenario::faults::{DelayThreads, Fault};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

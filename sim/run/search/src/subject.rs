@@ -10,12 +10,11 @@ use crate::setting::{STRICT_DISK, Setting};
 use crate::variant::Variant;
 use firedrill_checkers::expect::{self, Aggregation, Operator};
 use firedrill_engine::backends::Backend;
-use firedrill_engine::backends::binary::ASSERTIONS;
 use firedrill_engine::scenario;
 use firedrill_engine::scenario::{LoadError, Loaded, Scenario};
 use firedrill_gallery as gallery;
 use firedrill_simulator::world::REDIS_WORDS;
-use firedrill_systems::SystemConfig;
+use firedrill_simulator::world::programs::ASSERTIONS;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -160,7 +159,7 @@ impl Subject {
     /// A digest of all inputs that decide which runs a search makes.
     pub(crate) fn digest(&self) -> String {
         let inputs =
-            json!([self.base, self.backend.name(), self.description, firedrill_engine::campaign::ENGINE]);
+            json!([self.base, self.backend.name(), self.description, firedrill_engine::campaign::build_id()]);
         let text = self.programs.iter().fold(inputs.to_string(), |text, digest| text + digest);
         format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
     }
@@ -220,7 +219,7 @@ impl Subject {
             let mut possible = Vec::new();
             for value in values {
                 let setting = Setting::new(system, name, value);
-                let is_unused = matches!(scenario.system, SystemConfig::Programs(_))
+                let is_unused = system == "programs"
                     && !value.is_object()
                     && self.base["system"][system]["settings"][name].is_null();
                 let plan = Plan { settings: vec![setting.clone()], ..Plan::default() };

@@ -9,7 +9,6 @@ use firedrill_engine::scenario::{
     Bursts, LoadError, Scenario, Workload, load_begins, load_text, merge, view_of,
 };
 use firedrill_gallery::profiles::formula::{Formula, FormulaError, Scope};
-use firedrill_systems::SystemConfig;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -99,13 +98,13 @@ impl Variant {
             data: names(data),
             arbiters: names(arbiters),
             // The services of a model stand for an operator's tools, and those of Kubernetes for its control plane.
-            services: if matches!(scenario.system, SystemConfig::Programs(_) | SystemConfig::Compose(_)) {
+            services: if matches!(scenario.system.name(), "programs" | "compose") {
                 names(view.services())
             } else {
                 Vec::new()
             },
             shards: view.shards(),
-            has_primary: firedrill_systems::servers::show_failovers(&scenario.system),
+            has_primary: scenario.system.shows_failovers(),
             first_fault: load_begins(&scenario).micros() / 1_000,
             background: description.background.clone(),
             ..Variant::default()

@@ -6,6 +6,7 @@
 
 mod delays;
 mod names;
+pub mod programs;
 mod server;
 mod transactions;
 

@@ -2,14 +2,16 @@
 //! compares them with an objective.
 
 use super::sweep::Format;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::seeds::SeedArgs;
-use crate::cli::support::{select, stdout};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::slo::{YEAR, YearEstimate, lost_in_words};
 use firedrill_engine::campaign::{Job, cores, judge, line_without_digest, spread};
 use firedrill_reports::text::printable;
+use firedrill_workflow::console::stdout;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::seeds::SeedArgs;
+use firedrill_workflow::inputs::select;
 use serde::Serialize;
 
 /// Arguments of `availability`.
@@ -103,7 +105,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut scenarios = Vec::new();
     let mut unproven = Vec::new();
     for Rated { name, failures } in &args.names {
-        for mut job in select::jobs(cli, std::slice::from_ref(name), seeds.as_ref(), args.real.backend())? {
+        for mut job in
+            select::jobs(&cli.scenarios, std::slice::from_ref(name), seeds.as_ref(), args.real.backend())?
+        {
             args.real.prepare(&mut job.loaded)?;
             let name = job.loaded.scenario.name.clone();
             let (estimate, reasons) = estimate(&job, failures.unwrap_or(args.failures), threads);

@@ -1,7 +1,5 @@
 //! Implements `firedrill check`, which checks a recorded history.
 
-use crate::cli::support::stdout;
-use crate::cli::{Exit, Failure};
 use clap::ValueEnum;
 use firedrill_checkers::import::{self, ImportError, ImportedHistory, Model, Times};
 use firedrill_checkers::linear::columns::Columns;
@@ -11,6 +9,8 @@ use firedrill_engine::campaign::cores;
 use firedrill_reports::result::StoredRun;
 use firedrill_reports::text::{Style, harmless};
 use firedrill_reports::text::{escape, shell_word};
+use firedrill_workflow::console::stdout;
+use firedrill_workflow::exit::{Exit, Failure};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 

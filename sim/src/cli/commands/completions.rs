@@ -1,8 +1,9 @@
 //! Implements `firedrill completions`, which prints a completion script for the user's shell.
 
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use clap::{Command, CommandFactory};
 use clap_complete::Shell;
+use firedrill_workflow::exit::{Exit, Failure};
 
 /// Arguments of `completions`.
 #[derive(Debug, clap::Args)]

@@ -1,11 +1,13 @@
 //! Implements `firedrill exec`, which runs one command on one simulated machine.
 
-use crate::cli::support::images::ImageArgs;
-use crate::cli::support::{real, signals, trouble};
-use crate::cli::{Exit, Failure};
-use firedrill_engine::backends::images::LoneContainer;
-use firedrill_engine::backends::{activity, installation};
 use firedrill_reports::text::printable;
+use firedrill_simulator::activity;
+use firedrill_systems::backends::images::LoneContainer;
+use firedrill_systems::backends::installation;
+use firedrill_workflow::console::{signals, trouble};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::backend as real;
+use firedrill_workflow::inputs::images::ImageArgs;
 use std::io::{ErrorKind, Write};
 
 /// Arguments of `exec`.

@@ -1,11 +1,11 @@
 //! Implements `firedrill images`, which lists or empties the cache of container images.
 
 use super::sweep::Format;
-use crate::cli::support::{stdout, terminal};
-use crate::cli::{Exit, Failure};
 use firedrill_deployments::images::{Cache, CachedImage, Error};
 use firedrill_reports::table::Table;
 use firedrill_reports::text::{bytes, plural};
+use firedrill_workflow::console::{stdout, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
 
 /// Arguments of `images`.
 #[derive(Debug, clap::Args)]

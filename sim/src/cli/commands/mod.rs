@@ -2,14 +2,12 @@
 //! `main`.
 
 pub(super) mod availability;
-pub(super) mod bench;
 pub(super) mod calibrate;
 pub(super) mod check;
 pub(super) mod compare;
 pub(super) mod completions;
 pub(super) mod doctor;
 pub(super) mod exec;
-pub(super) mod export;
 pub(super) mod hunt;
 pub(super) mod images;
 pub(super) mod known_bugs;
@@ -20,7 +18,6 @@ pub(super) mod new;
 pub(super) mod node;
 pub(super) mod replay;
 pub(super) mod report;
-pub(super) mod run;
 pub(super) mod schema;
 pub(super) mod shrink;
 pub(super) mod sweep;

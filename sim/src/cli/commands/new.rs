@@ -1,11 +1,11 @@
 //! Implements `firedrill new`, which writes scenarios from a deployment's configuration files, or from a server's description.
 
-use crate::cli::support::compose::ImportArgs;
-use crate::cli::support::images::ImageArgs;
-use crate::cli::support::project;
-use crate::cli::{Exit, Failure};
 use clap::ValueEnum;
 use firedrill_import::Options;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::drills::ImportArgs;
+use firedrill_workflow::inputs::images::ImageArgs;
+use firedrill_workflow::inputs::project;
 use std::path::PathBuf;
 
 /// Arguments of `new`.

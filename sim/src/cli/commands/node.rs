@@ -1,16 +1,17 @@
 //! Implements `firedrill node`, which runs one node of a system as a real server.
 
-use crate::cli::support::select;
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use firedrill_contract::SocketAddrV4;
-use firedrill_engine::backends::tcp;
 use firedrill_engine::scenario::Span;
 use firedrill_node::config::{Config, Data, Role, Scripts, Watch};
 use firedrill_protocols::memgraph::version::Version;
 use firedrill_protocols::redis::config::settings::Durability;
 use firedrill_protocols::redis::persistence::Persistence;
 use firedrill_protocols::sentinel::settings::Options;
+use firedrill_systems::backends::standalone;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::select;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
@@ -50,10 +51,10 @@ pub(crate) struct Args {
     #[arg(last = true, requires = "stand_in")]
     flags: Vec<String>,
     /// Kind of node.
-    #[arg(long, value_enum, required_unless_present_any = ["config", "drill", "of", "stand_in"])]
+    #[arg(long, value_enum, required_unless_present_any = ["config", "of", "stand_in"])]
     role: Option<RoleName>,
     /// Address to listen on; others know the node by it.
-    #[arg(long, value_name = "IP:PORT", value_parser = address, required_unless_present_any = ["config", "drill", "of", "stand_in"])]
+    #[arg(long, value_name = "IP:PORT", value_parser = address, required_unless_present_any = ["config", "of", "stand_in"])]
     listen: Option<SocketAddrV4>,
     /// Folder for its data.
     #[arg(long, value_name = "DIR", default_value = "node-data")]
@@ -96,9 +97,6 @@ pub(crate) struct Args {
     /// Print the configuration that these options give, for --config, and exit.
     #[arg(long, conflicts_with = "of")]
     show_config: bool,
-    /// Take commands from standard input, as a process of a run on the tcp backend.
-    #[arg(long, hide = true)]
-    drill: bool,
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -134,10 +132,6 @@ fn persistence() -> impl TypedValueParser<Value = Persistence> {
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    if args.drill {
-        tcp::process_main()?;
-        return Ok(Exit::Holds);
-    }
     if let Some(program) = args.stand_in {
         let ended = match program {
             StandIn::Memgraph3_12 => firedrill_node::memgraph::server(Version::V3_12, &args.flags),
@@ -192,15 +186,15 @@ fn check_scripts(config: &Config) -> Result<(), Failure> {
 }
 
 fn of_scenario(cli: &Cli, args: &Args, of: &str) -> Result<Exit, Failure> {
-    let loaded = select::scenarios(cli, &[of.to_owned()])?.remove(0);
+    let loaded = select::scenarios(&cli.scenarios, &[of.to_owned()])?.remove(0);
     match &args.name {
         Some(name) => {
             let network = [if args.private { 10 } else { 127 }, args.network];
-            tcp::be_alone_in(&loaded.scenario, name, network, args.data.clone(), args.tls.clone())
+            standalone::be_alone_in(&loaded.scenario, name, network, args.data.clone(), args.tls.clone())
                 .map_err(Failure::Node)?;
         }
         None => {
-            for (name, address) in tcp::processes(&loaded.scenario, args.network) {
+            for (name, address) in standalone::processes(&loaded.scenario, args.network) {
                 println!("{name} {address}");
             }
         }

@@ -1,22 +1,23 @@
 //! Implements `firedrill report`, which regenerates the reports of a stored campaign.
 
-use crate::cli::support::conclude::print_runs;
-use crate::cli::support::format::{Format, show};
-use crate::cli::support::keep::{capsule_name, shelf};
-use crate::cli::support::outputs::{file_name, must_be_free};
-use crate::cli::support::seed_choice::Choice;
-use crate::cli::{Exit, Failure};
 use clap::ValueEnum;
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{
-    ENGINE, Job, Plan, REPORTS, Runs, adopt_unlisted, open_runs, read_plan, unfinished, warnings,
+    Job, Plan, REPORTS, Runs, adopt_unlisted, build_id, open_runs, read_plan, unfinished, warnings,
 };
 use firedrill_engine::files::{Content, FolderError, Kind, LIST, OutputFolder, VISIBLE_LIST, seal};
 use firedrill_engine::scenario::load_recorded;
 use firedrill_gallery::RUNS;
 use firedrill_reports::Report;
 use firedrill_reports::result::{Campaign, StoredRun, Verdict};
+use firedrill_workflow::console::format::{Format, show};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::results::conclude::print_runs;
+use firedrill_workflow::results::keep::{capsule_name, shelf};
+use firedrill_workflow::results::outputs::{file_name, must_be_free};
+use firedrill_workflow::results::stored::{Stored, stored_campaign};
+use firedrill_workflow::seed_choice::Choice;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -126,15 +127,15 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let folder = if args.path.is_dir() { args.path.clone() } else { folder_of(&args.path)? };
     let Stored { jobs, mut runs, mut campaign } = stored_campaign(&folder)?;
     if firedrill_engine::campaign::read_plan(&folder)
-        .is_ok_and(|plan| plan.engine != firedrill_engine::campaign::ENGINE)
+        .is_ok_and(|plan| plan.engine != firedrill_engine::campaign::build_id())
     {
-        crate::cli::support::outputs::warn_of_stored_passwords(&jobs);
+        firedrill_workflow::results::outputs::warn_of_stored_passwords(&jobs);
     }
     if let Some(later) = unfinished(&folder) {
         eprintln!("note: {} has a later test run, which is not complete", later.display());
     }
     if matches!(form, Form::Html | Form::Markdown | Form::Trace) {
-        add_recorded_runs(&mut campaign, &folder);
+        firedrill_workflow::results::stored::add_recorded_runs(&mut campaign, &folder);
     }
     if form == Form::Trace && campaign.scenarios.iter().all(|scenario| scenario.stored.is_empty()) {
         let folder = folder.join("records");
@@ -163,7 +164,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
             write_file(path, form, String::from_utf8_lossy(&bytes).into_owned())?;
         }
         None if form == Form::Human => show(Format::Human, args.full, &campaign, || None)?,
-        None => write(&mut crate::cli::support::stdout::masked())?,
+        None => write(&mut firedrill_workflow::console::stdout::masked())?,
     }
     Ok(if args.exit_zero { Exit::Holds } else { Exit::of(&campaign) })
 }
@@ -195,7 +196,7 @@ fn write_file(path: &Path, form: Form, text: String) -> Result<(), Failure> {
             let place =
                 if firedrill_engine::files::is_device(path) { None } else { form.place_of_checksum() };
             let sealed = place.map(|place| seal::sealed(&text, place));
-            crate::cli::write(
+            firedrill_workflow::results::outputs::write_file(
                 path,
                 sealed.as_ref().map_or(Content::Text(&text), |it| Content::Exact(it.as_bytes())),
             )
@@ -224,114 +225,6 @@ fn folder_of(path: &Path) -> Result<PathBuf, Failure> {
     }
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     Ok(folder.map_or_else(|| PathBuf::from("."), Path::to_path_buf))
-}
-
-/// The jobs of a stored campaign, all of them or those of its part.
-pub(crate) fn planned_jobs(plan: &Plan) -> Result<Vec<Job>, Failure> {
-    let mut jobs = Vec::new();
-    for planned in &plan.jobs {
-        let mut loaded = load_recorded(&planned.text, &planned.path)?;
-        if plan.has_wide_risks() {
-            crate::cli::support::accept::upgrade_stored(&mut loaded);
-        }
-        let backend = Backend::from_str(&planned.backend, true).unwrap_or_default();
-        let seeds = if plan.part.is_some() { Vec::new() } else { planned.seeds.list(0)? };
-        jobs.push(Job { loaded, seeds, own_seeds: planned.own_seeds, backend });
-    }
-    crate::cli::support::select::must_have_distinct_names(
-        jobs.iter().map(|job| (job.loaded.scenario.name.as_str(), job.loaded.path.as_str())),
-    )?;
-    match plan.part {
-        Some(part) => Ok(part.take_planned(plan, &jobs)?),
-        None => Ok(jobs),
-    }
-}
-
-/// Returns the jobs of the campaign in a folder with the seeds that it has chosen, and that choice if it makes one.
-pub(super) fn stored_jobs(plan: &Plan, folder: &Path) -> Result<(Vec<Job>, Option<Choice>), Failure> {
-    let mut jobs = planned_jobs(plan)?;
-    let choice = Choice::stored(plan, folder)?;
-    if let Some(choice) = &choice {
-        choice.add_to(&mut jobs);
-    }
-    Ok((jobs, choice))
-}
-
-/// What a campaign's folder holds.
-pub(crate) struct Stored {
-    pub(crate) jobs: Vec<Job>,
-    pub(crate) runs: Runs,
-    pub(crate) campaign: Campaign,
-}
-
-/// The campaign of a folder, judged again from its runs.
-pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
-    let plan = read_plan(folder)?;
-    let (jobs, choice) = stored_jobs(&plan, folder)?;
-    let mut runs = open_runs(folder, &jobs)?;
-    let partial = !runs.missing(&jobs).is_empty() || choice.as_ref().is_some_and(|it| !it.chosen.is_complete);
-    let mut campaign = crate::cli::support::conclude::judge_campaign(&jobs, &mut runs, None)?;
-    campaign.partial = partial;
-    describe_stored(&mut campaign, &jobs, folder, &plan.engine);
-    // The defaults of this build need not be those of runs that another build made.
-    let described =
-        || if plan.engine == ENGINE { crate::cli::support::cover::of(&jobs) } else { Default::default() };
-    campaign.cover = crate::cli::support::cover::stored(folder)?.unwrap_or_else(described);
-    campaign.cover.seed_choice = choice.map(|choice| choice.chosen);
-    crate::cli::support::baseline::restore_comparison(folder, &mut campaign);
-    if campaign.partial && campaign.exit() == 0 {
-        campaign.exit = Some(Verdict::Inconclusive.exit());
-    }
-    Ok(Stored { jobs, runs, campaign })
-}
-
-/// Completes a campaign that was evaluated from the runs in a folder, which the build `engine` made.
-pub(super) fn describe_stored(campaign: &mut Campaign, jobs: &[Job], folder: &Path, engine: &str) {
-    for (result, job) in campaign.scenarios.iter_mut().zip(jobs) {
-        if engine != ENGINE {
-            result
-                .summary
-                .failures
-                .iter_mut()
-                .for_each(|it| firedrill_engine::campaign::RunDigest::name_build(it, engine));
-            // They follow from the defaults of this build, which need not be those of the runs.
-            let warnings = warnings(&job.loaded.scenario);
-            result.summary.notes.retain(|note| !warnings.contains(note));
-        }
-        let name = &result.summary.name;
-        for failure in &mut result.summary.failures {
-            failure.capsule =
-                Some(capsule_name(name, failure.seed)).filter(|capsule| folder.join(capsule).is_file());
-        }
-    }
-    campaign.heading = crate::cli::support::conclude::heading(engine, campaign);
-}
-
-/// Lets the reports of a campaign draw the runs that are recorded in its folder.
-pub(super) fn add_recorded_runs(campaign: &mut Campaign, folder: &Path) {
-    campaign.shelf = shelf(folder);
-    for result in &mut campaign.scenarios {
-        result.stored = outlines(folder, &result.summary.name);
-    }
-}
-
-/// The recorded runs of a scenario without their records; a broken file is left out.
-fn outlines(folder: &Path, scenario: &str) -> Vec<StoredRun> {
-    let prefix = format!("{}-", file_name(scenario));
-    let Ok(entries) = std::fs::read_dir(folder.join("records")) else { return Vec::new() };
-    let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
-    paths.compact_sort();
-    let named = |path: &PathBuf| {
-        let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-        let name = name.strip_suffix(".gz").unwrap_or(&name);
-        let seed = name.strip_suffix(".json").and_then(|name| name.strip_prefix(&prefix));
-        seed.is_some_and(|rest| rest.bytes().all(|b| b.is_ascii_digit()))
-    };
-    paths
-        .iter()
-        .filter(|path| named(path))
-        .filter_map(|path| firedrill_engine::campaign::unpack_outline(&std::fs::read(path).ok()?).ok())
-        .collect()
 }
 
 #[cfg(test)]

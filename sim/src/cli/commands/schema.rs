@@ -1,6 +1,6 @@
 //! Implements `firedrill schema`, which prints a JSON schema for editors.
 
-use crate::cli::Exit;
+use firedrill_workflow::exit::Exit;
 
 /// Arguments of `schema`.
 #[derive(Debug, clap::Args)]

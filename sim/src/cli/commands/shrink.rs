@@ -1,21 +1,24 @@
 //! Implements `firedrill shrink`, which reduces a failing run to the smallest one that violates the same expectation.
 
-use crate::cli::support::failing_run::{Failing, Form};
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::seeds::SeedArgs;
-use crate::cli::support::signals::StopRequest;
-use crate::cli::support::{failing_run, outputs, signals, stdout, stopped, terminal};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_checkers::record::{FaultKind, FaultRecord, NodeClass, Records};
 use firedrill_engine::campaign::{cores, violations};
-use firedrill_engine::explore::changes::{Stated, changes};
-use firedrill_engine::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
-use firedrill_engine::explore::{Lab, Promise, terse};
 use firedrill_engine::files::Content;
 use firedrill_engine::scenario::Scenario;
 use firedrill_reports::result::Seed;
 use firedrill_reports::shrink::{FaultSpan, Moment, Shrink, Size};
 use firedrill_reports::text::shell_word;
+use firedrill_search::explore::changes::{Stated, changes};
+use firedrill_search::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
+use firedrill_search::explore::{Lab, Promise, terse};
+use firedrill_workflow::console::signals::StopRequest;
+use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run;
+use firedrill_workflow::failing_run::{Failing, Form};
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::seeds::SeedArgs;
+use firedrill_workflow::results::outputs;
 use std::path::PathBuf;
 
 /// Lines of the timeline.
@@ -58,8 +61,13 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     let progress = failing_run::Progress::new();
     let told = |runs| progress.show(runs);
     let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
-    let failing =
-        failing_run::failing(cli, (&lab, &args.real), &args.name, args.seed, args.seeds.chosen()?.as_ref())?;
+    let failing = failing_run::failing(
+        &cli.scenarios,
+        (&lab, &args.real),
+        &args.name,
+        args.seed,
+        args.seeds.chosen()?.as_ref(),
+    )?;
     let Failing { loaded, seed, ran, stem, .. } = &failing;
     outputs::must_have_room(&args.out, &names_of(stem).each_ref().map(String::as_str))?;
     let promise = promise_of(&lab, &loaded.scenario, *seed, ran)

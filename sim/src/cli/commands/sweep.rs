@@ -1,23 +1,29 @@
 //! Implements `firedrill sweep`, which tries several values of settings and names the best ones.
 
-use crate::cli::support::compose::{self, ComposeArgs};
-use crate::cli::support::confirm::{self, Confirm};
-use crate::cli::support::progress::ProgressBar;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::seeds::SeedArgs;
-use crate::cli::support::{failing_run, outputs, select, signals, stdout, terminal};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use clap::ValueEnum;
 use firedrill_checkers::expect;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{ENGINE, Interrupt, cores};
-use firedrill_engine::explore::{Call, Points, Values, race, set, tested, untested};
+use firedrill_engine::campaign::{Interrupt, build_id, cores};
 use firedrill_engine::files::Content;
 use firedrill_engine::scenario::units::Bytes;
 use firedrill_engine::scenario::{Loaded, Scenario, Seeds};
 use firedrill_import::HelmOptions;
 use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
 use firedrill_reports::text::{count, plural, shell_word};
+use firedrill_search::explore::{Call, Points, Values, race, set, tested, untested};
+use firedrill_systems::SystemConfig;
+use firedrill_workflow::confirm::{self, Confirm};
+use firedrill_workflow::console::progress::ProgressBar;
+use firedrill_workflow::console::{signals, stdout, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run;
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::drills as compose;
+use firedrill_workflow::inputs::drills::ComposeArgs;
+use firedrill_workflow::inputs::seeds::SeedArgs;
+use firedrill_workflow::inputs::select;
+use firedrill_workflow::results::outputs;
 use std::path::{Path, PathBuf};
 
 /// The files in the folder of `--out`.
@@ -95,7 +101,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let names_deployment = largest.is_some() && args.compose.first_file(&args.names).is_some();
     let compose = if names_deployment { args.compose.with_room_for(largest) } else { args.compose.clone() };
     let drills = compose.discover_and_write_drills(&args.names, &args.real, None)?;
-    let selected = select::jobs(cli, &drills.names, Some(&seeds), backend)?;
+    let selected = select::jobs(&cli.scenarios, &drills.names, Some(&seeds), backend)?;
     let (mut loaded, lists): (Vec<Loaded>, Vec<Vec<u64>>) =
         selected.into_iter().map(|job| (job.loaded, job.seeds)).unzip();
     for (loaded, seeds) in loaded.iter_mut().zip(&lists) {
@@ -178,7 +184,7 @@ fn largest_size(vary: &[Values]) -> Option<Bytes> {
 
 /// The drills of containers wait only as long as their own size needs.
 fn check_room(scenario: &Scenario, largest: Option<Bytes>) -> Result<(), Failure> {
-    let own = scenario.system.topology().unwrap_or_default().size.data_size;
+    let own = SystemConfig::of(&scenario).topology().unwrap_or_default().size.data_size;
     match largest {
         Some(size) if scenario.system.runs_containers() && largest > own => Err(Failure::Usage(format!(
             "these drills would end before {size} have been copied\n  help: name the deployment's files, or run `firedrill new --update --real --data-size {size} --out DIR`"
@@ -233,7 +239,7 @@ fn to_json(sweep: &Sweep) -> Result<String, Failure> {
 }
 
 fn keep(folder: &Path, args: &Args, call: &Call, sweep: &Sweep) -> Result<(), Failure> {
-    let about = [format!("Made by: {}", call.command()), format!("Build {ENGINE}")];
+    let about = [format!("Made by: {}", call.command()), format!("Build {}", build_id())];
     let json = to_json(sweep)?;
     let picture = picture_file(sweep);
     let page = page(sweep, &about);

@@ -1,12 +1,13 @@
 //! Implements `firedrill validate`, which finds errors in scenario files.
 
-use crate::cli::support::project;
-use crate::cli::support::{compose, select};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_containers::compose::settings::is_settings_file;
 use firedrill_engine::scenario::{Loaded, load};
 use firedrill_import::{CheckedSettings, find_deployment};
 use firedrill_reports::text::printable;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::project;
+use firedrill_workflow::inputs::{drills as compose, select};
 use std::path::Path;
 
 /// Arguments of `validate`.
@@ -27,7 +28,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return validate_deployment(&args.names);
     }
     let mut last = None;
-    for path in select::paths(cli, &args.names)? {
+    for path in select::paths(&cli.scenarios, &args.names)? {
         if let Err(failure) = validate(&path, args.print) {
             // The last one is told as the end of the program.
             if let Some(earlier) = last.replace(failure) {
@@ -113,7 +114,7 @@ fn validate(path: &Path, print: bool) -> Result<(), Failure> {
     let Loaded { scenario, path, .. } = load(path)?;
     scenario.remedied()?;
     if print {
-        crate::cli::support::stdout::data(&(scenario.to_json() + "\n"));
+        firedrill_workflow::console::stdout::data(&(scenario.to_json() + "\n"));
         return Ok(());
     }
     println!("{}: valid", printable(&path));

@@ -1,22 +1,25 @@
 //! Implements `firedrill why`, which finds the event that decided a failure.
 
-use crate::cli::support::failing_run::{Failing, Form};
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::signals::StopRequest;
-use crate::cli::support::{failing_run, outputs, signals, stdout, stopped, terminal};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::Records;
 use firedrill_engine::campaign::{cores, violations};
-use firedrill_engine::explore::Lab;
-use firedrill_engine::explore::shrink::promise_of;
-use firedrill_engine::explore::turning::{self, Question};
 use firedrill_engine::files::Content;
 use firedrill_engine::scenario::{Scenario, Seeds};
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::printable;
 use firedrill_reports::timeline::{Line, Weight, story};
 use firedrill_reports::why::{Differs, Share, TurningPoint, Why};
+use firedrill_search::explore::Lab;
+use firedrill_search::explore::shrink::promise_of;
+use firedrill_search::explore::turning::{self, Question};
+use firedrill_workflow::console::signals::StopRequest;
+use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run;
+use firedrill_workflow::failing_run::{Failing, Form};
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::results::outputs;
 use std::path::PathBuf;
 
 /// Events that are shown around the turning point.
@@ -63,7 +66,8 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     let progress = failing_run::Progress::new();
     let told = |runs| progress.show(runs);
     let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
-    let failing = failing_run::failing(cli, (&lab, &args.real), &args.name, args.seed, args.seeds.as_ref())?;
+    let failing =
+        failing_run::failing(&cli.scenarios, (&lab, &args.real), &args.name, args.seed, args.seeds.as_ref())?;
     let Failing { loaded, seed, ran, stem, .. } = &failing;
     let name = format!("{stem}.why.html");
     args.out.iter().try_for_each(|folder| outputs::must_have_room(folder, &[&name]))?;
@@ -99,7 +103,7 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     let is_real = told.records.programs.is_some();
     if args.runs.is_some() || !is_real {
         if is_real && let Some(cause) = &report.cause {
-            crate::cli::support::progress::say(&format!("cause: {}", printable(cause)));
+            firedrill_workflow::console::progress::say(&format!("cause: {}", printable(cause)));
         }
         add_turning_point(&mut report, &question, &lab);
     }

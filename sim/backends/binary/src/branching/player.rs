@@ -2,11 +2,11 @@
 
 use super::tape::{self, Input, Tape, TapeStep};
 use super::{Audience, Store};
-use crate::activity::{self, Phase};
 use crate::host;
 use crate::world::{BinaryWorld, Clients, Progress};
 use crate::{Branching, ProgramWorld, Report, Reuse, Usage};
 use firedrill_checkers::record::SimTime;
+use firedrill_simulator::activity::{self, Phase};
 use std::io;
 use std::rc::Rc;
 use std::time::{Duration, Instant};

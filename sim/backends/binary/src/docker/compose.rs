@@ -1,8 +1,8 @@
 //! Calls the real Compose, to read the user's files and to start their copy.
 
-use crate::activity;
 use crate::docker::api::Api;
 use crate::docker::{Request, Result};
+use firedrill_simulator::activity;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value;
 use std::collections::BTreeMap;

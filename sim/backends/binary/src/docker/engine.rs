@@ -103,7 +103,7 @@ impl Engine {
             let inspected = project.api.inspect(&agent.id)?;
             locked(&project.known).see_addresses(node, &inspected);
             self.clients.insert(node, agent);
-            crate::activity::leave_if_stopped();
+            firedrill_simulator::activity::leave_if_stopped();
         }
         // The observer counts as a further node, so that a container which loses power sends it nothing either.
         let inspected = project.api.inspect(&self.observer.id)?;

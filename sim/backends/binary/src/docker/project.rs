@@ -1,6 +1,5 @@
 //! Starts the harmless copy of a project, and removes it when it is dropped.
 
-use crate::activity::{self, Phase};
 use crate::docker::agent::{Launcher, Place};
 use crate::docker::api::{Api, text};
 use crate::docker::compose::Compose;
@@ -9,6 +8,7 @@ use crate::docker::events::{self, Known};
 use crate::docker::leftovers::{self, NAME_PREFIX};
 use crate::docker::{Container, Engine, Request, Result, StartError, harmless, locked};
 use firedrill_files::TemporaryFolder;
+use firedrill_simulator::activity::{self, Phase};
 use serde_json::Value;
 use std::hash::BuildHasher;
 use std::net::Ipv4Addr;

@@ -66,8 +66,8 @@ pub use symbols::{function_at, function_in};
 pub use template::Template;
 pub use tracee::{Fault, NativeCall, Stop, Tracee, checked};
 
-use crate::activity;
 use crate::host::Trouble;
+use firedrill_simulator::activity;
 use std::io;
 
 /// What all guests of one world share. It belongs to the thread that created it, because only that thread may trace them.

@@ -90,8 +90,8 @@ fn watch(state: &State, ended: &mpsc::Receiver<()>) {
         let Some(used) = super::CpuTimes::of(process).map(|times| times.user + times.system) else {
             continue;
         };
-        let is_due =
-            used.saturating_sub(*at_first.get_or_insert(used)) >= LIMIT || crate::activity::is_stopped();
+        let is_due = used.saturating_sub(*at_first.get_or_insert(used)) >= LIMIT
+            || firedrill_simulator::activity::is_stopped();
         if is_due && state.turn.load(Relaxed) == turn {
             state.fired.store(turn, Relaxed);
             let _ = kill(process, Signal::SIGSTOP);

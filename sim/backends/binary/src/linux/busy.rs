@@ -147,7 +147,10 @@ impl Linux {
             let program = String::from_utf8_lossy(&self.processes[process].name);
             let node = self.threads[id].node;
             let who = format!("{program} on {}", self.nodes[node].name);
-            crate::activity::announce_computation(&who, &self.describe_address(process, address));
+            firedrill_simulator::activity::announce_computation(
+                &who,
+                &self.describe_address(process, address),
+            );
         }
         // Following a thread is slow, and must not hold up a long computation.
         if alarms > *COUNTING_ALARMS.end() && !alarms.is_multiple_of(16) {

@@ -2,11 +2,11 @@
 //! seeds, so each image is prepared once and cached in memory.
 
 use super::last_lines::LastLines;
-use crate::activity::{self, Activity, Phase};
 use crate::guest::Cpu;
 use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, JobId, Linux, NAME_SERVER, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, KnownLoop, LoneFailure, Program, Sandbox, Start};
+use firedrill_simulator::activity::{self, Activity, Phase};
 use firedrill_simulator::kernel::{Latency, Settings};
 use firedrill_simulator::trace::StableHasher;
 use firedrill_simulator::world::{Data, Host, HostIndex};

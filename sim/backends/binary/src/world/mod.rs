@@ -39,12 +39,12 @@ pub(crate) use discovery::Discovered;
 pub(crate) use images::{digest_of_probe, output_of, run_alone, run_container};
 pub(crate) use snapshot::Snapshot;
 
-use crate::activity;
 use crate::linux::{Event, JobId, Linux};
 use crate::{DurableStep, ProgramWorld, Report};
 use firedrill_checkers::record::Sentence;
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_contract::{Inspection, Observation, Op, RequestId, Shard, SocketAddrV4};
+use firedrill_simulator::activity;
 use firedrill_simulator::shared::net::Change;
 use firedrill_simulator::simulation::Simulation;
 use firedrill_simulator::trace::{StableHasher, TraceHash};

@@ -4,10 +4,10 @@
 use super::last_lines::LastLines;
 use super::programs::RealNode;
 use super::{BinaryWorld, Member, Purpose, Task};
-use crate::activity::{self, Phase};
 use crate::linux::{JobId, SECOND};
 use crate::{Exit, Watcher};
 use firedrill_contract::{Random, stream};
+use firedrill_simulator::activity::{self, Phase};
 use std::time::Duration;
 
 /// Each of the three steps may take this long.

@@ -188,8 +188,8 @@ impl Ledger {
     }
 
     pub fn charge_step(&self, place: &Place) -> Result<(), Error> {
-        charge(&self.0.steps, 1, limits::SCRIPT_STEPS)
-            .ok_or_else(|| exceeded(place, &format!("{} evaluated shell commands", limits::SCRIPT_STEPS)))
+        charge(&self.0.steps, 1, limits::WORKFLOW_STEPS)
+            .ok_or_else(|| exceeded(place, &format!("{} steps of a workflow", limits::WORKFLOW_STEPS)))
     }
 
     /// Sorts every entry that was not used into ignored and not understood.

@@ -15,8 +15,8 @@ pub const ENTRIES: usize = 200_000;
 pub const YAML_MARKS: usize = 400_000;
 /// The nesting of YAML, variables, shell commands and included files.
 pub const DEPTH: usize = 64;
-/// The number of shell commands that are evaluated for all containers together.
-pub const SCRIPT_STEPS: usize = 200_000;
+/// The steps of Chaos Mesh workflows.
+pub const WORKFLOW_STEPS: usize = 200_000;
 /// The number of containers or pods of one service. Scenarios have a lower limit of their own.
 pub const REPLICAS: u32 = 1_000;
 

@@ -10,6 +10,7 @@
 mod commands;
 mod escapes;
 mod excerpts;
+pub mod fields;
 mod forms;
 mod matcher;
 mod names;

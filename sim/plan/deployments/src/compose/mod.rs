@@ -34,12 +34,6 @@ use firedrill_simulator::world::{Layout, Resolution};
 use plan::Plan;
 use std::collections::BTreeMap;
 
-/// The key of the digest that covers the variables of the shell.
-pub const SHELL: &str = "a variable of the shell";
-
-/// Begins the keys of those digests that are the mode of a mounted file or folder.
-pub const MODE: &str = "the mode of ";
-
 /// Each is at least one real process of this machine.
 const CONTAINERS_MAX: usize = 100;
 

@@ -1,5 +1,6 @@
 //! Defines a mistake in a description, with the place at which the user can correct it.
 
+use firedrill_files::secrets::fields::path_step;
 use std::fmt;
 
 /// What is wrong with a description, and where.
@@ -45,13 +46,5 @@ impl std::error::Error for Mistake {}
 impl From<Mistake> for String {
     fn from(mistake: Mistake) -> String {
         mistake.to_string()
-    }
-}
-
-/// Returns the part of a path that leads to this key: `.command`, or `["client.py"]` if the key would split the path.
-pub(crate) fn path_step(key: &str) -> String {
-    match key.is_empty() || key.contains(['.', '[', ']', '"']) {
-        true => format!("[{}]", serde_json::Value::from(key)),
-        false => format!(".{key}"),
     }
 }

@@ -23,7 +23,7 @@ mod templates;
 mod upgrade;
 
 pub use description::Config;
-pub(crate) use mistake::{Mistake, path_step};
+pub(crate) use mistake::Mistake;
 pub(crate) use observations::{Patterns, facts_of_role, role_among};
 pub use set_up_error::SetUpError;
 pub(crate) use templates::Variables;

@@ -11,7 +11,7 @@ mod places;
 
 pub use config::{Config, Place};
 
-use super::{Builder, Client, Network, Problem, SystemUnderTest};
+use super::{Builder, Client, Network, Problem, SystemSettings};
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::units::Span;
 use firedrill_contract::{Node, Shard};
@@ -34,7 +34,7 @@ use places::Machines;
 use std::rc::Rc;
 use std::sync::Arc;
 
-impl SystemUnderTest for Config {
+impl SystemSettings for Config {
     type System = Agent;
 
     fn worlds() -> Worlds<Self::System> {

@@ -1,8 +1,9 @@
 //! Validates the settings of a cluster, including the node names in them.
 
 use super::{Config, Reshard};
-use crate::{Mention, Problem};
+use crate::Problem;
 use firedrill_contract::units::Span;
+use firedrill_engine::system::Mention;
 use firedrill_protocols::cluster::settings::{EndpointType, HandOver};
 use firedrill_protocols::cluster::slots::{SLOTS, Slot};
 use firedrill_protocols::redis::client::library::Library;

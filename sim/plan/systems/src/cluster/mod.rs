@@ -7,7 +7,7 @@
 use super::redis_server::Real;
 use super::release::Release;
 use super::{
-    Builder, Client, Mention, Network, Problem, ProgramsError, RealPrograms, Servers, SystemUnderTest,
+    Builder, Client, Mention, Network, Problem, ProgramsError, RealPrograms, RealTimeServers, SystemSettings,
 };
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
@@ -48,7 +48,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 mod checks;
-pub mod migrations;
 mod programs;
 mod servers;
 
@@ -316,7 +315,7 @@ impl ClientConfig {
     }
 }
 
-impl SystemUnderTest for Config {
+impl SystemSettings for Config {
     type System = Cluster;
 
     fn worlds() -> Worlds<Self::System> {
@@ -371,7 +370,7 @@ impl SystemUnderTest for Config {
         build.build()
     }
 
-    fn servers(&self) -> Option<Servers> {
+    fn servers(&self) -> Option<RealTimeServers> {
         self.real_servers()
     }
 

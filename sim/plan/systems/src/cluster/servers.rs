@@ -1,11 +1,11 @@
 //! Runs real Redis or Valkey cluster nodes instead of the modelled ones. Their `nodes.conf` is written in advance, so
 //! that they form a cluster from the start.
 
-use super::migrations::follows;
 use super::{Config, PORT_BUS};
-use crate::Servers;
+use crate::RealTimeServers;
 use crate::redis_server::{self as real, accepts_writes, ask, common, data_log, is_linked, parse, time_of};
 use firedrill_contract::{Mark, Observation, Role, Shard, SocketAddrV4};
+use firedrill_engine::run::migrations::follows;
 use firedrill_protocols::cluster::bus::NodeId;
 use firedrill_protocols::cluster::quirks::Quirks;
 use firedrill_protocols::cluster::settings::{EndpointType, HandOver, NodeSpec, Options, RulesPatch};
@@ -103,11 +103,11 @@ impl Config {
     }
 
     /// The real servers that are wanted, if any.
-    pub(super) fn real_servers(&self) -> Option<Servers> {
+    pub(super) fn real_servers(&self) -> Option<RealTimeServers> {
         let program = self.run.clone()?;
         let only_modelled = self.only_modelled(&real::lacks(&program));
         let persistence = self.durability.persistence_of(*self.version);
-        Some(Servers { program, only_modelled, persistence, named: false })
+        Some(RealTimeServers { program, only_modelled, persistence, named: false })
     }
 
     /// The settings with which real servers are not started in real time. `lacks` tells the options that their release does not have.
@@ -267,7 +267,7 @@ fn is_settled(ready_at: Option<u32>, line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::SystemUnderTest;
+    use crate::SystemSettings;
     use firedrill_simulator::layout::SIMULATED;
 
     /// Nodes with these shards; ports from 1.

@@ -1,5 +1,6 @@
 //! Defines the system `memgraph`, which has coordinators, data instances, and clients that follow Bolt routing tables.
 
+pub(crate) mod accounts;
 mod names;
 mod service;
 mod settings;
@@ -7,7 +8,7 @@ mod standalone;
 
 pub use settings::Config;
 
-use super::{Builder, Client, Mention, Network, Problem, SystemUnderTest};
+use super::{Builder, Client, Mention, Network, Problem, SystemSettings};
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::units::Span;
@@ -41,7 +42,7 @@ struct Machines {
     instances: Vec<HostIndex>,
 }
 
-impl SystemUnderTest for Config {
+impl SystemSettings for Config {
     type System = Memgraph;
 
     fn worlds() -> Worlds<Self::System> {

@@ -42,12 +42,12 @@ impl SystemConfig {
             SystemConfig::Cluster(cluster) => *cluster.version,
             _ => return system,
         };
-        system.run(self.program().unwrap_or(usual_program(version)));
+        system.set_program(self.program().unwrap_or(usual_program(version)));
         system
     }
 
     /// Lets a real client library or real HAProxy run beside the real servers; false: this system has no such part.
-    pub fn run_with(&mut self, companion: &str) -> bool {
+    pub fn add_companion(&mut self, companion: &str) -> bool {
         let library = serde_json::from_value(companion.into()).ok();
         match (self, library) {
             (SystemConfig::Sentinel(it), None) => it.real.haproxy = Some(companion.to_owned()),
@@ -58,17 +58,12 @@ impl SystemConfig {
         true
     }
 
-    fn real(&self) -> Option<&Real> {
+    pub(crate) fn real(&self) -> Option<&Real> {
         match self {
             SystemConfig::Sentinel(it) => Some(&it.real),
             SystemConfig::Cluster(it) => Some(&it.real),
             _ => None,
         }
-    }
-
-    /// Whether real servers get the option that this entry of `not_simulated` is about.
-    pub fn real_servers_cover(&self, entry: &str) -> bool {
-        self.real().is_some_and(|real| real.covers.iter().any(|covered| covered == entry))
     }
 
     /// The companions that [`SystemConfig::run_with`] has set.

@@ -3,7 +3,7 @@
 use super::redis_server::Real;
 use super::release::Release;
 use super::{
-    Builder, Client, Mention, Network, Problem, ProgramsError, RealPrograms, Servers, SystemUnderTest,
+    Builder, Client, Mention, Network, Problem, ProgramsError, RealPrograms, RealTimeServers, SystemSettings,
     redis_server,
 };
 use firedrill_checkers::measure::Voters;
@@ -328,7 +328,7 @@ fn client_node(
     }
 }
 
-impl SystemUnderTest for Config {
+impl SystemSettings for Config {
     type System = SentinelSystem;
 
     fn worlds() -> Worlds<Self::System> {
@@ -486,10 +486,10 @@ impl SystemUnderTest for Config {
         Some(Rc::new(RespByName(Rc::new(names.filter_map(address).collect()))))
     }
 
-    fn servers(&self) -> Option<Servers> {
+    fn servers(&self) -> Option<RealTimeServers> {
         let data = &self.data;
         let program = self.run.clone()?;
-        Some(Servers {
+        Some(RealTimeServers {
             only_modelled: self.only_modelled(&redis_server::lacks(&program)),
             program,
             persistence: data.durability.persistence_of(self.version()),

@@ -190,11 +190,6 @@ pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
     }
 }
 
-/// Whether a run of this system can tell which node is the primary, and therefore whether a failover took place.
-pub fn show_failovers(system: &SystemConfig) -> bool {
-    system.topology().is_none_or(|topology| topology.has_primary)
-}
-
 /// Returns the application that checks make the workload, if the system has one.
 pub fn tested_application(system: &SystemConfig) -> Option<&TestedApplication> {
     match system {

@@ -1,7 +1,7 @@
 //! Defines capsules. A capsule is a file that describes one run, so that the run can be shared and replayed. It
 //! refers to the passwords of its scenario, and names files by their paths from the working folder.
 
-use super::ENGINE;
+use super::build_id;
 use crate::passwords::refer_to_passwords;
 use crate::scenario::{LoadError, Loaded, Scenario, decode, load_recorded, parse, references, reread};
 use firedrill_checkers::record::FaultRecord;
@@ -69,7 +69,7 @@ impl Capsule {
     pub fn of(scenario: &Scenario, seed: u64, outcome: &crate::run::Outcome, line: &RunLine) -> Self {
         Capsule {
             capsule: VERSION,
-            engine: ENGINE.to_owned(),
+            engine: build_id().to_owned(),
             scenario: scenario.clone(),
             seed: Seed(seed),
             backend: line.backend.clone(),
@@ -206,7 +206,7 @@ const FORMER_DEFAULTS: [(&str, &str, &str); 5] = [
 ];
 
 /// Returns the capsule's scenario with the former defaults filled in, or `None` if it lacks none of these settings.
-fn with_former_defaults(capsule: &str) -> Option<Scenario> {
+pub fn with_former_defaults(capsule: &str) -> Option<Scenario> {
     let mut capsule: Value = serde_json::from_str(capsule).ok()?;
     let mut scenario = capsule.get_mut("scenario")?.take();
     let mut lacks_some = false;
@@ -219,31 +219,4 @@ fn with_former_defaults(capsule: &str) -> Option<Scenario> {
         }
     }
     lacks_some.then(|| reread(&scenario.to_string()))?
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn runs_of_the_first_release_keep_the_settings_that_it_did_not_have() {
-        let scenario = |system: &str| {
-            format!(
-                r#"{{"capsule": 1, "scenario": {{"version": 1, "name": "a", "story": "s", "system": {system}, "network": {{}},
-                "workload": {{"append": {{"clients": 1, "rate": "10/s", "op_timeout": "1s"}}}}, "duration": "30s", "faults": [],
-                "expect": ["converged"], "seeds": "1"}}}}"#
-            )
-        };
-        let settings = |system: &str| {
-            let scenario = with_former_defaults(&scenario(system)).expect("it lacks some");
-            serde_json::to_value(scenario).expect("a scenario is JSON")
-        };
-        let memgraph = settings(r#"{"memgraph": {}}"#);
-        assert_eq!(memgraph["system"]["memgraph"]["version"], "3.13");
-        assert_eq!(memgraph["network"]["syn_linear_timeouts"], 0);
-        let sentinel = settings(r#"{"sentinel": {"data": {"persistence": "snapshots"}}}"#);
-        assert_eq!(sentinel["system"]["sentinel"]["data"]["save"], "60 1");
-        let own = settings(r#"{"memgraph": {"version": "3.12"}}"#);
-        assert_eq!(own["system"]["memgraph"]["version"], "3.12");
-    }
 }

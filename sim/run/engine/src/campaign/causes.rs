@@ -15,7 +15,7 @@ const GROUPS: [&str; 8] =
 /// Returns the clues of a run. Those of real programs need records with notes.
 pub(super) fn clues(scenario: &Scenario, records: &Records, measurement: &Measurement) -> Vec<Clue> {
     let mut known = match records.programs {
-        Some(_) => firedrill_systems::servers::knowledge(&scenario.system),
+        Some(_) => scenario.system.knowledge(),
         None => Default::default(),
     };
     let is_single = |target: &str| {

@@ -431,7 +431,8 @@ mod tests {
     #[test]
     fn a_disk_fault_still_excuses_an_exit_in_a_stored_run_of_an_earlier_release() {
         let is_unexplained = |faults: serde_json::Value, how: &str, is_examined: bool| {
-            let scenario = json!({"name": "a", "system": {"sentinel": {}}, "faults": faults}).to_string();
+            let scenario = json!({"name": "a", "system": {"own": {"servers": ["data-1"]}}, "faults": faults})
+                .to_string();
             let programs = json!({"crashes": [{"node": "data-1", "how": how, "is_examined": is_examined}]});
             let measurement =
                 Measurement { programs: serde_json::from_value(programs).unwrap(), ..Measurement::default() };

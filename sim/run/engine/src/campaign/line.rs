@@ -2,7 +2,7 @@
 
 use super::verdict::expectations_of;
 use super::{Job, causes};
-use crate::backends::{Backend, binary};
+use crate::backends::{Backend, FinishedRun, RunOptions};
 use crate::run::time::{Moment, START, moment};
 use crate::run::{self, Continuation, Detail, Outcome, run_alike};
 use crate::scenario::Scenario;
@@ -32,19 +32,12 @@ pub(super) fn run_with_line(job: &Job, seed: u64, mut detail: Detail) -> (Outcom
     // The symptoms of a failure come from the logs of real programs, which a run keeps as notes.
     detail.notes |= job.backend.has_programs() || tracing::enabled!(tracing::Level::DEBUG);
 
-    let (outcome, other_cpu) = run_on_backend(job, seed, &detail);
+    let FinishedRun { outcome, cost, .. } =
+        job.backend.run_with(scenario, seed, &detail, RunOptions::default());
     let measurement = run::measure(scenario, &outcome.records);
     let mut line = line_from(job, seed, &outcome, measurement);
-    line.cpu_seconds = Some((thread_cpu.elapsed() + other_cpu).as_secs_f64());
+    line.cpu_seconds = Some((thread_cpu.elapsed() + cost.programs_cpu + cost.supervisor_cpu).as_secs_f64());
     (outcome, line)
-}
-
-/// Runs one seed, and also returns the CPU time that it has cost outside this thread.
-fn run_on_backend(job: &Job, seed: u64, detail: &Detail) -> (Outcome, Duration) {
-    match job.backend {
-        Backend::Binary => binary::run_timed(&job.loaded.scenario, seed, detail),
-        other => (other.run(&job.loaded.scenario, seed, detail), Duration::ZERO),
-    }
 }
 
 /// Runs one seed of several jobs whose runs are identical until the first fault, and passes the lines to `done`. The
@@ -84,14 +77,18 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
     }
     let thread_cpu = cpu_time::ThreadTime::now();
     let detail = Detail { watch: true, notes: job.backend.has_programs(), ..Detail::default() };
-    let (outcome, other_cpu) = run_on_backend(job, seed, &detail);
+    let FinishedRun { outcome, cost, .. } =
+        job.backend.run_with(&job.loaded.scenario, seed, &detail, RunOptions::default());
     let mut measurement = run::measure(scenario, &outcome.records);
     let has_ended_early = outcome.records.end < moment(scenario.duration);
     if has_ended_early && measurement.problems().is_empty() {
         measurement = of_stopped_run(measurement, outcome.records.end.time_since(START));
     }
     let line = line_from(job, seed, &outcome, measurement);
-    RunLine { cpu_seconds: Some((thread_cpu.elapsed() + other_cpu).as_secs_f64()), ..line }
+    RunLine {
+        cpu_seconds: Some((thread_cpu.elapsed() + cost.programs_cpu + cost.supervisor_cpu).as_secs_f64()),
+        ..line
+    }
 }
 
 /// Whether [`line_until_broken`] can end a run of this scenario early.
@@ -177,10 +174,7 @@ pub fn line_from(job: &Job, seed: u64, outcome: &Outcome, mut measurement: Measu
 
 /// Returns the name of the world in which a job runs. A user's own code has a world that no [`Backend`] selects.
 pub(super) fn world_of(job: &Job) -> &'static str {
-    match job.loaded.scenario.system {
-        firedrill_systems::SystemConfig::Own(_) => "own",
-        _ => job.backend.name(),
-    }
+    if job.loaded.scenario.system.own_servers().is_some() { "own" } else { job.backend.name() }
 }
 
 /// Returns a digest of the whole scenario, which shows whether a stored run was made with these settings.

@@ -23,17 +23,17 @@ mod violations;
 mod warnings;
 mod work;
 
-pub use capsule::{Capsule, CapsuleError};
+pub use capsule::{Capsule, CapsuleError, with_former_defaults};
 pub use causes::cause_of;
 pub use cross_check::cross_check;
 pub use evidence::has_unexplained_crash;
-pub use firedrill_deployments::passwords::fields_with_passwords;
 pub use line::{can_end_at_violation, line_from, line_of, line_until_broken, line_without_digest, lines_of};
 pub use made::MadeRuns;
 pub use order::breadth_first;
 pub use plan::{Part, Plan, PlannedJob};
+pub use position::Position;
 pub use records::{PACKED, pack, pack_run, unpack, unpack_outline, unpack_run};
-pub use run_digest::{Circumstance, RunDigest, checked_replay};
+pub use run_digest::{Circumstance, RunDigest, checked_replay, sum_of};
 pub use runs::{Lines, Runs};
 pub use setup::Setup;
 pub use start_views::StartViews;
@@ -57,8 +57,10 @@ use firedrill_gallery::BUILT_IN;
 use firedrill_reports::result::{ScenarioSummary, Seed, StoredRun};
 use firedrill_reports::text::shell_word;
 
-/// The build id, which is a digest of the sources from which this program was built.
-pub const ENGINE: &str = env!("FIREDRILL_ENGINE");
+/// Returns the build id, which is a digest of the sources from which this program was built.
+pub fn build_id() -> &'static str {
+    crate::system::registry().build_id
+}
 
 /// A scenario and the seeds to run it with.
 #[derive(Clone, Debug)]
@@ -89,22 +91,12 @@ pub fn replay_command(job: &Job, seed: u64) -> String {
 /// Returns the flags that select this backend, and the scenario's real program if the backend runs it. Each flag begins
 /// with a space.
 pub fn backend_flags(backend: Backend, scenario: &Scenario) -> String {
-    let run_flag = match scenario.system.program() {
-        Some(program) => format!(" --run {}", shell_word(program)),
-        None => String::new(),
-    };
+    let programs = scenario.system.flags_for_programs(backend);
     match backend {
-        Backend::Kernel => String::new(),
-        Backend::Binary => {
-            let is_usual = crate::backends::installation::is_usual(&scenario.system);
-            let mut flags = if is_usual { " --real".to_owned() } else { run_flag };
-            for name in scenario.system.companions() {
-                flags += &format!(" --with {}", shell_word(&name));
-            }
-            flags
+        Backend::Kernel | Backend::Binary => programs,
+        Backend::Turmoil | Backend::Tcp | Backend::Docker => {
+            format!(" --backend {}{programs}", backend.name())
         }
-        Backend::Tcp => format!(" --backend {}{run_flag}", backend.name()),
-        Backend::Turmoil | Backend::Docker => format!(" --backend {}", backend.name()),
     }
 }
 

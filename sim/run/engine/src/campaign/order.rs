@@ -4,7 +4,7 @@
 //! A start is named by its own seed.
 
 use super::{Job, Task};
-use crate::backends::{Backend, binary};
+use crate::backends::{Backend, starts};
 use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -61,7 +61,7 @@ fn order_jobs(jobs: &[Job], failure_rank: &dyn Fn(&Job) -> Option<usize>) -> Vec
     for (index, job) in jobs.iter().enumerate() {
         let own = Priority { rank: failure_rank(job).unwrap_or(usize::MAX), job: index };
         // Models share nothing between runs, so they belong to no group.
-        let first_fault = (job.backend == Backend::Binary).then(|| binary::first_fault(&job.loaded.scenario));
+        let first_fault = (job.backend == Backend::Binary).then(|| starts::first_fault(&job.loaded.scenario));
         if let Some(first_fault) = first_fault {
             let best = best_by_first_fault.entry(first_fault).or_insert(own);
             *best = own.min(*best);
@@ -76,7 +76,7 @@ fn order_jobs(jobs: &[Job], failure_rank: &dyn Fn(&Job) -> Option<usize>) -> Vec
 }
 
 fn start_of(jobs: &[Job], task: &Task) -> u64 {
-    binary::seed_of_start(&jobs[task.job].loaded.scenario.system, task.seed)
+    starts::seed_of(&jobs[task.job].loaded.scenario.system, task.seed)
 }
 
 /// Hands out the tasks of real programs. Two threads cannot use one snapshot at the same time, so each thread gets a start
@@ -120,7 +120,7 @@ impl StartQueue {
         if jobs.iter().any(|job| job.backend != Backend::Binary) {
             return None;
         }
-        binary::expect_runs_of(jobs.iter().map(|job| &job.loaded.scenario));
+        starts::expect_runs_of(jobs.iter().map(|job| &job.loaded.scenario));
         Some(StartQueue::new(tasks.iter().map(|task| start_of(jobs, task)).collect(), in_order))
     }
 
@@ -254,7 +254,7 @@ mod tests {
     fn ordered(backend: Backend) -> Vec<String> {
         let job = |(name, at): (&str, &str)| {
             let crash = serde_json::json!({"crash": {"target": "primary", "at": at}});
-            let text = serde_json::json!({"name": name, "system": {"sentinel": {}}, "faults": [crash]});
+            let text = serde_json::json!({"name": name, "system": {"own": {"servers": ["data-1"]}}, "faults": [crash]});
             let loaded = crate::scenario::load_text(&text.to_string(), name).expect("the scenario is valid");
             Job { loaded, seeds: vec![1, 2], own_seeds: true, backend }
         };

@@ -1,7 +1,7 @@
 //! Defines the plan of a campaign, which is stored in `campaign.json`, and splits a campaign into parts for several
 //! machines.
 
-use super::{ENGINE, Job};
+use super::{Job, build_id};
 use crate::passwords::text_with_references;
 use crate::scenario::{Seeds, SeedsError};
 use serde::{Deserialize, Serialize};
@@ -61,7 +61,7 @@ impl Plan {
             own_seeds: job.own_seeds,
             backend: job.backend.name().to_owned(),
         });
-        Plan { campaign: VERSION, engine: ENGINE.to_owned(), part, jobs: planned.collect() }
+        Plan { campaign: VERSION, engine: build_id().to_owned(), part, jobs: planned.collect() }
     }
 
     /// Whether its accepted risks have the wider meaning of the first format.
@@ -176,7 +176,7 @@ mod tests {
             ranges in prop::collection::vec(prop::collection::vec((0..30u64, 0..9u64), 1..4), 1..4),
             (of, number) in (1..7usize).prop_flat_map(|of| (Just(of), 1..=of)),
         ) {
-            let text = r#"{"name": "a", "system": {"raft": {}}, "workload": {"append": {}}, "duration": "20s"}"#;
+            let text = r#"{"name": "a", "system": {"own": {"servers": ["one"]}}, "workload": {"append": {}}, "duration": "20s"}"#;
             let loaded = crate::scenario::load_text(text, "a").unwrap();
             let job = |ranges: &Vec<(u64, u64)>| {
                 let text: Vec<String> = ranges.iter().map(|(from, more)| format!("{from}..{}", from + more)).collect();

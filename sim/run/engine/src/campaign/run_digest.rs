@@ -1,7 +1,6 @@
 //! Lets a printed command carry the digest of its run, and enough about that run's circumstances to name why a replay differs.
 
-use super::{ENGINE, Job, replay_command};
-use crate::backends::fingerprints::sum_of;
+use super::{Job, build_id, replay_command};
 use firedrill_checkers::measure::Linearizability;
 use firedrill_reports::result::{FailureLine, RunLine};
 use std::fmt;
@@ -53,7 +52,7 @@ impl RunDigest {
             return None;
         }
         let drill = super::setup::without_paths(scenario).unwrap_or_else(|| line.scenario_hash.clone());
-        let mut texts = vec![ENGINE.to_owned(), drill + &line.backend + &line.seed.to_string()];
+        let mut texts = vec![build_id().to_owned(), drill + &line.backend + &line.seed.to_string()];
         if let Some(it) = measured.programs.as_ref().map(|programs| programs.fingerprints.clone()) {
             texts.push(sum_of(it.files.values()));
             // The lines of earlier releases lack the rest.
@@ -116,4 +115,12 @@ impl FromStr for RunDigest {
             .then(|| RunDigest { trace: trace.to_owned(), circumstances: rest.to_owned() })
             .ok_or("expected the whole value that `run` has printed, or a `trace_hash` of runs.jsonl")
     }
+}
+
+/// A digest that does not depend on the order of the texts, which is that of paths on the host.
+pub fn sum_of(texts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> String {
+    format!(
+        "{:016x}",
+        texts.into_iter().map(|text| xxhash_rust::xxh3::xxh3_64(text.as_ref())).fold(0, u64::wrapping_add)
+    )
 }

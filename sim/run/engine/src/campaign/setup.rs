@@ -1,7 +1,7 @@
 //! Identifies the files, images and variables with which containers ran, so that a replay notices when it would make another run.
 
 use crate::scenario::Scenario;
-use firedrill_deployments::compose::{MODE, SHELL};
+use firedrill_checkers::record::programs::{MODE, SHELL};
 use std::fmt;
 use std::str::FromStr;
 
@@ -18,7 +18,7 @@ pub struct Setup {
 
 /// Returns a drill of containers as text. Its paths depend on the working folder, and its other fields have digests of their own.
 pub(super) fn without_paths(scenario: &Scenario) -> Option<String> {
-    let mut drill = scenario.system.containers().map(|_| scenario.to_value())?;
+    let mut drill = scenario.system.container_set().map(|_| scenario.to_value())?;
     if let Some(fields) = drill["system"][scenario.system.name()].as_object_mut() {
         fields.retain(|name, _| {
             !["files", "upgrade_files", "env_files", "images", "digests", "shell"].contains(&name.as_str())
@@ -29,14 +29,14 @@ pub(super) fn without_paths(scenario: &Scenario) -> Option<String> {
 
 /// Returns the modes of the mounted files as one text.
 pub(super) fn modes(scenario: &Scenario) -> String {
-    let digests = scenario.system.containers().into_iter().flat_map(|it| it.stored_digests());
+    let digests = scenario.system.container_set().into_iter().flat_map(|it| it.stored_digests());
     digests.filter(|(name, _)| name.starts_with(MODE)).map(|(_, mode)| mode.as_str()).collect()
 }
 
 impl Setup {
     /// Returns `None` for a system without containers. The digests in the scenario must be the present ones.
     pub fn of(scenario: &Scenario) -> Option<Setup> {
-        let digests = scenario.system.containers()?.stored_digests();
+        let digests = scenario.system.container_set()?.stored_digests();
         let drill = without_paths(scenario)?;
         let mut files = String::new();
         let mut images = String::new();

@@ -5,7 +5,8 @@
 
 use super::Job;
 use super::position::Position;
-use crate::backends::binary;
+use crate::backends::{Backend, FinishedRun, RunOptions, starts};
+use crate::run::Detail;
 use crate::scenario::{At, Scenario};
 use firedrill_simulator::view::View;
 use std::collections::BTreeMap;
@@ -36,7 +37,7 @@ impl StartViews {
         let mut deployments = BTreeMap::new();
         let mut scouts = BTreeMap::<u64, Scenario>::new();
         for scenario in jobs.iter().map(|job| &job.loaded.scenario) {
-            let deployment = binary::deployment_of(scenario);
+            let deployment = starts::deployment_of(scenario);
             deployments.insert(scenario.name.clone(), deployment);
             if scouts
                 .get(&deployment)
@@ -50,7 +51,7 @@ impl StartViews {
 
     /// Returns the seed of the start from which a run continues.
     pub fn start_of(scenario: &Scenario, seed: u64) -> u64 {
-        binary::seed_of_start(&scenario.system, seed)
+        starts::seed_of(&scenario.system, seed)
     }
 
     /// Makes the start of a run, unless a thread has begun that already. This is cheap while its snapshot exists.
@@ -83,7 +84,11 @@ impl StartViews {
 
     fn make(&self, scenario: &Scenario, seed: u64) -> Option<StartView> {
         let scout = &self.scouts[&self.deployments[&scenario.name]];
-        let (outcome, view) = binary::run_to_first_fault(scout, Self::start_of(scenario, seed));
+        // The runs of a campaign record notes, and only runs that agree in this share a snapshot.
+        let detail = Detail { notes: true, ..Detail::default() };
+        let options = RunOptions { ends_at_first_fault: true, ..RunOptions::default() };
+        let FinishedRun { outcome, view, .. } =
+            Backend::Binary.run_with(scout, Self::start_of(scenario, seed), &detail, options);
         let programs = outcome.records.programs?;
         let is_healthy = outcome.records.roll_calls.is_none_or(|checks| checks.at_start.is_empty());
         let has_crash = !programs.crashes.is_empty();

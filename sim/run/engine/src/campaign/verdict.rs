@@ -18,7 +18,6 @@ use firedrill_reports::result::{
 use firedrill_reports::summarise::gather::Gatherer;
 use firedrill_reports::summarise::recovery_target;
 use firedrill_reports::text::LOG_LINE;
-use firedrill_systems::SystemConfig;
 use std::borrow::Borrow;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -227,7 +226,7 @@ fn with_description(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
     let mut summary = ScenarioSummary {
         name: scenario.name.clone(),
         system: scenario.system.name().to_owned(),
-        is_pika: matches!(&scenario.system, SystemConfig::Sentinel(config) if config.version.is_pika()),
+        is_pika: scenario.system.is_pika(),
         backend: world_of(job).to_owned(),
         story: scenario.story.clone(),
         source: scenario.source.clone().unwrap_or_default(),

@@ -7,16 +7,11 @@ use firedrill_checkers::record::NodeClass;
 use firedrill_files::input::nearest::nearest;
 use firedrill_reports::summarise::recovery_target;
 use firedrill_reports::text::plural;
-use firedrill_systems::{Problem, SystemConfig};
 
 /// Returns the warnings about a scenario, for `validate` and for the results of its runs.
 pub fn warnings(scenario: &Scenario) -> Vec<String> {
-    [of_settings(scenario), cut_short(scenario), missing_program(scenario).into_iter().collect()].concat()
-}
-
-fn missing_program(scenario: &Scenario) -> Option<String> {
-    let SystemConfig::Programs(system) = &scenario.system else { return None };
-    system.find_installed().err().map(|why| format!("It cannot run on this machine, because {why}."))
+    [of_settings(scenario), cut_short(scenario), scenario.system.missing_program().into_iter().collect()]
+        .concat()
 }
 
 /// Returns the warnings that do not concern the length of faults, which runs report more exactly.
@@ -29,19 +24,20 @@ pub(super) fn of_settings(scenario: &Scenario) -> Vec<String> {
         )),
         _ => None,
     });
-    let hopeless = scenario.system.problems().into_iter().filter_map(|problem| match problem {
-        Problem::Hopeless(what) => Some(what),
-        Problem::Impossible(_) => None,
-    });
     let half_repeated = scenario.faults.iter().enumerate().filter_map(|(at, fault)| match fault {
         Fault::Cut(cut) => cut.half_repeated().map(|why| format!("`faults[{at}].cut` begins once. {why}.")),
         _ => None,
     });
-    let found = hopeless.chain(crowd).chain(half_repeated).chain(coarse_probe(scenario));
+    let found = scenario
+        .system
+        .hopeless_settings()
+        .into_iter()
+        .chain(scenario.system.warnings(scenario))
+        .chain(crowd)
+        .chain(half_repeated)
+        .chain(coarse_probe(scenario));
     found
         .chain(claims_nothing(scenario))
-        .chain(disk_without_log(scenario))
-        .chain(turned_away(scenario))
         .chain(compared_by_nothing(scenario))
         .chain(large(scenario))
         .collect()
@@ -56,8 +52,7 @@ fn coarse_probe(scenario: &Scenario) -> Option<String> {
         let coarse = format!(
             "`probe.resolution` is {resolution} ms, more than a hundredth of the target of {target} ms."
         );
-        return waiting_probe(scenario)
-            .or((resolution > FINEST_NEEDED_MS.max(target / 100.0)).then_some(coarse));
+        return (resolution > FINEST_NEEDED_MS.max(target / 100.0)).then_some(coarse);
     }
     let every = scenario.probe.every.0.as_secs_f64() * 1e3;
     let precision = match scenario.system.needs_real_programs() {
@@ -70,19 +65,6 @@ fn coarse_probe(scenario: &Scenario) -> Option<String> {
     (every * 100.0 > target).then(|| {
         format!(
             "Probes are {every} ms apart, more than a hundredth of the target of {target} ms: {precision}."
-        )
-    })
-}
-
-/// Warns if the probes cannot reach their resolution, because a client program handles one operation at a time.
-fn waiting_probe(scenario: &Scenario) -> Option<String> {
-    let SystemConfig::Programs(system) = &scenario.system else { return None };
-    let client = serde_json::to_value(system.client.as_ref()?).ok()?;
-    client["protocol"].is_null().then(|| {
-        format!(
-            "Recovery times include the timeouts of the client program, up to {}. A built-in client (`protocol` in `client`) \
-             measures to `probe.resolution`.",
-            scenario.probe.deadline
         )
     })
 }
@@ -126,21 +108,6 @@ fn claims_nothing(scenario: &Scenario) -> Option<String> {
     })
 }
 
-/// Warns about a disk fault on servers without an append-only file, which it affects only while they save a snapshot.
-/// Two cases get no warning: a full disk is aimed at snapshots, and a disk fault beside another fault is aimed at the
-/// files that sentinels and cluster nodes sync during a failover.
-fn disk_without_log(scenario: &Scenario) -> Option<String> {
-    let is_for_logs = |fault: &Fault| matches!(fault, Fault::Disk(disk) if disk.harm != DiskHarm::Full);
-    if scenario.faults.is_empty() || !scenario.faults.iter().all(is_for_logs) {
-        return None;
-    }
-    let setting = scenario.system.log_setting_if_off()?;
-    Some(format!(
-        "`faults[0].disk` may have no effect: the servers keep no append-only file, as by default, and use the disk \
-         only to save snapshots. `{setting}: \"log_every_second\"` turns the file on (`appendonly yes`)."
-    ))
-}
-
 /// Warns if a `compare:` tag, which requests a table of a metric, names an unknown metric. Other tags are free text.
 fn compared_by_nothing(scenario: &Scenario) -> Option<String> {
     let metrics = scenario.tags.iter().filter_map(|tag| tag.strip_prefix("compare:"));
@@ -148,17 +115,4 @@ fn compared_by_nothing(scenario: &Scenario) -> Option<String> {
     let near = nearest(unknown, registry::METRICS.iter().map(|known| known.name));
     let help = near.map_or(String::new(), |near| format!(" Did you mean `{near}`?"));
     Some(format!("The tag `compare:{unknown}` makes no table: there is no such metric.{help}"))
-}
-
-/// Warns if the data nodes of the system `agent` accept fewer connections than there are clients.
-fn turned_away(scenario: &Scenario) -> Option<String> {
-    let SystemConfig::Agent(agent) = &scenario.system else { return None };
-    let served = agent.routing.max_connections as usize;
-    let clients = clients_of(scenario).iter().filter(|client| client.class != NodeClass::Service).count();
-    (0 < served && served < clients).then(|| {
-        format!(
-            "`max_connections` is {served}, and {clients} clients connect (those of the workload, and the probe that \
-             measures outages). A data node serves the first {served}, and refuses the others until one of them disconnects."
-        )
-    })
 }

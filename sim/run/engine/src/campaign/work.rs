@@ -5,10 +5,10 @@
 
 use super::order::{StartQueue, start_worth_joining};
 use super::{Job, lines_of, replay_command};
-use crate::backends::activity;
 use crate::run::beginning;
 use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::RunLine;
+use firedrill_simulator::activity;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -238,7 +238,7 @@ impl<'a> Schedule<'a> {
                 let assignment = queue.lock().expect(NOT_POISONED).next(previous, suggested_start)?;
                 // This waits for processes to exit, so it happens outside the lock.
                 if let Some(start) = assignment.finished_start {
-                    crate::backends::binary::drop_start(start);
+                    (crate::system::registry().drop_start)(start);
                 }
                 Some(assignment.task..assignment.task + 1)
             }

@@ -1,6 +1,5 @@
 //! Hands the records of a run to the judges in `firedrill-checkers`, and adds the figures that need knowledge of the system.
 
-use super::accounts;
 use super::time::moment;
 use crate::scenario::{Bursts, Evidence, Promise, Scenario, Workload};
 use firedrill_checkers::expect::registry::{BROKEN_PROMISES, DAMAGE, FAILED_PROPERTIES, UNWRITTEN};
@@ -15,7 +14,9 @@ use firedrill_checkers::record::{Records, SimTime};
 pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     let check_linearizability = |survivors| match super::stoppable::check(scenario, records, survivors) {
         // The accounts of the bank workload can show a violation that no single key shows.
-        Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
+        Linearizability::Holds => {
+            scenario.system.judge_further_data(scenario, records).unwrap_or(Linearizability::Holds)
+        }
         other => other,
     };
     let mut measured = judge::measure(records, &terms(scenario, records), check_linearizability);
@@ -29,7 +30,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     super::logs::measure(scenario, records, &mut measured.extra);
     if let Some(programs) = &mut measured.programs {
         for crash in &mut programs.crashes {
-            let cause = super::crashes::cause(crash, &scenario.system, records);
+            let cause = super::crashes::cause(crash, &*scenario.system, records);
             crash.provoked_by = cause.map(|fault| fault.label.clone());
             crash.is_examined = true;
         }
@@ -39,7 +40,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
 
 /// Returns what a scenario expects without stating it: a server makes up no values or messages, keeps its promises, and
 /// takes no damage.
-pub(crate) fn implied_expectations(scenario: &Scenario) -> Vec<Expectation> {
+pub fn implied_expectations(scenario: &Scenario) -> Vec<Expectation> {
     let stated = &scenario.expect;
     let made_up = if matches!(scenario.workload, Workload::Queue(_)) { "rpo.unexpected" } else { UNWRITTEN };
     let has_transactions = scenario.workload.load().bursts.as_ref().is_some_and(|it| it.transactions > 0);

@@ -15,7 +15,7 @@ pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTre
 }
 
 /// Counts the lines of these records for each metric of the scenario.
-pub(crate) fn counts(scenario: &Scenario, records: &Records) -> BTreeMap<String, u64> {
+pub fn counts(scenario: &Scenario, records: &Records) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for metric in metrics(scenario) {
         let Some((kind, pattern)) = kind_and_pattern(&metric) else { continue };

@@ -22,7 +22,7 @@ fn spoils_files(fault: &FaultRecord) -> bool {
 }
 
 /// Whether every fault that lasts for some time has ended. The last test command expects a deployment that can recover.
-pub(crate) fn are_faults_over(records: &Records) -> bool {
+pub fn are_faults_over(records: &Records) -> bool {
     use FaultKind::{Crash, Cut, Disk, Dns, Hang, HostCrash, Pause, Slow, Suspend, Terminate};
     let lasts = |fault: &FaultRecord| {
         matches!(

@@ -12,7 +12,7 @@ pub(super) fn watch_of(scenario: &Scenario, records: &Records) -> Option<Watch> 
         return None;
     }
     let has_shards = records.topology.nodes.iter().any(|node| node.shard.is_some_and(|shard| shard.0 > 0));
-    let has_equal_peers = firedrill_systems::servers::has_equal_peers(&scenario.system);
+    let has_equal_peers = scenario.system.has_equal_peers();
     Some(Watch {
         length: SimTime(settings.watch.micros()),
         roles_matter: !has_shards && !has_equal_peers,
@@ -22,7 +22,7 @@ pub(super) fn watch_of(scenario: &Scenario, records: &Records) -> Option<Watch> 
 
 /// Returns the scenario without its faults and with the length of this run, if a container seems to have changed in it,
 /// or the user's own data seems to be lost.
-pub(crate) fn confirmation_of(scenario: &Scenario, records: &Records) -> Option<Scenario> {
+pub fn confirmation_of(scenario: &Scenario, records: &Records) -> Option<Scenario> {
     let load_end = needs_run_without_faults(records, watch_of(scenario, records).as_ref())?;
     let duration = Span(load_end.time_since(START));
     Some(Scenario { faults: Vec::new(), duration, heal_at: Some(duration), ..scenario.clone() })

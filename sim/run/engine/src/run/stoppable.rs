@@ -1,10 +1,10 @@
 //! Lets an interrupt stop the check of a history that real programs have produced.
 
 use crate::scenario::Scenario;
-use firedrill_binary::activity::{self, Activity, Phase};
 use firedrill_checkers::judge::linearizability;
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::{NodeIndex, Records};
+use firedrill_simulator::activity::{self, Activity, Phase};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 

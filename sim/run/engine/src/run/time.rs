@@ -5,17 +5,17 @@ use firedrill_checkers::record::SimTime;
 use std::time::Duration;
 
 /// The beginning of a run.
-pub(crate) const START: SimTime = SimTime(0);
+pub const START: SimTime = SimTime(0);
 /// A moment that no run reaches.
 pub(crate) const NEVER: SimTime = SimTime(u64::MAX);
 
 /// Returns the moment that a scenario names by its distance from the beginning of the run, as in `"at": "20s"`.
-pub(crate) fn moment(since_start: Span) -> SimTime {
+pub fn moment(since_start: Span) -> SimTime {
     START.later_by(since_start.0)
 }
 
 /// Arithmetic on moments. Simulated time counts whole microseconds, so a length is rounded down to those.
-pub(crate) trait Moment {
+pub trait Moment {
     fn later_by(self, length: Duration) -> SimTime;
     /// The result is never before [`START`].
     fn earlier_by(self, length: Duration) -> SimTime;

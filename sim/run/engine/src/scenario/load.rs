@@ -11,7 +11,6 @@ use super::reword::reworded;
 use firedrill_files::input::nearest::nearest;
 use firedrill_files::secrets::{excerpt_of, message_without_passwords};
 use firedrill_gallery as gallery;
-use firedrill_protocols::redis::version::{Product, Version};
 use serde::de::DeserializeOwned;
 use std::fmt;
 use std::io::Read;
@@ -285,31 +284,8 @@ fn help_for(what: &str) -> Option<String> {
         let own = "`closes_on_timeout`, `resends`, `connect_timeout` and others say how it behaves";
         return Some(format!("these libraries are known. For another one, leave `library` out; {own}"));
     }
-    let release = release_meant(wrong).filter(|name| allowed.contains(&name.as_str()));
+    let release =
+        (crate::system::registry().release_meant)(wrong).filter(|name| allowed.contains(&name.as_str()));
     let name = release.or_else(|| nearest(wrong, allowed.iter().copied()).map(str::to_owned))?;
     Some(format!("did you mean `{name}`?"))
-}
-
-/// The name of a release that people write as `7.2.4`, or as an image has it, `valkey:8.1.3`. A number alone is Redis's.
-fn release_meant(text: &str) -> Option<String> {
-    let (name, number) = text.split_at(text.find(|c: char| c.is_ascii_digit())?);
-    let product = match name.trim_end_matches(['-', ':', ' ', 'v']).to_lowercase().as_str() {
-        "" | "redis" => Product::Redis,
-        "valkey" => Product::Valkey,
-        "pika" => Product::Pika,
-        _ => return None,
-    };
-    Some(Version::of(product, number).to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_number_of_a_release_finds_its_name() {
-        let names = ["7.2.4", "redis:6.2.16-alpine", "Valkey v8.1.3", "8.2", "keydb-6"].map(release_meant);
-        let expected = [Some("redis-7.2"), Some("redis-6.2"), Some("valkey-8"), Some("redis-8"), None];
-        assert_eq!(names.each_ref().map(Option::as_deref), expected);
-    }
 }

@@ -27,25 +27,26 @@ pub mod units;
 
 pub use crate::scenario::units::{At, Bytes, Chance, EVENTS, Length, Rate, Span};
 pub use affected::Affected;
+pub use check::{Checked, Invalid, refuse_if};
 pub use clients::{clients_of, load_begins};
-pub use deployment::NOT_SIMULATED;
+pub use deployment::{NOT_SIMULATED, inserted};
 pub use firedrill_simulator::shared::disk::DiskMode;
 pub use firedrill_simulator::shared::load::{
     Bursts, ConsistencyModel, Evidence, Load, Phase, Probe, Promise, SteadyState, UntilWhole, Workload,
 };
 pub use form::schema;
 pub use load::{LoadError, Loaded, decode, load, load_at, load_recorded, load_text, parse, reread};
-pub use places::{layout_of, placed, view_of};
+pub use places::{placed, view_of};
 pub use seeds::{Seeds, SeedsError};
 
 use crate::scenario::faults::Fault;
+use crate::system::AnySystem;
 use firedrill_checkers::expect::Expectation;
 use firedrill_simulator::shared::net::MTU_MIN;
 use firedrill_simulator::shared::settings::{
     USUAL_LATENCY, USUAL_LOOPBACK, USUAL_SYN_LINEAR_TIMEOUTS, USUAL_SYNC,
 };
 use firedrill_simulator::world::Zones;
-use firedrill_systems::SystemConfig;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -77,7 +78,7 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<String>,
     /// The system to test, with its settings.
-    pub system: SystemConfig,
+    pub system: AnySystem,
     /// Properties of the real deployment that break failovers and are not simulated. The scenario does not pass while
     /// this list has entries. The list may also be in the deployment's file, beside the system.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -381,18 +382,5 @@ pub fn merge(target: &mut serde_json::Value, patch: &serde_json::Value) {
         } else {
             merge(target.entry(key.clone()).or_insert(serde_json::Value::Null), value);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_name_and_a_system_are_a_scenario() {
-        let text = r#"{"name": "mine", "system": {"sentinel": {}}, "faults": [{"crash": {"target": "primary", "at": "20s"}}]}"#;
-        let loaded = load::load_text(text, "mine.json").expect("a scenario");
-        assert_eq!(loaded.scenario.workload.load().clients, 4);
-        assert_eq!(loaded.scenario.seeds.list(0).expect("seeds").len(), 20);
     }
 }

@@ -264,8 +264,11 @@ mod tests {
         let reference =
             Reference { file: file.clone(), field: "/about".to_owned(), before: 12, after: 1, surroundings };
         let found_in = |text: &str| {
-            std::fs::write(&file, json!({"system": {"sentinel": {}}, "about": text}).to_string())
-                .expect("there is room");
+            std::fs::write(
+                &file,
+                json!({"system": {"own": {"servers": ["data-1"]}}, "about": text}).to_string(),
+            )
+            .expect("there is room");
             password(&reference, &file)
         };
         assert_eq!(found_in("requirepass another-one\n"), Some(json!("another-one")));

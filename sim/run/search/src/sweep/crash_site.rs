@@ -6,8 +6,8 @@ use crate::lab::JudgedRun;
 use crate::plan::Plan;
 use crate::rules::last_complaint;
 use firedrill_checkers::record::{FaultKind, Life, Sentence, SimTime};
-use firedrill_engine::backends::binary::DurableStep;
 use firedrill_reports::text::plural;
+use firedrill_simulator::world::programs::DurableStep;
 use serde::{Deserialize, Serialize};
 
 const CALLS_MAX: usize = 12;

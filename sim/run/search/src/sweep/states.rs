@@ -7,8 +7,9 @@
 use crate::kinds::Kind;
 use crate::template::path_template;
 use firedrill_checkers::record::{Fact, Life, Records, Role};
-use firedrill_engine::backends::binary::{DurableStep, Tear};
 use firedrill_simulator::world::Syscall;
+use firedrill_simulator::world::Tear;
+use firedrill_simulator::world::programs::DurableStep;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::rc::Rc;

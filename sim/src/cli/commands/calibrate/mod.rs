@@ -1,200 +1,107 @@
-//! Implements `firedrill calibrate`, which checks whether the model predicts real servers.
-//!
-//! The model runs with the settings of each measured set, and every figure of the set is compared with the same figure
-//! of the model's runs. The settings come from the scenario tagged `set:ID`, in any folder. If there is no such
-//! scenario, they come from the set's own description.
+//! Implements `firedrill calibrate SERVER --rates`, which runs the `rates.sh` of a server's folder and prints the hint `rates`.
 
-mod rates;
-mod table;
+use firedrill_deployments::size::ByteRate;
+use firedrill_engine::scenario::units::Bytes;
+use firedrill_gallery::profiles::{Catalog, Product};
+use firedrill_reports::text::printable;
+use firedrill_workflow::exit::{Exit, Failure};
+use std::net::{Ipv4Addr, TcpListener};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
 
-use crate::cli::support::seeds::SeedArgs;
-use crate::cli::support::select;
-use crate::cli::{Cli, Exit, Failure};
-use firedrill_calibration::measured::{Measured, Set, Values};
-use firedrill_calibration::{described, leases, runs};
-use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::cores;
-use firedrill_engine::scenario::faults::Fault;
-use firedrill_engine::scenario::{Loaded, Seeds};
-use std::path::PathBuf;
-use table::Table;
+const SIZE_MIN: Bytes = Bytes(16 << 20);
+/// Several servers refuse to run as root.
+const NOBODY: u32 = 65_534;
 
-/// Where scenarios stand that are there for nothing else.
-const FOLDER: &str = "calibration";
+fn script_of(product: &Product) -> Option<String> {
+    product.size.as_ref()?;
+    let mut folders = Catalog::built_in().with_advisor(product);
+    String::from_utf8(folders.find_map(|it| firedrill_gallery::read(&it.folder.join("rates.sh")).ok())?).ok()
+}
 
-/// Runs of each set where none are asked for.
-const SEEDS: &str = "1..300";
-
-/// Arguments of `calibrate`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Ids of measured sets, or patterns of them, or scenarios tagged `set:ID`. Default: all sets.
-    names: Vec<String>,
-    #[command(flatten)]
-    seeds: SeedArgs,
-    /// Seeds of turmoil, which is slower.
-    #[arg(long, default_value = "1..20")]
-    turmoil: Seeds,
-    /// Run every seed. Without it, a set stops when further runs cannot change its verdicts.
-    #[arg(long)]
-    all_seeds: bool,
-    /// Leave turmoil out.
-    #[arg(long, conflicts_with = "turmoil")]
-    kernel_only: bool,
-    /// Run the sets on the installed servers in virtual time, instead of turmoil and with its seeds.
-    #[arg(long, conflicts_with_all = ["kernel_only", "table"])]
-    real: bool,
-    /// As --real, with this installation of the server.
-    #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["kernel_only", "table"])]
-    run: Option<String>,
-    /// Measure the rates of `--data-size` for the named server, such as redis or postgresql. This runs its programs from the PATH in real time, with this much data in TMPDIR.
-    #[arg(long, value_name = "SIZE", num_args = 0..=1, default_missing_value = "512MiB", conflicts_with_all = ["real", "run", "measured", "save", "table"])]
-    rates: Option<firedrill_engine::scenario::units::Bytes>,
-    /// Number of threads. Default: one per core.
-    #[arg(long, value_name = "N")]
-    jobs: Option<usize>,
-    /// Other measurements, in the form of `sim/tools/calibration/redis.json`; `sim/tools/calibration/measure.py` takes them.
-    #[arg(long, value_name = "FILE")]
-    measured: Option<PathBuf>,
-    /// Write the scenarios that were made from descriptions into this folder.
-    #[arg(long, value_name = "DIR")]
-    save: Option<PathBuf>,
-    /// Write the tables into this page too: each between `<!-- calibration: FILE -->` and `<!-- end of calibration: FILE -->`,
-    /// where FILE is the name of the measurements, or all between `<!-- calibration -->` and `<!-- end of calibration -->`.
-    #[arg(long, value_name = "FILE")]
-    table: Option<PathBuf>,
+    /// The server, such as redis or postgresql. Its programs are taken from the PATH, and run in real time.
+    server: String,
+    /// Measure with this much data in TMPDIR.
+    #[arg(long, required = true, value_name = "SIZE", num_args = 0..=1, default_missing_value = "512MiB")]
+    rates: Bytes,
 }
 
-pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    if let Some(size) = args.rates {
-        return rates::main(&args.names, size);
-    }
-    if args.table.is_some() || args.save.is_some() {
-        crate::cli::support::stdout::outlive_the_reader();
-    }
-    let measured = Measured::read(args.measured.as_deref())?;
-    let seeds = args.seeds.chosen()?.map_or_else(|| Seeds::new(SEEDS), Ok)?;
-    let mut backends = vec![(Backend::Kernel, &seeds)];
-    if !args.kernel_only {
-        backends.push((
-            if args.real || args.run.is_some() { Backend::Binary } else { Backend::Turmoil },
-            &args.turmoil,
+pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
+    let size = args.rates;
+    let known =
+        Vec::from_iter(Catalog::built_in().products().iter().filter_map(|it| Some((it, script_of(it)?))));
+    let named = known.iter().find(|(product, _)| args.server == product.id());
+    let usable = if size >= SIZE_MIN { named } else { None };
+    let Some((product, script)) = usable else {
+        let all = Vec::from_iter(known.iter().map(|(it, _)| it.id())).join(", ");
+        return Err(Failure::Usage(format!(
+            "--rates needs one server, and a size of at least {SIZE_MIN}\n  help: name one of {all}"
+        )));
+    };
+    let mut rates = Vec::new();
+    for line in run(product, script, size)?.lines() {
+        let (name, bytes, seconds) = measurement(line).ok_or_else(|| {
+            Failure::BadInput(format!(
+                "`{}` is not a measurement\n  help: try a larger size",
+                printable(line)
+            ))
+        })?;
+        println!("{name:<7} {bytes:>12} bytes in {seconds:>8.3} s");
+        // More than two digits would only repeat the noise.
+        let step = 10_u64.pow(((bytes as f64 / seconds) as u64).max(10).ilog10() - 1);
+        rates.push(format!(
+            "{name}: {}",
+            ByteRate::new((bytes as f64 / seconds / step as f64).round() as u64 * step)
         ));
     }
-    let scenarios = tagged(cli)?;
-    let names: Vec<&'static str> = backends.iter().map(|(backend, _)| backend.name()).collect();
-    let mut tables: Vec<Table> = Vec::new();
-    for (file, set) in chosen(cli, args, &measured)? {
-        if tables.last().is_none_or(|table| table.file != file.name) {
-            tables.push(Table::new(&file.name, &names));
-        }
-        let table = tables.last_mut().expect("it was just begun");
-        let mut loaded = match scenarios.iter().find(|loaded| set_tag(loaded) == Some(&set.id)) {
-            Some(loaded) => loaded.clone(),
-            None => {
-                if set.scenario.is_none() && leases::scenario(set).is_none() {
-                    eprintln!(
-                        "warning: {} names no `scenario`, so one is derived from its description; check it with --save",
-                        set.id
-                    );
-                }
-                match leases::scenario(set)
-                    .unwrap_or_else(|| described::scenario(set, &file.meta.timer_noise))
-                {
-                    Ok(loaded) => saved(args, loaded)?,
-                    Err(why) => {
-                        table.leave_out(&set.id, &why.to_string());
-                        continue;
-                    }
-                }
-            }
-        };
-        select::warn_if_shortened(std::slice::from_ref(&loaded));
-        args.run.iter().for_each(|program| _ = loaded.scenario.system.run(program));
-        if args.real && args.run.is_none() {
-            let other = firedrill_engine::backends::installation::other_release(&loaded.scenario);
-            other.iter().for_each(|warning| eprintln!("warning: {}: {warning}", set.id));
-        }
-        let models = backends.iter().map(|(backend, seeds)| model(*backend, seeds, args, &loaded, set));
-        let (models, runs): (Vec<Option<Values>>, Vec<usize>) = models.collect::<Result<_, _>>()?;
-        let made = runs.iter().zip(&names).map(|(runs, backend)| format!("{runs} on {backend}"));
-        let about = format!("{}, {}", loaded.scenario.name, made.collect::<Vec<_>>().join(", "));
-        table.compare(set, &about, &models);
-    }
-    if let Some(page) = &args.table {
-        table::write(&tables, page)?;
-    }
-    table::end(&tables)
+    println!("x-firedrill: {{rates: {{{}}}}}", rates.join(", "));
+    Ok(Exit::Holds)
 }
 
-/// The scenarios that reproduce a measured set.
-fn tagged(cli: &Cli) -> Result<Vec<Loaded>, Failure> {
-    let mut loaded = select::scenarios(cli, &[FOLDER.to_owned()])?;
-    loaded.extend(select::scenarios(cli, &[])?);
-    loaded.retain(|loaded| set_tag(loaded).is_some());
-    Ok(loaded)
+/// Reads the name of a rate, a number of bytes, and their nanoseconds.
+fn measurement(line: &str) -> Option<(&str, u64, f64)> {
+    let [name, bytes, nanos] = Vec::from_iter(line.split_whitespace())[..] else { return None };
+    Some((name, bytes.parse().ok()?, nanos.parse::<f64>().ok().filter(|it| *it > 0.0)? / 1e9))
 }
 
-fn set_tag(loaded: &Loaded) -> Option<&str> {
-    loaded.scenario.tags.iter().find_map(|tag| tag.strip_prefix("set:"))
-}
-
-/// The sets that the arguments name, in the order of the files, and the file of each.
-fn chosen<'a>(
-    cli: &Cli,
-    args: &Args,
-    measured: &'a [Measured],
-) -> Result<Vec<(&'a Measured, &'a Set)>, Failure> {
-    let all = || measured.iter().flat_map(|file| file.sets.iter().map(move |set| (file, set)));
-    if args.names.is_empty() {
-        return Ok(all().collect());
+fn run(product: &Product, script: &str, size: Bytes) -> Result<String, Failure> {
+    // The shell gets Ctrl-C too, and ends its servers. This process must then still remove their data.
+    let _signals = firedrill_workflow::console::signals::listen();
+    let folder = firedrill_engine::files::TemporaryFolder::new("rates")?;
+    let mut shell = Command::new("bash");
+    shell
+        .arg("-c")
+        .arg([include_str!("rates.sh"), script].concat())
+        .current_dir(folder.path())
+        .stdin(Stdio::null());
+    // A variable such as PGHOST would lead a client to the user's real database.
+    shell
+        .env_clear()
+        .envs(std::env::vars_os().filter(|(name, _)| name == "PATH" || name == "LD_LIBRARY_PATH"));
+    shell.env("HOME", folder.path()).env("SERVER", &product.programs[0]).env("BYTES", size.0.to_string());
+    let listeners = [(); 4].map(|()| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
+    for (listener, number) in listeners.into_iter().zip(1..) {
+        shell.env(format!("PORT{number}"), listener?.local_addr()?.port().to_string());
     }
-    let mut ids = Vec::new();
-    for name in &args.names {
-        let pattern = glob::Pattern::new(name).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
-        let before = ids.len();
-        ids.extend(all().map(|(_, set)| set.id.clone()).filter(|id| pattern.matches(id)));
-        if ids.len() == before {
-            let loaded = select::scenarios(cli, std::slice::from_ref(name))?;
-            ids.extend(loaded.iter().filter_map(set_tag).map(str::to_owned));
-        }
+    if rustix::process::geteuid().is_root() {
+        std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
+        shell.uid(NOBODY).gid(NOBODY);
     }
-    let sets: Vec<_> = all().filter(|(_, set)| ids.contains(&set.id)).collect();
-    if sets.is_empty() { Err(Failure::Nothing("a measured set".to_owned())) } else { Ok(sets) }
-}
-
-/// Keeps a scenario that was made, if that was asked for.
-fn saved(args: &Args, loaded: Loaded) -> Result<Loaded, Failure> {
-    if let Some(folder) = &args.save {
-        let name = format!("{}.json", crate::cli::support::outputs::file_name(&loaded.path));
-        let file = (name.as_str(), firedrill_engine::files::Content::Exact(loaded.text.as_bytes()));
-        crate::cli::support::outputs::write_result(folder, &[file])
-            .map_err(|error| Failure::Folder(error, "--save"))?;
+    let output = shell.output()?;
+    if output.status.success() {
+        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    Ok(loaded)
-}
-
-/// Returns the figures of a set on one backend, and the number of runs. There are no figures if the scenario cannot run
-/// there.
-fn model(
-    backend: Backend,
-    seeds: &Seeds,
-    args: &Args,
-    loaded: &Loaded,
-    set: &Set,
-) -> Result<(Option<Values>, usize), Failure> {
-    if let Err(why) = backend.check_support(&loaded.scenario) {
-        eprintln!("{}: not on {}, {why}", loaded.scenario.name, backend.name());
-        return Ok((None, 0));
-    }
-    let threads = args.jobs.unwrap_or_else(cores);
-    let mut loaded = loaded.clone();
-    // Only the sets with a cut were measured between network namespaces. The others had the large packets of loopback.
-    if backend == Backend::Binary
-        && !loaded.scenario.faults.iter().any(|fault| matches!(fault, Fault::Cut(_)))
-    {
-        loaded.scenario.network.mtu.get_or_insert(u16::MAX);
-    }
-    let (figures, runs) = runs::figures_of(set, &loaded, backend, &seeds.list(0)?, args.all_seeds, threads);
-    Ok((Some(figures), runs))
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let last = errors
+        .lines()
+        .skip(errors.lines().count().saturating_sub(8))
+        .map(|line| format!("\n  {}", printable(line)));
+    let help = "put the server and its client on the PATH, and leave four times the size free in TMPDIR";
+    Err(Failure::Missing(format!(
+        "{} could not be measured:{}\n  help: {help}",
+        product.name,
+        String::from_iter(last)
+    )))
 }

@@ -6,20 +6,25 @@ mod sides;
 
 use self::sides::{Side, campaign_of, lines_of_both};
 use super::sweep::{Format, default_seeds};
-use crate::cli::support::compose::{self, ComposeArgs};
-use crate::cli::support::progress::ProgressBar;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::seeds::SeedArgs;
-use crate::cli::support::{baseline, failing_run, outputs, select, signals, stdout, terminal};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{ENGINE, cores};
-use firedrill_engine::explore::{cut_short, find, set_text};
+use firedrill_engine::campaign::{build_id, cores};
 use firedrill_engine::files::Content;
 use firedrill_engine::scenario::{Loaded, Seeds};
 use firedrill_reports::compare::{Gate, PartsAt, Sides, compare_gated, figure, page, parts_at};
 use firedrill_reports::result::{RunLine, Seed};
+use firedrill_search::explore::{cut_short, find, set_text};
+use firedrill_workflow::console::progress::ProgressBar;
+use firedrill_workflow::console::{signals, stdout, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run;
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::drills as compose;
+use firedrill_workflow::inputs::drills::ComposeArgs;
+use firedrill_workflow::inputs::seeds::SeedArgs;
+use firedrill_workflow::inputs::select;
+use firedrill_workflow::results::{baseline, outputs};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -94,7 +99,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         && let Some(exit) = asked.exit()
     {
         let why = "no seed was run on both sides, so there is nothing to compare";
-        crate::cli::support::stopped::without_result(args.format == Format::Json, why);
+        firedrill_workflow::console::stopped::without_result(args.format == Format::Json, why);
         return Ok(exit);
     }
     if comparison.scenarios.is_empty() {
@@ -108,7 +113,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if !sides.partial && is_one_backend {
         let _bar = ProgressBar::saying(0.0, "replays to find where the two sides diverge".to_owned());
         let replays = || parting(&a, &b, &a_lines, &b_lines);
-        sides.parts_at = firedrill_engine::backends::activity::unless_stopped(replays).unwrap_or_default();
+        sides.parts_at = firedrill_simulator::activity::unless_stopped(replays).unwrap_or_default();
     }
     match args.format {
         Format::Human => print!("{}", sides.text(terminal::width(), terminal::style())),
@@ -125,7 +130,7 @@ fn to_json(sides: &Sides) -> Result<String, Failure> {
 }
 
 fn keep(folder: &Path, args: &Args, sides: &Sides) -> Result<(), Failure> {
-    let page = page(sides, &[format!("Build {ENGINE}")]);
+    let page = page(sides, &[format!("Build {}", build_id())]);
     outputs::write_result(folder, &[(JSON, Content::Text(&to_json(sides)?)), (PAGE, Content::Text(&page))])?;
     if args.format == Format::Human {
         println!("page  {}", folder.join(PAGE).display());
@@ -144,7 +149,10 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
     failing_run::some_seeds(&seeds)?;
     let chosen = if chosen.list(0)? == seeds { chosen } else { Seeds::of(&seeds) };
     let scenarios = |names: &[String]| {
-        select::scenarios(cli, &args.compose.discover_and_write_drills(names, &args.real, None)?.names)
+        select::scenarios(
+            &cli.scenarios,
+            &args.compose.discover_and_write_drills(names, &args.real, None)?.names,
+        )
     };
     if !args.a.is_empty() || !args.b.is_empty() {
         let loaded = scenarios(&args.names)?;

@@ -1,7 +1,6 @@
 //! Applies the evidence rules of `run` to the runs of a comparison, and derives the exit code.
 
 use super::sides::Side;
-use crate::cli::Exit;
 use firedrill_checkers::expect;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Job, judge};
@@ -9,6 +8,7 @@ use firedrill_engine::scenario::Loaded;
 use firedrill_reports::compare::{Change, Comparison, Gate, Sides};
 use firedrill_reports::result::{Judgement, RunLine, Verdict};
 use firedrill_reports::text::plural;
+use firedrill_workflow::exit::Exit;
 use std::collections::BTreeSet;
 
 /// Of runs whose scenario is not known, this share in percent may have a fault without effect, as in a scenario with drawn times.

@@ -89,7 +89,7 @@ fn add(path: &str, value: &Value, out: &mut BTreeMap<String, String>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_engine::explore::set_text;
+    use firedrill_search::explore::set_text;
     use std::path::Path;
 
     #[test]
@@ -110,7 +110,7 @@ mod tests {
     fn the_one_setting_that_differs_is_named_with_both_values() {
         let path = Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-crash.json");
         let a = firedrill_engine::scenario::load(&path).expect("it is in the gallery").scenario;
-        let field = firedrill_engine::explore::find(&a, "down_after").expect("Sentinel has it").path;
+        let field = firedrill_search::explore::find(&a, "down_after").expect("Sentinel has it").path;
         let mut b = set_text(&a, &field, "17s").expect("it is a time").scenario;
         b.story = "another one".to_owned();
         let found = differences(std::slice::from_ref(&a), std::slice::from_ref(&b));

@@ -1,10 +1,7 @@
 //! Represents one side of a comparison, which is a set of scenarios to run, a stored campaign, or another build of the
 //! program.
 
-use crate::cli::support::baseline;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::signals;
-use crate::cli::{Cli, Failure};
+use crate::cli::Cli;
 use firedrill_checkers::record::Records;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{
@@ -14,6 +11,10 @@ use firedrill_engine::run::{Detail, run};
 use firedrill_engine::scenario::{Loaded, Scenario, Seeds, load_recorded, load_text};
 use firedrill_reports::json::read_lines;
 use firedrill_reports::result::RunLine;
+use firedrill_workflow::console::signals;
+use firedrill_workflow::exit::Failure;
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::results::baseline;
 use serde_json::Value;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -198,7 +199,8 @@ impl Side {
                     .then(|| job.backend.run(&job.loaded.scenario, seed, &Detail::default()).records)
             }
             From::Stored(folder, _) => {
-                let name = format!("{}-{seed}.json.gz", crate::cli::support::outputs::file_name(scenario));
+                let name =
+                    format!("{}-{seed}.json.gz", firedrill_workflow::results::outputs::file_name(scenario));
                 let places = ["records", "records/samples"].map(|inside| folder.join(inside).join(&name));
                 places.iter().find_map(|path| Some(unpack_run(&std::fs::read(path).ok()?).ok()?.records))
             }
@@ -328,7 +330,8 @@ struct Collector<'a> {
 
 impl Progress for Collector<'_> {
     fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
-        crate::cli::support::real::must_have_started_if_real_time(&line).map_err(std::io::Error::other)?;
+        firedrill_workflow::inputs::backend::must_have_started_if_real_time(&line)
+            .map_err(std::io::Error::other)?;
         (self.tell)(&line.scenario);
         let [lines_of_a, lines_of_b] = &mut self.lines;
         if task.job < self.of_a {

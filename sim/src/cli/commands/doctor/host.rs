@@ -1,7 +1,8 @@
 //! Prints whether this machine can run real programs.
 
-use firedrill_engine::backends::{activity, host};
+use firedrill_binary::host;
 use firedrill_reports::text::printable;
+use firedrill_simulator::activity;
 
 /// Returns false if the machine has an obstacle.
 pub(super) fn check() -> bool {

@@ -2,16 +2,22 @@
 
 mod host;
 
-use crate::cli::support::compose::{self, ComposeArgs};
-use crate::cli::support::progress::ProgressBar;
-use crate::cli::support::{select, signals};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_checkers::expect;
+use firedrill_checkers::record::programs::Programs;
 use firedrill_contract::terms::CompactSort;
-use firedrill_engine::backends::{Backend, binary};
+use firedrill_engine::backends::{Backend, FinishedRun, RunOptions};
 use firedrill_engine::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
+use firedrill_engine::run::{Detail, Outcome, time::START};
 use firedrill_engine::scenario::{Seeds, load};
 use firedrill_reports::text::{count, plural, printable};
+use firedrill_systems::backends::binary::{self, Instruments};
+use firedrill_workflow::console::progress::ProgressBar;
+use firedrill_workflow::console::signals;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::drills as compose;
+use firedrill_workflow::inputs::drills::ComposeArgs;
+use firedrill_workflow::inputs::select;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
@@ -29,7 +35,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     runs: Option<u64>,
     #[command(flatten)]
-    pub(crate) real: crate::cli::support::real::BackendArgs,
+    pub(crate) real: firedrill_workflow::inputs::backend::BackendArgs,
     /// Number of threads for the runs without faults. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -222,7 +228,7 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
     let names = if are_usual { REAL_SCENARIOS.map(str::to_owned).to_vec() } else { args.names.clone() };
     let seeds = Seeds::new(&seeds(args))?.list(0)?;
     let mut jobs = Vec::new();
-    for mut loaded in select::scenarios(cli, &names)? {
+    for mut loaded in select::scenarios(&cli.scenarios, &names)? {
         args.real.apply_to(&mut loaded)?;
         jobs.push(Job { loaded, seeds: seeds.clone(), own_seeds: false, backend });
     }
@@ -234,20 +240,33 @@ fn other_way(jobs: &[Job], args: &Args) -> Result<Digests, String> {
     let runs: Vec<_> = jobs.iter().flat_map(|job| job.seeds.iter().map(move |seed| (job, *seed))).collect();
     let repeat = |&(job, seed): &(&Job, u64)| {
         let scenario = &job.loaded.scenario;
-        let detail = Default::default();
-        let shares = binary::shares_starts(scenario);
+        let run = |options| Backend::Binary.run_with(scenario, seed, &Detail::default(), options);
+        let shares = scenario.system.starts() > 0;
         // The first seed shows whether the runs that were made could use snapshots at all.
         let copy = (!shares || seed == job.seeds[0])
-            .then(|| binary::run_from_snapshot(scenario, seed, &detail))
-            .transpose()
-            .map_err(|why| why.to_string())?;
+            .then(|| from_snapshot(run(RunOptions { keeps_any_start: true, ..RunOptions::default() })))
+            .transpose()?;
         let outcome = match copy {
             Some(outcome) if !shares => outcome,
-            _ => binary::run_from_beginning(scenario, seed, &detail),
+            _ => run(RunOptions { from_beginning: true, ..RunOptions::default() }).outcome,
         };
         Ok(format!("{} {seed} {}", scenario.name, outcome.trace.hex()))
     };
     spread(&runs, args.jobs.unwrap_or_else(cores).max(1), repeat).into_iter().collect()
+}
+
+/// Returns the outcome of a run that has used a snapshot, or the reason why it has not.
+fn from_snapshot(run: FinishedRun) -> Result<Outcome, String> {
+    let FinishedRun { outcome, cost, .. } = run;
+    let has_problems =
+        outcome.records.programs.as_ref().is_some_and(|programs| !programs.problems.is_empty());
+    let has_failed_to_start = has_problems && outcome.records.end == START;
+    if cost.snapshots_memory > 0 && !has_failed_to_start {
+        return Ok(outcome);
+    }
+    let Programs { not_copied, problems, .. } = outcome.records.programs.unwrap_or_default();
+    let reason = not_copied.or(problems.into_iter().next());
+    Err(reason.unwrap_or_else(|| "snapshots are switched off".to_owned()))
 }
 
 /// The first job whose run is another one when every system call stops its program.
@@ -255,7 +274,9 @@ fn fast_path_difference(jobs: &[Job], here: &Digests) -> Option<String> {
     let slowly = |job: &Job| {
         let scenario = &job.loaded.scenario;
         let seed = *job.seeds.first()?;
-        let (outcome, _) = binary::run_measured(scenario, seed, false);
+        let options = RunOptions { from_beginning: true, ..RunOptions::default() };
+        let instruments = Instruments { without_fast_path: true, ..Instruments::default() };
+        let outcome = binary::run(scenario, seed, &Detail::default(), options, instruments).run.outcome;
         Some(format!("{} {seed} {}", scenario.name, outcome.trace.hex()))
     };
     jobs.iter().filter_map(slowly).find(|line| !here.contains(line))
@@ -303,8 +324,7 @@ fn in_process(program: &std::path::Path, cli: &Cli, args: &Args) -> Result<Diges
         .args(["doctor", "--digests", "--seeds", &seeds(args)])
         .args(args.real.arguments_for_any_build())
         .args(&args.names);
-    let output =
-        signals::output_of(&mut command).map_err(firedrill_engine::backends::host::in_file(program))?;
+    let output = signals::output_of(&mut command).map_err(firedrill_binary::host::in_file(program))?;
     if output.status.code() == Some(Exit::Io.code().into()) {
         let said = String::from_utf8_lossy(&output.stderr);
         return Err(Failure::Node(std::io::Error::other(format!(

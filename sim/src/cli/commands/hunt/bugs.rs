@@ -1,17 +1,20 @@
 //! Implements `firedrill hunt --bugs` and `--crashes`. The search itself is in the crate `firedrill-search`.
 
-use crate::cli::support::failing_run::Form;
-use crate::cli::support::progress::{self, ProgressBar};
-use crate::cli::support::{compose, select, signals, stdout, stopped, terminal};
-use crate::cli::{Cli, Exit, Failure};
-use firedrill_engine::backends::{Backend, activity};
+use crate::cli::Cli;
+use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Part, cores};
 use firedrill_engine::scenario::{Loaded, Span, load_text};
 use firedrill_gallery as gallery;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_reports::text::{plural, printable};
 use firedrill_search::{Folder, Lab, Search, Strategy, Subject};
+use firedrill_simulator::activity;
 use firedrill_systems::SystemConfig;
+use firedrill_workflow::console::progress::{self, ProgressBar};
+use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run::Form;
+use firedrill_workflow::inputs::{drills as compose, select};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -160,7 +163,7 @@ fn system(cli: &Cli, names: &[String]) -> Result<Loaded, Failure> {
             name,
         )?);
     }
-    let [path] = &select::paths(cli, names)?[..] else { return Err(several()) };
+    let [path] = &select::paths(&cli.scenarios, names)?[..] else { return Err(several()) };
     Ok(firedrill_search::load(path)?)
 }
 

@@ -2,25 +2,29 @@
 
 pub(super) mod bugs;
 
-use crate::cli::support::compose::ComposeArgs;
-use crate::cli::support::confirm::{self, Confirm};
-use crate::cli::support::failing_run;
-use crate::cli::support::failing_run::Form;
-use crate::cli::support::progress::ProgressBar;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::{outputs, select, signals, stdout, stopped, terminal};
-use crate::cli::{Cli, Exit, Failure};
-use firedrill_engine::backends::{Backend, activity};
+use crate::cli::Cli;
+use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Job, backend_flags, cores};
-use firedrill_engine::explore::changes::{Stated, changes, fault_in_words};
-use firedrill_engine::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
-use firedrill_engine::explore::{Lab, Promise, terse_faults};
 use firedrill_engine::files::Content;
 use firedrill_engine::scenario::{Scenario, Seeds, Span};
 use firedrill_reports::confirmation::Confirmation;
 use firedrill_reports::hunt as report;
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::{plural, shell_word};
+use firedrill_search::explore::changes::{Stated, changes, fault_in_words};
+use firedrill_search::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
+use firedrill_search::explore::{Lab, Promise, terse_faults};
+use firedrill_simulator::activity;
+use firedrill_workflow::confirm::{self, Confirm};
+use firedrill_workflow::console::progress::ProgressBar;
+use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run;
+use firedrill_workflow::failing_run::Form;
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::drills::ComposeArgs;
+use firedrill_workflow::inputs::select;
+use firedrill_workflow::results::outputs;
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
@@ -89,7 +93,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     outputs::must_have_room(&args.out, &[WORST_CAPSULE, WORST_PAGE, REAL_CAPSULE])?;
     let mut drills = args.compose.discover_and_write_drills(&args.names, &args.real, Some(&args.out))?;
-    let mut loaded = select::scenarios(cli, &drills.names)?;
+    let mut loaded = select::scenarios(&cli.scenarios, &drills.names)?;
     let seeds = args.seeds.list(select::entropy())?;
     failing_run::some_seeds(&seeds)?;
     loaded.iter_mut().try_for_each(|loaded| args.real.prepare(loaded))?;

@@ -1,9 +1,9 @@
 //! Describes the fix of a known bug in words. The text is derived from the entry's `remedy`, so it names exactly what
 //! was tested.
 
-use firedrill_engine::explore::changes::{Stated, changes};
 use firedrill_engine::scenario::Scenario;
 use firedrill_reports::cover::listed;
+use firedrill_search::explore::changes::{Stated, changes};
 use serde_json::{Map, Value};
 
 /// The parts of a system that stand for its code, not for its settings.

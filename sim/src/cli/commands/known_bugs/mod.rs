@@ -3,16 +3,19 @@
 
 mod fix;
 
-use crate::cli::support::progress::ProgressBar;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::{select, signals};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_checkers::expect::{Expectation, Verdict};
 use firedrill_checkers::measure::Measurement;
-use firedrill_engine::backends::{Backend, activity};
+use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Job, cores, judge, line_of, spread};
 use firedrill_engine::scenario::{Loaded, Scenario, Seeds, load_text};
 use firedrill_reports::text::{plural, printable};
+use firedrill_simulator::activity;
+use firedrill_workflow::console::progress::ProgressBar;
+use firedrill_workflow::console::signals;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::select;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
@@ -48,7 +51,7 @@ struct Shown {
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    let mut entries = select::museum(cli, &args.names)?;
+    let mut entries = select::museum(&cli.scenarios, &args.names)?;
     let threads = args.jobs.unwrap_or_else(cores).max(1);
     if args.real.for_search()? == Backend::Binary {
         return on_real_programs(entries, args, threads);

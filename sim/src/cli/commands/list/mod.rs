@@ -3,12 +3,14 @@
 mod systems;
 mod words;
 
-use crate::cli::support::{select, terminal};
-use crate::cli::{Cli, Exit, Failure};
+use crate::cli::Cli;
 use firedrill_engine::scenario::Loaded;
 use firedrill_reports::table::Table;
 use firedrill_reports::text::{plural, printable};
 use firedrill_systems::SystemConfig;
+use firedrill_workflow::console::terminal;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::select;
 use serde::Serialize;
 use serde_json::Value;
 use std::fmt::Write;
@@ -60,16 +62,17 @@ struct Entry {
 
 /// A single word that names no scenario selects those that mention it, including the known bugs.
 fn named_or_searched(cli: &Cli, names: &[String]) -> Result<Vec<Loaded>, Failure> {
-    select::scenarios(cli, names).or_else(|failure| {
+    select::scenarios(&cli.scenarios, names).or_else(|failure| {
         let [word] = names else { return Err(failure) };
         let word = word.to_lowercase();
         let mut found = Vec::new();
         if word.chars().all(|letter| letter.is_alphanumeric() || letter == '-') {
-            found.extend(select::scenarios(cli, &[]).unwrap_or_default());
-            found.extend(select::scenarios(cli, &["museum".to_owned()]).unwrap_or_default());
+            found.extend(select::scenarios(&cli.scenarios, &[]).unwrap_or_default());
+            found.extend(select::scenarios(&cli.scenarios, &["museum".to_owned()]).unwrap_or_default());
         }
         found.retain(|it| {
-            let protocol = if matches!(it.scenario.system, SystemConfig::Memgraph(_)) { "Bolt" } else { "" };
+            let protocol =
+                if matches!(SystemConfig::of(&it.scenario), SystemConfig::Memgraph(_)) { "Bolt" } else { "" };
             format!("{} {} {:?} {protocol}", it.scenario.name, it.scenario.story, it.scenario.tags)
                 .to_lowercase()
                 .contains(&word)
@@ -117,7 +120,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     } else if args.names_only {
         listing.scenarios.iter().for_each(|entry| println!("{}", printable(&entry.name)));
     } else if args.json || !args.systems && !std::io::stdout().is_terminal() {
-        crate::cli::support::stdout::data(
+        firedrill_workflow::console::stdout::data(
             &(serde_json::to_string_pretty(&listing).expect("a listing is JSON") + "\n"),
         );
     } else if args.systems || args.names.is_empty() && listing.scenarios.len() > WHOLE_STORIES {

@@ -2,9 +2,9 @@
 //! terminal, `firedrill list` without arguments shows the same overview if there are more than ten scenarios.
 
 use super::Entry;
-use crate::cli::support::terminal;
 use firedrill_contract::terms::CompactSort;
 use firedrill_reports::table::Table;
+use firedrill_workflow::console::terminal;
 
 /// The folders of the built-in scenarios, in the order in which most readers look for them.
 const FOLDERS: [(&str, &str); 8] = [

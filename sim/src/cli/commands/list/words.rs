@@ -1,9 +1,14 @@
 //! Implements `firedrill list --words`, which lists the targets, zones and hosts that a fault can name.
 
-use crate::cli::support::select;
-use crate::cli::{Cli, Failure};
+use crate::cli::Cli;
+use firedrill_checkers::record::{NodeClass, SimTime};
+use firedrill_engine::system::SystemUnderTest;
+use firedrill_simulator::layout::Client;
 use firedrill_simulator::view::{CAUSE, View, WORDS};
-use firedrill_systems::{SystemConfig, view_of_system};
+use firedrill_simulator::world::Zones;
+use firedrill_systems::SystemConfig;
+use firedrill_workflow::exit::Failure;
+use firedrill_workflow::inputs::select;
 use std::fmt::Write;
 
 pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
@@ -21,11 +26,15 @@ pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
     let _ = writeln!(out, "{:<12} several targets at once, as in `primary+sentinel-1`", "A+B");
     if names.is_empty() {
         for system in SystemConfig::defaults() {
-            describe(&mut out, &format!("{} (default settings)", system.name()), &view_of_system(&system));
+            describe(
+                &mut out,
+                &format!("{} (default settings)", system.name()),
+                &system.view(&[Client::new("client-1", NodeClass::Client)], &Zones::default(), SimTime(0)),
+            );
         }
         return Ok(out);
     }
-    for loaded in select::scenarios(cli, names)? {
+    for loaded in select::scenarios(&cli.scenarios, names)? {
         describe(&mut out, &loaded.scenario.name, &firedrill_engine::scenario::view_of(&loaded.scenario));
     }
     Ok(out)

@@ -3,11 +3,9 @@
 mod pages;
 #[cfg(test)]
 mod paths;
-#[cfg(test)]
-mod reference;
 
-use crate::cli::{Exit, Failure};
 use clap::builder::PossibleValuesParser;
+use firedrill_workflow::exit::{Exit, Failure};
 use pages::{FILES, INDEX, KUBERNETES_GUIDE, PAGES, Text};
 
 #[derive(Debug, clap::Args)]

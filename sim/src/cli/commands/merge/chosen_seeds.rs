@@ -4,14 +4,14 @@
 //! which then makes the runs that these options add.
 
 use super::Stored;
-use crate::cli::Failure;
-use crate::cli::support::progress::{self, ProgressBar};
-use crate::cli::support::seed_choice::Choice;
 use firedrill_engine::campaign::{
-    ENGINE, Interrupt, Job, Plan, Progress, Runs, Store, Task, breadth_first, execute_by_start, open_runs,
+    Interrupt, Job, Plan, Progress, Runs, Store, Task, breadth_first, build_id, execute_by_start, open_runs,
 };
 use firedrill_reports::result::RunLine;
 use firedrill_reports::text::plural;
+use firedrill_workflow::console::progress::{self, ProgressBar};
+use firedrill_workflow::exit::Failure;
+use firedrill_workflow::seed_choice::Choice;
 
 /// Returns the choice of the whole campaign, or `None` if its plan has no optional seeds. All parts must be complete.
 pub(super) fn of_parts(parts: &[Stored], plan: &Plan) -> Result<Option<Choice>, Failure> {
@@ -27,11 +27,12 @@ pub(super) fn of_parts(parts: &[Stored], plan: &Plan) -> Result<Option<Choice>, 
 
 /// Gives each job all its optional seeds, which a baseline needs, and returns the plan with them.
 pub(super) fn plan_all(choice: &Choice, plan: &Plan, jobs: &mut [Job]) -> Result<Plan, Failure> {
-    if plan.engine != ENGINE {
+    if plan.engine != build_id() {
         return Err(Failure::Usage(format!(
-            "--save-baseline needs more seeds than the parts ran, but build {} made the parts, and this is {ENGINE}\n  \
+            "--save-baseline needs more seeds than the parts ran, but build {} made the parts, and this is {}\n  \
              help: run the parts with --runs 3, or merge with the program that ran them",
-            plan.engine
+            plan.engine,
+            build_id()
         )));
     }
     for job in jobs.iter_mut() {

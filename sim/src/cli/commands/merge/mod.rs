@@ -4,22 +4,24 @@ mod chosen_seeds;
 mod drills;
 mod other_build;
 
-use super::report::{planned_jobs, stored_jobs};
-use crate::cli::support::conclude::{Outputs, conclude, judge_campaign};
-use crate::cli::support::failing_run::Form;
-use crate::cli::support::format::Format;
-use crate::cli::support::outputs::must_be_free;
-use crate::cli::support::seed_choice::{Choice, Purpose};
-use crate::cli::support::{advise, baseline, cover, stdout};
-use crate::cli::{Exit, Failure};
 use firedrill_engine::campaign::{
-    ENGINE, Interrupt, Job, Keep, Plan, Runs, Store, cores, open_runs, read_plan, unfinished,
+    Interrupt, Job, Keep, Plan, Runs, Store, build_id, cores, open_runs, read_plan, unfinished,
 };
 use firedrill_engine::files::{Kind, OutputFolder};
 use firedrill_reports::compare::Gate;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
 use firedrill_search::Folder;
+use firedrill_workflow::console::format::Format;
+use firedrill_workflow::console::stdout;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::failing_run::Form;
+use firedrill_workflow::results::baseline;
+use firedrill_workflow::results::conclude::{Outputs, conclude, judge_campaign};
+use firedrill_workflow::results::outputs::must_be_free;
+use firedrill_workflow::results::stored::{planned_jobs, stored_jobs};
+use firedrill_workflow::seed_choice::{Choice, Purpose};
+use firedrill_workflow::{advice as advise, cover};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -54,7 +56,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     save_baseline: Option<PathBuf>,
     #[command(flatten)]
-    real: crate::cli::support::real::BackendArgs,
+    real: firedrill_workflow::inputs::backend::BackendArgs,
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -122,7 +124,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     let plan = Plan { part: None, ..parts[0].plan_with_drills_in(&args.out) };
     let out = Out { results: Store::lock(&args.out)?, drills: drills::Copy::prepare(&parts[0], &args.out)? };
     let mut jobs = planned_jobs(&plan)?;
-    let is_own = plan.engine == ENGINE;
+    let is_own = plan.engine == build_id();
     if is_own {
         // The runs that a report draws are made again.
         jobs.iter()
@@ -130,9 +132,10 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
         jobs.iter().try_for_each(|job| args.real.must_be_unchanged(&job.loaded.scenario))?;
     } else if args.advise {
         return Err(Failure::Usage(format!(
-            "--advise makes new runs, but build {} made the parts, and this is {ENGINE}\n  help: leave out --advise, or \
+            "--advise makes new runs, but build {} made the parts, and this is {}\n  help: leave out --advise, or \
              merge with the program that ran the parts",
-            plan.engine
+            plan.engine,
+            build_id()
         )));
     }
     let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
@@ -194,7 +197,7 @@ fn join_planned(
     jobs: &[Job],
     cover: &mut Cover,
 ) -> Result<(Store, Runs), Failure> {
-    let (mut store, mut all) = crate::cli::support::store::open(&out.results, plan, jobs, false)?;
+    let (mut store, mut all) = firedrill_workflow::results::store::open(&out.results, plan, jobs, false)?;
     all.join(jobs, &mut runs).map_err(|error| store.explained(error))?;
     store.replace_earlier()?;
     out.drills.iter().try_for_each(|drills| drills.write(parts, cover))?;
@@ -214,7 +217,7 @@ fn join_chosen(
 ) -> Result<(Store, Runs), Failure> {
     let needs_all_seeds = args.save_baseline.is_some();
     let plan = if needs_all_seeds { chosen_seeds::plan_all(&choice, plan, jobs)? } else { plan.clone() };
-    let (mut store, mut all) = crate::cli::support::store::open(&out.results, &plan, jobs, false)?;
+    let (mut store, mut all) = firedrill_workflow::results::store::open(&out.results, &plan, jobs, false)?;
     chosen_seeds::join(parts, jobs, &mut all, &store)?;
     store.replace_earlier()?;
     out.drills.iter().try_for_each(|drills| drills.write(parts, cover))?;
@@ -222,7 +225,7 @@ fn join_chosen(
     if !needs_all_seeds {
         choice.add_to(jobs);
         // Another build's runs cannot be mixed with new ones.
-        if plan.engine == ENGINE {
+        if plan.engine == build_id() {
             choice.revise(jobs, &mut all, purpose)?;
             choice.add_to(jobs);
         }
@@ -307,8 +310,8 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
         }
         let (jobs, choice) = stored_jobs(plan, folder)?;
         let mut runs = open_runs(folder, &jobs)?;
-        match plan.engine == ENGINE {
-            true => crate::cli::support::store::must_be_own(folder, &jobs, &mut runs)?,
+        match plan.engine == build_id() {
+            true => firedrill_workflow::results::store::must_be_own(folder, &jobs, &mut runs)?,
             false => settings.must_agree(folder, &jobs, &mut runs)?,
         }
         let lacks = runs.missing(&jobs).len();

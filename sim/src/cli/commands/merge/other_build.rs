@@ -1,18 +1,18 @@
 //! Merges parts that another build of Firedrill made. This build cannot repeat their runs, so the merged folder gets only the
 //! capsules and recorded runs that the parts have.
 
-use crate::cli::Failure;
-use crate::cli::commands::report::{add_recorded_runs, describe_stored};
-use crate::cli::support::conclude::{self, Outputs, write_campaign};
-use crate::cli::support::cover;
-use crate::cli::support::format::Format;
-use crate::cli::support::keep::capsule_name;
-use crate::cli::support::outputs::{file_name, warn_of_stored_passwords};
-use firedrill_engine::campaign::{ENGINE, Job, PACKED, Runs, SAMPLE, Store, runs_to_keep};
+use firedrill_engine::campaign::{Job, PACKED, Runs, SAMPLE, Store, build_id, runs_to_keep};
 use firedrill_engine::files::Content;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
+use firedrill_workflow::console::format::Format;
+use firedrill_workflow::cover;
+use firedrill_workflow::exit::Failure;
+use firedrill_workflow::results::conclude::{self, Outputs, write_campaign};
+use firedrill_workflow::results::keep::capsule_name;
+use firedrill_workflow::results::outputs::{file_name, warn_of_stored_passwords};
+use firedrill_workflow::results::stored::{add_recorded_runs, describe_stored};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -78,7 +78,8 @@ pub(super) fn conclude(
         ),
     };
     eprintln!(
-        "note: build {engine} made the parts, and this is {ENGINE}, in which a replay may differ{pictures}"
+        "note: build {engine} made the parts, and this is {}, in which a replay may differ{pictures}",
+        build_id()
     );
     warn_of_stored_passwords(jobs);
     if outputs.format == Format::Human {

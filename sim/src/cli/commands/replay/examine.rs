@@ -2,13 +2,14 @@
 
 use super::private_file::{Kind, PrivateFile, write_sysroot};
 use super::stacks::{self, name_of, seconds};
-use crate::cli::Failure;
-use firedrill_engine::backends::examination::{Absence, CoreFile, Examination, Examined, Moment, Process};
-use firedrill_engine::backends::{Backend, binary};
+use firedrill_binary::examination::{Absence, CoreFile, Examination, Examined, Moment, Process};
+use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::Job;
 use firedrill_engine::run::{Detail, Outcome};
 use firedrill_engine::scenario::Span;
 use firedrill_reports::text::{plural, printable, shell_word};
+use firedrill_systems::backends::binary;
+use firedrill_workflow::exit::Failure;
 use std::io::{self, BufWriter};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -81,7 +82,7 @@ impl Options {
                 Some(Moment { at: at.0, node: node.to_owned(), pid: self.process, has_stacks: self.stacks });
         }
         if self.core.is_some() || self.pcap.is_some() {
-            crate::cli::support::stdout::outlive_the_reader();
+            firedrill_workflow::console::stdout::outlive_the_reader();
         }
         let begin = |path: &Option<PathBuf>, kind| {
             path.as_ref().map(|path| PrivateFile::begin(path, kind)).transpose()

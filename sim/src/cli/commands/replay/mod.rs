@@ -1,23 +1,19 @@
 //! Implements `firedrill replay`, which repeats one run and prints its timeline.
 
+use firedrill_systems::SystemConfig;
 mod examine;
 mod original;
 mod private_file;
 mod stacks;
 
-use crate::cli::support::accept;
-use crate::cli::support::changes;
-use crate::cli::support::outputs::must_be_free;
-use crate::cli::support::real::BackendArgs;
-use crate::cli::support::{compose, select, stdout};
-use crate::cli::{Cli, Exit, Failure, write};
+use crate::cli::Cli;
 use firedrill_checkers::linear::{self, picture::Span};
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::record::programs::Fingerprints;
 use firedrill_checkers::record::roll_calls;
 use firedrill_checkers::record::{Fact, FaultRecord, NodeClass, Observation, Records, SimTime};
 use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{Capsule, ENGINE, Job, line_from, violations};
+use firedrill_engine::campaign::{Capsule, Job, build_id, line_from, violations};
 use firedrill_engine::files::{Content, Kind};
 use firedrill_engine::run::{Detail, measure};
 use firedrill_reports::Report;
@@ -28,6 +24,14 @@ use firedrill_reports::result::{
 use firedrill_reports::text::{printable, shell_word};
 use firedrill_reports::watch::{self, Judged, Objection};
 use firedrill_simulator::trace::TraceHash;
+use firedrill_workflow::console::stdout;
+use firedrill_workflow::exit::{Exit, Failure};
+use firedrill_workflow::inputs::backend::BackendArgs;
+use firedrill_workflow::inputs::changes;
+use firedrill_workflow::inputs::{drills as compose, select};
+use firedrill_workflow::results::outputs::must_be_free;
+use firedrill_workflow::results::outputs::write_file as write;
+use firedrill_workflow::risks::accept;
 use original::Original;
 use std::path::{Path, PathBuf};
 
@@ -135,7 +139,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let Some(seed) = args.seed else {
         return Err(Failure::Usage("name the seed with --seed, or give a reproducer".to_owned()));
     };
-    let mut loaded = select::scenarios(cli, std::slice::from_ref(&args.name))?;
+    let mut loaded = select::scenarios(&cli.scenarios, std::slice::from_ref(&args.name))?;
     if loaded.len() != 1 {
         return Err(Failure::Usage(format!("`{}` names {} scenarios; replay one", args.name, loaded.len())));
     }
@@ -156,11 +160,8 @@ fn print_logs(job: &Job, seed: u64, wanted: Option<&str>) -> Result<Exit, Failur
         return Err(Failure::Usage("--logs needs real programs in virtual time: add --real".to_owned()));
     }
     let scenario = &job.loaded.scenario;
-    let all: Vec<String> = firedrill_systems::view_of_system(&scenario.system)
-        .node_names()
-        .iter()
-        .map(ToString::to_string)
-        .collect();
+    let all: Vec<String> =
+        firedrill_engine::scenario::view_of(scenario).node_names().iter().map(ToString::to_string).collect();
     let is_of = |node: &str, service: &str| {
         node == service
             || node
@@ -200,7 +201,7 @@ fn execute(args: &Args, job: &Job, seed: u64) -> Result<Option<Exit>, Failure> {
     }
     let node = args.on.as_deref().unwrap_or("operator");
     let inspected =
-        firedrill_engine::backends::binary::inspect(&job.loaded.scenario, seed, at, node, command);
+        firedrill_systems::backends::binary::inspect(&job.loaded.scenario, seed, at, node, command);
     inspected
         .output
         .lines()
@@ -237,13 +238,18 @@ fn tell(cli: &Cli, args: &Args, job: &Job, mut request: examine::Request<'_>) ->
     let replayed = Replay::of(job, seed, &outcome);
     let line = &replayed.line;
     let measurement = replayed.line.measurement.clone();
-    crate::cli::support::real::must_have_started_if_real_time(line)?;
-    println!("{}  seed {seed}  trace {}  build {ENGINE}", printable(&scenario.name), outcome.trace.hex());
+    firedrill_workflow::inputs::backend::must_have_started_if_real_time(line)?;
+    println!(
+        "{}  seed {seed}  trace {}  build {}",
+        printable(&scenario.name),
+        outcome.trace.hex(),
+        build_id()
+    );
     measurement
         .programs
         .iter()
         .for_each(|programs| println!("real programs: {}", printable(&programs.software)));
-    crate::cli::support::real::tell_changes(measurement.programs.iter());
+    firedrill_workflow::inputs::backend::tell_changes(measurement.programs.iter());
     print_lines(&scenario.story);
     let violations = violations(scenario, &outcome.records, &measurement);
     let story =

@@ -1,17 +1,17 @@
 //! Compares a replay with the run that it should repeat, and names what differs.
 
 use super::Replay;
-use crate::cli::Exit;
-use crate::cli::Failure;
-use crate::cli::support::changes::{self, Change};
-use crate::cli::support::real::warn_once;
+use firedrill_binary::host;
 use firedrill_checkers::record::programs::Fingerprints;
-use firedrill_engine::backends::host;
-use firedrill_engine::campaign::{Capsule, Circumstance, ENGINE, Job, RunDigest};
+use firedrill_engine::campaign::{Capsule, Circumstance, Job, RunDigest, build_id};
 use firedrill_engine::run::Detail;
 use firedrill_engine::scenario::Scenario;
 use firedrill_reports::text::printable;
 use firedrill_simulator::trace::TraceHash;
+use firedrill_workflow::exit::Exit;
+use firedrill_workflow::exit::Failure;
+use firedrill_workflow::inputs::backend::warn_once;
+use firedrill_workflow::inputs::changes::{self, Change};
 use std::io::IsTerminal;
 
 /// A program in Python reads hundreds of files.
@@ -75,7 +75,7 @@ impl Original<'_> {
                 None => found.reasons.push("this digest alone cannot say why".to_owned()),
             },
             Original::Capsule(capsule) => {
-                found.reasons.extend(change("the build of Firedrill", &capsule.engine, ENGINE));
+                found.reasons.extend(change("the build of Firedrill", &capsule.engine, build_id()));
                 found.reasons.extend(change("the backend", &capsule.backend, job.backend.name()));
                 if let Some(earlier) = &capsule.fingerprints
                     && replay.fingerprints.is_some()
@@ -102,7 +102,7 @@ impl Original<'_> {
                     .iter()
                     .for_each(|it| warn_once(format!("since the reproducer was made, {it}")));
             }
-            let build = if capsule.is_some_and(|it| it.engine == ENGINE) { "same build, " } else { "" };
+            let build = if capsule.is_some_and(|it| it.engine == build_id()) { "same build, " } else { "" };
             println!("{build}same run: trace {now}");
         } else if found.reasons.is_empty() {
             println!(
@@ -146,14 +146,16 @@ fn change(what: &str, then: &str, now: &str) -> Option<String> {
 fn name_circumstance(it: Circumstance, now: &Fingerprints, written: &Scenario, found: &mut Comparison) {
     let differs = |what: &str, value: &str| format!("{what} differs: here it is {value}");
     let reason = match it {
-        Circumstance::Build => differs("the build of Firedrill", ENGINE),
+        Circumstance::Build => differs("the build of Firedrill", build_id()),
         Circumstance::Scenario => "the scenario, its seed or its backend differs".to_owned(),
         Circumstance::Programs => {
             "a program, a library, an image or a file of the deployment differs".to_owned()
         }
         Circumstance::ReadFiles => "a file or a folder that the programs read differs".to_owned(),
         Circumstance::Modes => {
-            let changes = changes::changes(&written.system).into_iter().flat_map(|(_, changes)| changes);
+            let changes = changes::changes(firedrill_systems::SystemConfig::of(written))
+                .into_iter()
+                .flat_map(|(_, changes)| changes);
             let modes = changes.filter(|it| matches!(it, Change::Mode { .. })).map(|it| it.to_string());
             modes
                 .reduce(|all, next| format!("{all}; {next}"))

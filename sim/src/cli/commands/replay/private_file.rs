@@ -1,7 +1,7 @@
 //! Writes the files that hold a run's secrets. Only their owner can read them, and a replay that fails leaves an earlier file as it was.
 
-use crate::cli::Failure;
 use firedrill_engine::files::{Content, FolderError, OutputFolder, beginning};
+use firedrill_workflow::exit::Failure;
 use std::fs::File;
 use std::io::{self, Read, Seek};
 use std::path::{Component, Path, PathBuf};

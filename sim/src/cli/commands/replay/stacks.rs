@@ -1,6 +1,6 @@
 //! Prints the stacks of processes.
 
-use firedrill_engine::backends::examination::{Failure, Process, Thread};
+use firedrill_binary::examination::{Failure, Process, Thread};
 use firedrill_reports::text::{plural, printable};
 use std::time::Duration;
 

@@ -5,11 +5,11 @@
 
 use super::quota::Quota;
 use crate::Sandbox;
-use crate::activity;
 use crate::guest::layout::CALL_NANOS;
 use crate::linux::clocks::Alarm;
 use crate::linux::true_time::nanos_of;
 use crate::linux::{Linux, ThreadId};
+use firedrill_simulator::activity;
 use firedrill_simulator::shared::net::SocketId;
 use std::net::SocketAddr;
 use std::time::Duration;

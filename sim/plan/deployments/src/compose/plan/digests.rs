@@ -1,8 +1,8 @@
 //! Computes the digests by which drills and stored runs notice that a project has changed.
 
 use super::Plan;
-use crate::compose::{MODE, SHELL};
 use firedrill_binary::{file_fingerprint, file_mode};
+use firedrill_checkers::record::programs::{MODE, SHELL};
 use firedrill_containers::compose::settings::is_settings_file;
 use firedrill_containers::compose::{Service, Source};
 use firedrill_files::secrets::{MASK, is_secret_name};

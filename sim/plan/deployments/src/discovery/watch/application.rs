@@ -5,12 +5,12 @@ use crate::discovery::NodeRole;
 use crate::programs::application::notation::Requests;
 use crate::programs::application::{TestedApplication, Trial};
 use firedrill_binary::Exit;
-use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::application::{Application, Check, CheckMethod};
 use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
 use firedrill_contract::terms::CompactSort;
 use firedrill_files::secrets::run::{mask, with_passwords};
 use firedrill_gallery::profiles::{Library, Product, Purpose};
+use firedrill_simulator::activity::{self, Phase};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -50,9 +50,9 @@ pub(crate) use route::{Route, add_clients, has_client_program};
 pub(crate) use servers::Server;
 
 use super::{NodeRole, Subject};
-use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::{ContainerState, Conversation, Exit, Startup};
 use firedrill_contract::terms::CompactSort;
+use firedrill_simulator::activity::{self, Phase};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;

@@ -4,11 +4,11 @@ use super::{Formation, ROUND, Route, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::discovery::audit::Audit;
 use crate::size::{Estimate, Folder, NodeSettings, Size};
-use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::data::sample_value;
 use firedrill_checkers::text::data_size;
 use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
 use firedrill_gallery::profiles::Purpose;
+use firedrill_simulator::activity::{self, Phase};
 
 /// A request is tried in this many rounds, because a server may still be busy with the one before.
 const ATTEMPTS: usize = 5;

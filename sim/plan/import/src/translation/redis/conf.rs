@@ -189,23 +189,4 @@ mod tests {
         );
         assert_eq!((words("a \"b"), words("a \"b\"c"), words("a it's")), (None, None, None));
     }
-
-    #[test]
-    fn arguments_become_lines() {
-        let arguments = "--save|--appendonly|yes|--requirepass|--a b|--replicaof db 6379|--sentinel|--port|1"
-            .replace('|', "\n");
-        let lines = from_arguments(&text_lines(&arguments, &Place::default(), false));
-        let texts: Vec<&str> = lines.iter().map(|line| &*line.text).collect();
-        assert_eq!(
-            texts,
-            [
-                "save \"\"",
-                "appendonly yes",
-                "requirepass \"--a b\"",
-                "replicaof db 6379",
-                "sentinel",
-                "port 1"
-            ]
-        );
-    }
 }

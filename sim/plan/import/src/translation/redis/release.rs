@@ -202,13 +202,4 @@ mod tests {
         }
         assert!(["2.22", "mysql-8.0", "redis-7.x", "redis-"].iter().all(|text| parse(text).is_err()));
     }
-
-    #[test]
-    fn the_tag_of_an_image_tells_the_release_unless_it_is_a_word() {
-        assert_eq!(Release::default().or_tag("7.4.1-debian-12-r0").version, Some(Version::Redis7_4));
-        let latest = Release::default().or_tag("latest");
-        assert_eq!((latest.version, latest.version()), (None, Version::Redis8));
-        let valkey = Release { is_valkey: true, ..Release::default() };
-        assert_eq!(valkey.or_tag("8.1.3").version, Some(Version::Valkey8));
-    }
 }

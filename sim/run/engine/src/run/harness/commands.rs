@@ -90,11 +90,18 @@ impl Harness<'_> {
             Fault::Command(command) => Some(command),
             _ => None,
         };
+        let system = &self.scenario.system;
         match outcome {
             // Some commands, such as one that shuts the server down, are expected to get no answer.
-            Outcome::Unknown(failure) if command.is_some_and(|command| command.explains(*failure)) => None,
+            Outcome::Unknown(failure)
+                if command.is_some_and(|command| system.command_explains(&command.words, *failure)) =>
+            {
+                None
+            }
             Outcome::Fail(failure) | Outcome::Unknown(failure) => Some(self.take_refusal(*failure)),
-            Outcome::Text(answer) if command.is_some_and(|command| command.matched_nothing(answer)) => {
+            Outcome::Text(answer)
+                if command.is_some_and(|command| system.command_matched_nothing(&command.words, answer)) =>
+            {
                 Some("it matched nothing: the server answered 0".to_owned())
             }
             _ => None,

@@ -11,7 +11,7 @@ use rand_chacha::ChaCha8Rng;
 
 /// Makes a run until its first fault, and returns the view from which that fault has chosen its targets. The view is
 /// `None` if no fault began.
-pub(crate) fn drive_to_first_fault(
+pub fn drive_to_first_fault(
     scenario: &Scenario,
     setup: Setup<'_>,
     world: &mut dyn World,
@@ -31,7 +31,7 @@ pub(crate) fn drive_to_first_fault(
 }
 
 /// Returns the random stream from which a run draws the targets of its faults, after it has drawn their times.
-pub(crate) fn rng_for_targets(scenario: &Scenario, seed: u64) -> ChaCha8Rng {
+pub fn rng_for_targets(scenario: &Scenario, seed: u64) -> ChaCha8Rng {
     let mut rng = stream(seed, purpose::FAULTS, 0, 0);
     for fault in &scenario.faults {
         if let At::Range(from, to) = fault.at() {

@@ -1,12 +1,11 @@
 //! Reports the faults of one run as its seed resolved them, for tools that repeat the run elsewhere.
 
 use super::{Detail, Harness, Setup, kernel_settings};
+use crate::scenario::Scenario;
 use crate::scenario::faults::Plan;
-use crate::scenario::{Scenario, layout_of};
 use firedrill_checkers::record::{Records, SimTime};
 use firedrill_simulator::layout::SIMULATED;
 use firedrill_simulator::world::World;
-use firedrill_systems::{SystemUnderTest, Visit};
 use std::cell::RefCell;
 
 /// The plans of a run so far, each with the index of its fault in the scenario.
@@ -24,27 +23,14 @@ pub struct Injected {
     pub plan: Plan,
 }
 
-/// Runs one seed on the kernel, and returns its records and the faults that began, in their order. Returns `None` for the system `own`.
+/// Runs one seed on the kernel, and returns its records and the faults that began, in their order. Returns `None` for a system without a model.
 pub fn injected(scenario: &Scenario, seed: u64) -> Option<(Records, Vec<Injected>)> {
-    struct Run<'a> {
-        scenario: &'a Scenario,
-        seed: u64,
-    }
-    impl Visit for Run<'_> {
-        type Out = (Records, Vec<Injected>);
-        fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            let Run { scenario, seed } = self;
-            let layout = layout_of(scenario, system, SIMULATED);
-            let setup = Setup::new(scenario, system, &layout);
-            let settings = kernel_settings(scenario, &layout, seed, &Detail::default());
-            drive_with_plans(scenario, setup, &mut *(T::worlds().kernel)(layout, settings), seed)
-        }
-    }
-    scenario.system.accept(Run { scenario, seed })
+    let (setup, mut kernel) = scenario.system.kernel(scenario, seed, &Detail::default())?;
+    Some(drive_with_plans(scenario, setup, &mut *kernel, seed))
 }
 
 /// Makes a run in any world, and also returns the faults that began.
-pub(crate) fn drive_with_plans(
+pub fn drive_with_plans(
     scenario: &Scenario,
     setup: Setup<'_>,
     world: &mut dyn World,

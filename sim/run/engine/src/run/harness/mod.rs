@@ -11,6 +11,7 @@ mod faults;
 mod first_fault;
 mod impacts;
 mod injected;
+pub mod migrations;
 mod recovery;
 mod request_ids;
 mod restarts;
@@ -20,8 +21,9 @@ mod shared_prefix;
 mod triggers;
 mod truth;
 
-pub(crate) use self::first_fault::{drive_to_first_fault, rng_for_targets};
-pub(crate) use self::injected::drive_with_plans;
+pub use self::first_fault::drive_to_first_fault;
+pub use self::first_fault::rng_for_targets;
+pub use self::injected::drive_with_plans;
 pub use self::injected::{Injected, injected};
 pub use self::setup::{Setup, kernel_settings};
 pub use self::shared_prefix::{Continuation, beginning, run_alike};
@@ -31,7 +33,7 @@ use super::alarms::Alarm;
 use super::purpose;
 use super::time::{Moment, moment};
 use crate::scenario::faults::Plan;
-use crate::scenario::{At, Scenario, layout_of};
+use crate::scenario::{At, Scenario};
 use firedrill_checkers::backup::Evidence;
 use firedrill_checkers::record::behaviour::tick_length;
 use firedrill_checkers::record::{Choice, Life, NodeIndex, Records, Shard, SimTime};
@@ -42,8 +44,7 @@ use firedrill_simulator::shared::load::{Clients, FINAL_READS, event_name};
 use firedrill_simulator::trace::TraceHash;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Happening, Point, World};
-use firedrill_systems::cluster::migrations::Migrations;
-use firedrill_systems::{SystemUnderTest, Visit};
+use migrations::Migrations;
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -88,27 +89,8 @@ pub struct Outcome {
 
 /// Runs one seed of a scenario on the kernel.
 pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
-    // The visitor gives the run the concrete type of the scenario's system.
-    struct Run<'a> {
-        scenario: &'a Scenario,
-        seed: u64,
-        detail: &'a Detail,
-    }
-    impl Visit for Run<'_> {
-        type Out = Outcome;
-        fn visit<T: SystemUnderTest>(self, system: &T) -> Outcome {
-            run_system(self.scenario, system, self.seed, self.detail)
-        }
-    }
-    scenario.system.accept(Run { scenario, seed, detail }).expect("backends refuse the system `own`")
-}
-
-/// Builds the simulated world of a model, and drives it through the scenario.
-fn run_system<T: SystemUnderTest>(scenario: &Scenario, system: &T, seed: u64, detail: &Detail) -> Outcome {
-    let layout = layout_of(scenario, system, SIMULATED);
-    let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
-    let settings = kernel_settings(scenario, &layout, seed, detail);
-    let mut kernel = (T::worlds().kernel)(layout, settings);
+    let (setup, mut kernel) = scenario.system.kernel(scenario, seed, detail).expect("the system has a model");
+    let setup = setup.watched(detail.watch).branching(detail.branch);
     if detail.no_digest {
         kernel.skip_digest();
     }
@@ -128,7 +110,7 @@ pub fn drive(scenario: &Scenario, setup: Setup<'_>, world: &mut dyn World, seed:
 }
 
 /// Makes the run that [`drive`] is about to make end early.
-pub(crate) fn end_at(world: &mut dyn World, at: SimTime) {
+pub fn end_at(world: &mut dyn World, at: SimTime) {
     Alarm::End.set(at, world);
 }
 

@@ -11,7 +11,7 @@ use firedrill_simulator::world::{Action, HostIndex, World};
 impl Harness<'_> {
     /// Lets Docker or the kubelet restart the containers whose processes a fault kills, unless the fault says when they return.
     pub(super) fn apply_restart_policies(&self, fault: &Fault, plan: &mut Plan) {
-        let Some(containers) = self.scenario.system.containers() else { return };
+        let Some(containers) = self.scenario.system.container_set() else { return };
         let Fault::Crash(crash) = fault else { return };
         if crash.restart_after.is_some() || crash.forever {
             return;

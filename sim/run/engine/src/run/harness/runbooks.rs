@@ -66,10 +66,7 @@ impl ActiveRunbook {
 impl Harness<'_> {
     /// Returns the extra time that a command gets with `--data-size`. It may move that data itself, or wait for a server that loads it.
     pub(super) fn time_for_data(&self) -> Duration {
-        let system = &self.scenario.system;
-        let topology = if system.runs_containers() { system.topology() } else { None };
-        let size = topology.unwrap_or_default().size;
-        size.restore_time() + size.rebuild.unwrap_or_default().0
+        self.scenario.system.container_set().map_or(Duration::ZERO, |containers| containers.time_for_data())
     }
 
     /// Begins the steps of an injection, if it has any.

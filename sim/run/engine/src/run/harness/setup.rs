@@ -10,7 +10,6 @@ use firedrill_simulator::kernel;
 use firedrill_simulator::shared::load::ClientSetup;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{HostIndex, Layout};
-use firedrill_systems::SystemUnderTest;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -74,7 +73,8 @@ pub struct Setup<'a> {
 
 impl<'a> Setup<'a> {
     /// Collects the setup of a scenario's system.
-    pub fn new<T: SystemUnderTest>(scenario: &Scenario, system: &'a T, layout: &Layout<T::System>) -> Self {
+    pub fn new<S: System>(scenario: &'a Scenario, layout: &Layout<S>) -> Self {
+        let system = &*scenario.system;
         let processes = || (0..).map(NodeIndex).zip(&layout.processes);
         let of_class = |class: NodeClass| processes().filter(move |(_, process)| process.class == class);
         let (operator, _) = processes()
@@ -104,7 +104,7 @@ impl<'a> Setup<'a> {
         self
     }
 
-    pub(crate) fn branching(self, branch: Option<Branch>) -> Self {
+    pub fn branching(self, branch: Option<Branch>) -> Self {
         Setup { branch, ..self }
     }
 }

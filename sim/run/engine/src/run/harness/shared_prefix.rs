@@ -4,10 +4,9 @@
 use super::{Branch, Detail, Harness, Outcome, Setup, kernel_settings};
 use crate::run::alarms::Alarm;
 use crate::scenario::faults::Fault;
-use crate::scenario::{At, Scenario, Seeds, clients_of, layout_of};
+use crate::scenario::{At, Scenario, Seeds, clients_of};
 use firedrill_simulator::layout::SIMULATED;
 use firedrill_simulator::world::{Happening, World};
-use firedrill_systems::{SystemUnderTest, Visit};
 
 /// One of several runs that share a prefix.
 #[derive(Clone, Copy, Debug)]
@@ -64,31 +63,9 @@ pub fn run_alike(
     detail: &Detail,
     each: &mut dyn FnMut(Outcome) -> bool,
 ) {
-    struct Go<'a, 'b>(&'a [Continuation<'a>], u64, &'a Detail, &'b mut dyn FnMut(Outcome) -> bool);
-    impl Visit for Go<'_, '_> {
-        type Out = ();
-        fn visit<T: SystemUnderTest>(self, system: &T) {
-            run_system(self.0, system, self.1, self.2, self.3);
-        }
-    }
-    if let Some(first) = runs.first() {
-        let done = first.scenario.system.accept(Go(runs, seed, detail, each));
-        done.expect("backends refuse the system `own`");
-    }
-}
-
-fn run_system<T: SystemUnderTest>(
-    runs: &[Continuation<'_>],
-    system: &T,
-    seed: u64,
-    detail: &Detail,
-    each: &mut dyn FnMut(Outcome) -> bool,
-) {
-    let Continuation { scenario, branch } = runs[0];
-    let layout = layout_of(scenario, system, SIMULATED);
-    let setup = Setup::new(scenario, system, &layout).branching(branch);
-    let settings = kernel_settings(scenario, &layout, seed, detail);
-    let mut kernel = (T::worlds().kernel)(layout, settings);
+    let Some(&Continuation { scenario, branch }) = runs.first() else { return };
+    let (setup, mut kernel) = scenario.system.kernel(scenario, seed, detail).expect("the system has a model");
+    let setup = setup.branching(branch);
     if detail.no_digest {
         kernel.skip_digest();
     }

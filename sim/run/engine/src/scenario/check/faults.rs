@@ -5,11 +5,9 @@ use super::{Checked, Invalid, refuse_if};
 use crate::scenario::faults::{EVERYWHERE, Fault, Rename};
 use crate::scenario::{At, Scenario, Span, load_begins};
 use firedrill_simulator::view::View;
-use firedrill_systems::SystemConfig;
 use std::time::Duration;
 
 pub(super) fn check(scenario: &Scenario, view: &View) -> Checked {
-    super::kubernetes::check(scenario)?;
     for (at, fault) in scenario.faults.iter().enumerate() {
         let place = format!("faults[{at}].{}", fault.kind());
         if let Some((what, help)) = fault.is_nothing() {
@@ -85,12 +83,7 @@ fn check_trigger(place: &str, trigger: &crate::scenario::units::Trigger, scenari
 
 fn no_names(place: &str, scenario: &Scenario) -> Invalid {
     let what = "there is no host name to change: nodes and clients of this system dial IP addresses";
-    Invalid::new(place, what).help(match scenario.system {
-        SystemConfig::Sentinel(_) => {
-            "set `resolve-hostnames` and `announce-hostnames` in `system.sentinel`, or use `cut`"
-        }
-        _ => "`cut` makes a node unreachable",
-    })
+    Invalid::new(place, what).help(scenario.system.help_for_host_names())
 }
 
 fn check_rename(place: &str, rename: &Rename, view: &View, scenario: &Scenario) -> Checked {

@@ -2,40 +2,37 @@
 //! clients are active.
 
 mod faults;
-mod kubernetes;
 mod names;
 
 use super::{Latency, Load, Scenario, Span, Workload, load_begins, view_of};
 use firedrill_checkers::expect::{Need, Subject};
-use firedrill_protocols::agent::settings::Writers;
-use firedrill_systems::{Problem, SystemConfig};
 use serde_json::Value;
 
 /// What is wrong with a scenario.
-pub(super) struct Invalid {
+pub struct Invalid {
     /// The path to the value, as `faults[1].crash.at`.
-    pub(super) place: String,
-    pub(super) what: String,
+    pub place: String,
+    pub what: String,
     /// What to write instead.
-    pub(super) help: Option<String>,
+    pub help: Option<String>,
     /// The line inside the value, if that is a template.
-    pub(super) line: Option<usize>,
+    pub line: Option<usize>,
 }
 
 impl Invalid {
-    fn new(place: impl Into<String>, what: impl Into<String>) -> Self {
+    pub fn new(place: impl Into<String>, what: impl Into<String>) -> Self {
         Invalid { place: place.into(), what: what.into(), help: None, line: None }
     }
 
-    fn help(self, help: impl Into<String>) -> Self {
+    pub fn help(self, help: impl Into<String>) -> Self {
         Invalid { help: Some(help.into()), ..self }
     }
 }
 
-type Checked = Result<(), Invalid>;
+pub type Checked = Result<(), Invalid>;
 
 /// Fails with the first complaint.
-fn refuse_if(wrong: bool, complaint: impl FnOnce() -> Invalid) -> Checked {
+pub fn refuse_if(wrong: bool, complaint: impl FnOnce() -> Invalid) -> Checked {
     if wrong { Err(complaint()) } else { Ok(()) }
 }
 
@@ -95,23 +92,16 @@ fn check_name(name: &str) -> Checked {
 
 /// What a kind of load, or the system under it, cannot do.
 fn check_workload(scenario: &Scenario) -> Checked {
-    match (&scenario.workload, &scenario.system) {
-        (Workload::Append(load), _) if load.removes.ppm > 0 => {
+    match &scenario.workload {
+        Workload::Append(load) if load.removes.ppm > 0 => {
             Err(Invalid::new("workload.append.removes", "an append workload cannot remove values")
                 .help("use the workload `register`, whose keys are set, changed and removed"))
         }
-        (Workload::Register(_), SystemConfig::Agent(agent)) if agent.options.writers == Writers::Anywhere => {
-            Err(Invalid::new(
-                "workload.register",
-                "a system in which every node accepts writes supports only lists",
-            )
-            .help("use the workload `append`"))
-        }
-        (Workload::Queue(_), _) if scenario.probe.shard.is_some() => {
+        Workload::Queue(_) if scenario.probe.shard.is_some() => {
             Err(Invalid::new("probe.shard", "probes write to the queue, whichever shard has it")
                 .help("leave it out"))
         }
-        (Workload::Append(_) | Workload::Register(_) | Workload::Queue(_), _) => Ok(()),
+        Workload::Append(_) | Workload::Register(_) | Workload::Queue(_) => Ok(()),
     }
 }
 
@@ -205,17 +195,7 @@ fn check_extent(scenario: &Scenario) -> Checked {
             format!("{} for {} is more than {OPERATIONS_MAX} operations", load.rate, scenario.duration);
         Invalid::new(format!("workload.{kind}.rate"), what)
     })?;
-    if let SystemConfig::Programs(programs) = &scenario.system {
-        return programs.mistake().map_or(Ok(()), |mistake| {
-            let place = format!("system.programs{}", mistake.place);
-            Err(Invalid { place, what: mistake.what, help: mistake.help, line: mistake.line })
-        });
-    }
-    let impossible = scenario.system.problems().into_iter().find_map(|problem| match problem {
-        Problem::Impossible(what) => Some(what),
-        Problem::Hopeless(_) => None,
-    });
-    impossible.map_or(Ok(()), |what| Err(Invalid::new("system", what)))
+    scenario.system.check(scenario)
 }
 
 fn check_latencies(scenario: &Scenario) -> Checked {
@@ -237,7 +217,7 @@ fn check_latencies(scenario: &Scenario) -> Checked {
 }
 
 fn check_expectations(scenario: &Scenario) -> Checked {
-    refuse_if(matches!(scenario.system, SystemConfig::Own(_)) && super::logs::are_read(scenario), || {
+    refuse_if(scenario.system.own_servers().is_some() && super::logs::are_read(scenario), || {
         Invalid::new("system", "faults and expectations cannot read the log of the system `own`")
             .help("leave them out, or describe the server in the system `programs`")
     })?;

@@ -4,11 +4,11 @@
 use super::{Checked, Invalid, refuse_if};
 use crate::scenario::faults::Fault;
 use crate::scenario::{Scenario, SteadyState};
+use crate::system::Mention;
 use firedrill_checkers::record::NodeIndex;
 use firedrill_files::input::nearest::nearest;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{HostIndex, Zones};
-use firedrill_systems::Mention;
 use std::collections::BTreeMap;
 
 /// Longer lists of names are cut: `firedrill list --words` has them whole.
@@ -51,7 +51,7 @@ fn check_primary(scenario: &Scenario) -> Checked {
     let needs_one =
         scenario.faults.iter().position(|fault| fault.names().iter().any(|(_, name)| is_role(name)));
     if let Some(at) = needs_one
-        && !firedrill_systems::servers::show_failovers(&scenario.system)
+        && !scenario.system.shows_failovers()
     {
         return Err(Invalid::new(format!("faults[{at}]"), "no process reports when it is the primary")
             .help("add the events `primary` and `replica` to its `log` or its `status`, or name a node"));

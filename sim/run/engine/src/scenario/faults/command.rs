@@ -5,7 +5,6 @@ use crate::scenario::units::Span;
 use firedrill_checkers::record::Sentence;
 use firedrill_contract::{Duration, Failure};
 use firedrill_files::secrets::without_passwords;
-use firedrill_protocols::redis::commands::operator;
 use firedrill_simulator::view::View;
 use rand_chacha::ChaCha8Rng;
 use schemars::JsonSchema;
@@ -56,20 +55,6 @@ impl Command {
     pub(crate) fn as_sent(&self, view: &View) -> String {
         with_addresses(view, &self.words)
     }
-
-    /// Whether the server's answer says that the command found nothing to act on.
-    pub fn matched_nothing(&self, answer: &str) -> bool {
-        operator::matched_nothing(&self.words, answer)
-    }
-
-    /// Whether the lack of an answer is what the command does: it ends the server, or blocks it for longer than the operator waits.
-    pub fn explains(&self, unanswered: Failure) -> bool {
-        match unanswered {
-            Failure::Disconnected => operator::ends_the_server(&self.words),
-            Failure::Timeout => operator::takes(&self.words) >= Self::PATIENCE,
-            _ => false,
-        }
-    }
 }
 
 impl Injectable for Command {
@@ -110,7 +95,7 @@ impl Injectable for Command {
 }
 
 /// An operator's words with addresses in place of names that stand before a port.
-fn with_addresses(view: &View, words: &str) -> String {
+pub fn with_addresses(view: &View, words: &str) -> String {
     let mut rest = words;
     // Blanks stay as they are: they may be part of a quoted argument.
     let replace = |piece: &str| {
@@ -123,32 +108,4 @@ fn with_addresses(view: &View, words: &str) -> String {
         }
     };
     words.split_inclusive(char::is_whitespace).map(replace).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use firedrill_systems::{SystemConfig, view_of_system};
-
-    #[test]
-    fn messages_to_subscribers_are_refused_by_name() {
-        let is_nothing = |words: &str| {
-            let command = serde_json::json!({ "target": "primary", "words": words, "at": "10s" });
-            let command: Command = serde_json::from_value(command).expect("it is a command");
-            command.is_nothing().is_some()
-        };
-        assert!(is_nothing("SPUBLISH news hello") && !is_nothing("cluster reset hard"));
-    }
-
-    #[test]
-    fn a_nodes_name_before_a_port_is_its_address() {
-        let view = view_of_system(&SystemConfig::Sentinel(Box::default()));
-        let address = |words| with_addresses(&view, words);
-        assert_eq!(address("replicaof data-2 6379"), "replicaof 10.1.0.1 6379");
-        assert_eq!(
-            address("sentinel monitor data-1 data-3 6379 2"),
-            "sentinel monitor data-1 10.1.0.2 6379 2"
-        );
-        assert_eq!(address("cluster forget data-1"), "cluster forget data-1");
-    }
 }

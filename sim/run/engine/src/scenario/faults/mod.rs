@@ -112,6 +112,7 @@ kinds! {
     delay_threads { DelayThreads = "delay_threads" }
 }
 
+pub use command::with_addresses;
 pub use operator::{Answer, Operator, OperatorSession, RunEnded, Terminal};
 
 /// What a fault does once it is injected.

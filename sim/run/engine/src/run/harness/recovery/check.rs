@@ -19,7 +19,6 @@ use firedrill_checkers::record::{
 };
 use firedrill_contract::{Failure, Key, Op, Outcome, RequestId};
 use firedrill_simulator::world::World;
-use firedrill_systems::SystemConfig;
 use std::time::Duration;
 
 /// Each check has its own range of request ids, so that it ignores a late answer to an earlier check.
@@ -282,7 +281,7 @@ impl Harness<'_> {
     /// client states that reason only when it changes. The notes of a model are ignored, because they exist only in a replay.
     pub(in crate::run::harness) fn remember_failure_reason(&mut self, node: NodeIndex, note: &str) {
         let system = &self.scenario.system;
-        let is_real = system.runs_containers() || matches!(system, SystemConfig::Programs(_));
+        let is_real = system.needs_real_programs();
         if let Some(recovery) = self.recovery.as_mut()
             && recovery.check.is_some()
             && node == self.operator

@@ -1,0 +1,92 @@
+//! Suggests changes of settings, and measures them for `test` and `--advise`.
+//!
+//! The folders of the servers describe the changes, and the clues of the failed runs select among them. `files` finds their lines in
+//! the user's files. `real` measures them on the real programs, with copies of those files, and `model` measures them on a model.
+//! `sources` carries a change of rendered manifests back to a chart or a kustomization. `rehearsal` tries their rollout, and `patch` writes them as a diff.
+//! `anomalies` names changes against the anomalies that fail no drill.
+
+mod anomalies;
+mod candidates;
+mod changes;
+mod files;
+mod model;
+mod patch;
+mod real;
+mod rehearsal;
+mod sources;
+
+use candidates::{Candidate, expects_damage, fitting_changes, general, step_of, summaries};
+use files::Files;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Interrupt, Job, Runs, Store};
+use firedrill_reports::result::Campaign;
+use firedrill_reports::result::cover::Advice;
+use std::io;
+
+pub use anomalies::preventions;
+pub use candidates::candidates;
+
+pub const HELP: &str = "Try every change that fits a finding, and check the best ones in all drills. Your files stay as they are";
+
+/// How far a command searches for changes that it can recommend.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Depth {
+    /// The search adds at most half to the time of the drills.
+    Brief,
+    Thorough,
+}
+
+/// The conditions of a search for changes.
+#[derive(Clone, Copy)]
+pub struct Request<'a> {
+    pub depth: Depth,
+    pub threads: usize,
+    pub interrupt: &'a Interrupt,
+    /// The folder that gets `fix.patch`.
+    pub store: Option<&'a Store>,
+}
+
+/// Says before the runs that there will be no advice, if that is known already.
+pub fn announce(jobs: &[Job]) {
+    if jobs.iter().all(|job| job.backend != Backend::Binary) {
+        model::announce(jobs);
+    }
+}
+
+/// Searches for the changes that help most, which makes further runs. They use the real programs if the campaign did
+/// and its files can be changed, and otherwise a model. Returns `None` if the user interrupted the search, or if a
+/// brief search has nothing to measure on the real programs.
+pub fn advice(
+    jobs: &[Job],
+    runs: &mut Runs,
+    campaign: &Campaign,
+    request: Request<'_>,
+) -> io::Result<Option<Advice>> {
+    let are_all_real = jobs.iter().all(|job| job.backend == Backend::Binary);
+    let files = if are_all_real { Files::of_all(jobs) } else { None };
+    if request.depth == Depth::Brief {
+        let Some(files) = files else { return Ok(None) };
+        let advice = real::advice(files, jobs, runs, campaign, request)?;
+        return Ok(advice.filter(|advice| !advice.findings.is_empty()));
+    }
+    let has_model = jobs.iter().any(|job| !job.loaded.scenario.system.needs_real_programs());
+    let can_change = |files: &Files| {
+        fitting_changes(summaries(jobs, campaign)).iter().any(|it| files.changed_by(it).is_some())
+    };
+    let advice = match files {
+        Some(files) if !has_model || can_change(&files) => {
+            real::advice(files, jobs, runs, campaign, request)?
+        }
+        _ => model::advice(jobs, request.threads, request.interrupt),
+    };
+    Ok(advice.map(|advice| with_ideas(advice, jobs, campaign)))
+}
+
+/// A user who asks for advice gets ideas, if there was nothing to measure.
+fn with_ideas(mut advice: Advice, jobs: &[Job], campaign: &Campaign) -> Advice {
+    if advice.tried == 0 && advice.untested.is_empty() && advice.findings.is_empty() {
+        let fitting = candidates(jobs, campaign);
+        advice.untested = if fitting.is_empty() { general(jobs) } else { fitting };
+    }
+    advice
+}

@@ -1,0 +1,4 @@
+//! Compares failures with the risks that the user has accepted.
+
+pub mod accept;
+pub mod terms;

@@ -1,0 +1,14 @@
+//! This is the entry point of `cargo xtask`.
+
+// This puts the C library before our crates on the linker's command line, so that `firedrill-libc` replaces nothing here.
+#[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
+#[link(name = "c")]
+unsafe extern "C" {}
+
+/// The benchmarks must measure with the program's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    xtask::main()
+}
