@@ -2,9 +2,9 @@
 
 use crate::page::Place;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{Interrupt, Job, Runs, build_id, cross_check};
+use firedrill_engine::campaign::{Interrupt, build_id, cross_check};
 use firedrill_engine::campaign::{cores, line_of, spread};
-use firedrill_reports::result::{Campaign, CrossCheck, RunLine, Verdict};
+use firedrill_reports::result::CrossCheck;
 use firedrill_reports::text::{count, plural};
 use firedrill_workflow::exit::Exit;
 use firedrill_workflow::exit::Failure;
@@ -12,7 +12,6 @@ use firedrill_workflow::inputs::{seeds::SeedArgs, select};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

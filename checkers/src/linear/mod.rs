@@ -37,7 +37,7 @@ pub use evidence::report::{
     Statistics, Verdict,
 };
 
-use crate::record::{History, Records};
+use crate::record::History;
 use columns::{Columns, Kind, Lane, Object};
 pub use evidence::picture;
 use evidence::report::Finding;

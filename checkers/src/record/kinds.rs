@@ -163,6 +163,7 @@ stored_kinds! {
         LivenessKills = "liveness-kills",
         StoppedWork = "stopped-work",
         AbandonedWork = "abandoned-work",
+        StalledWork = "stalled-work",
         Duplicates = "duplicates",
         HungCommand = "hung-command",
         ServerError = "server-error",

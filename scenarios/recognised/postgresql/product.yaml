@@ -27,11 +27,18 @@ burst: >-
 checkpoint: >-
   PGPASSWORD="$FIREDRILL_PASSWORD" psql -w -h 127.0.0.1 -p "$FIREDRILL_PORT" -U "$FIREDRILL_USER" -d template1 -c checkpoint; true
 whole:
-  - statement: select 'slot' from pg_replication_slots where not temporary
+  # Later transactions show that the server has been available, so a coordinator has had time to resolve its own.
+  - statement: &leftovers >-
+      select 'slot' from pg_replication_slots where not temporary union all select 'prepared' from pg_prepared_xacts
+      where not pg_is_in_recovery() and prepared < now() - interval '30 s' and age(transaction) > 200
     lists: slot
     entries: replication slots
     usually: replicas
     means: An unused slot keeps WAL on the disk, and takes one of the `max_replication_slots` until it is dropped
+  - statement: *leftovers
+    lists: prepared
+    entries: abandoned prepared transactions
+    means: Such a transaction keeps its locks, and holds back vacuum. Let its coordinator resolve `pg_prepared_xacts` after each error
   - statement: select name, reset_val from pg_settings where category ~ 'Write-Ahead Log|Replication'
     guarantees:
       # A list without a number waits for one standby.
@@ -76,7 +83,6 @@ audit:
     - {option: pending-setting, is: ".+", means: it changes at the next restart}
     - {option: invalid-setting, is: ".+", means: "the server has not applied it, and may refuse to start again"}
     - {option: recovery_target_timeline, is: 'current|\d+', means: a standby does not follow a new primary}
-    - {option: max_prepared_transactions, is: '[1-9]\d*', means: "a prepared transaction keeps its locks after its coordinator has failed, and no drill tests that"}
   scripts:
     - has: '(?s)\brm -\w*r.*\bpg_basebackup\b[^\n]* (?:-\w*(?-i:R)|--write-recovery-conf)'
       unless: '(?:\[|\btest) (?:! )?-[defsz] |\bls -A|pg_rewind'

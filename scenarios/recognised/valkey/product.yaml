@@ -13,10 +13,14 @@ fills_disk: true
 checkpoint: "redis:BGREWRITEAOF"
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
+  # Sentinel never promotes a replica with priority 0.
+  - {redis: INFO replication, counts: 'role:master|slave_priority:[1-9]', flaw: can no longer be promoted}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}
   - statement: CONFIG GET *
     guarantees:
       min-replicas-to-write: ["0", "1", "2", '\d+']
+      # 0 switches the fence off, and a longer lag lets an isolated primary take writes for longer.
+      min-replicas-max-lag: ["0", '\d{3,}', '[3-9]\d', '2\d', '1[1-9]', "10", "9", "8", "7", "6", "5", "4", "3", "2", "1"]
       appendonly: ["no", "yes"]
       appendfsync: ["no", everysec, always]
       maxmemory-policy: ['.+-.+', noeviction]

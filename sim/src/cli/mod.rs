@@ -8,7 +8,6 @@ use commands::{
     availability, calibrate, check, compare, completions, doctor, exec, hunt, images, known_bugs, list,
     manual, merge, new, node, replay, report, schema, shrink, sweep, validate, why,
 };
-use firedrill_engine::files::Content;
 use firedrill_workflow::console::{last_line, log, progress, signals, stdout, trouble};
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::inputs::project;

@@ -14,6 +14,3 @@ pub mod runs;
 mod table;
 
 pub use error::UnusableSet;
-
-/// The page with the results for the project's own measurements.
-pub const RESULTS: &str = include_str!("../../calibration/results.md");

@@ -6,7 +6,7 @@ use crate::calibration::measured::{Set, Values};
 use crate::calibration::{figures, leases};
 use crate::page::Place;
 use firedrill_reports::text::plural;
-use firedrill_workflow::cover::agreement::{self, Agreements};
+use firedrill_workflow::cover::agreement::Agreements;
 use firedrill_workflow::exit::{Exit, Failure};
 use std::path::Path;
 

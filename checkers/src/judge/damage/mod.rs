@@ -1,11 +1,12 @@
 //! Lists what is worse after the recovery than before the fault.
 //!
 //! A failover exchanges the roles of the members, so `own_data` and `replicas` compare by role. `restarts` finds the processes that ended
-//! although no fault had touched them.
+//! although no fault had touched them, and `stalls` the side services that depend on one arbiter.
 
 mod own_data;
 mod replicas;
 mod restarts;
+mod stalls;
 #[cfg(test)]
 mod tests;
 
@@ -67,6 +68,9 @@ fn stopped_work(records: &Records, terms: &Terms, measured: &Measurement) -> Vec
     };
     let abandoned = behaviour.flat_map(|behaviour| &behaviour.abandoned).filter(is_open);
     let mut all = Vec::from_iter(abandoned.cloned().map(Damage::AbandonedWork));
+    if let Some(watch) = &terms.watch {
+        all.extend(stalls::find(records, watch, measured));
+    }
     for container in measured.steady_state.iter().flat_map(|state| &state.containers) {
         let events = Vec::from_iter(container.open_changes().filter(|change| change.ends_work).cloned());
         if !events.is_empty() {

@@ -35,7 +35,7 @@ pub(super) fn liveness_kills(records: &Records) -> Vec<Damage> {
 }
 
 /// Whether a fault has hit a container, or another one on its machine. The target of a command only receives that command.
-fn touches(records: &Records, fault: &FaultRecord, container: &str) -> bool {
+pub(super) fn touches(records: &Records, fault: &FaultRecord, container: &str) -> bool {
     if matches!(fault.fault_kind(), FaultKind::Command | FaultKind::Runbook) {
         return false;
     }

@@ -253,6 +253,35 @@ fn a_request_that_was_given_up_during_the_start_is_damage_unless_it_is_accepted(
 }
 
 #[test]
+fn a_side_service_that_pauses_while_one_arbiter_is_away_is_damage() {
+    use crate::record::behaviour::{Behaviour, Pattern, Peer, Series, Signal, Tick};
+    let damage = |target_class, silent: std::ops::Range<u32>| {
+        let mut run = Run::failover();
+        run.add_node("victim", target_class);
+        run.records.journal.faults[0].targets = vec![NodeIndex(4)];
+        run.records.journal.faults[0].healed = Some(instant(50));
+        run.terms.watch = Some(crate::judge::Watch { length: instant(60).at, ..Default::default() });
+        let ticks = (0..60).step_by(2).filter(|at| !silent.contains(at));
+        let series = Series {
+            container: "worker".to_owned(),
+            signal: Signal::Sent(Peer::Primary),
+            pattern: Pattern::default(),
+            ticks: ticks.map(|at| Tick { at, events: 1, bytes: 1 }).collect(),
+        };
+        let behaviour =
+            Behaviour { containers: vec!["worker".to_owned()], series: vec![series], ..Behaviour::default() };
+        run.records.programs.as_mut().unwrap().behaviour = Some(behaviour);
+        run.damage()
+    };
+    let stalled =
+        Damage::StalledWork { container: "worker".to_owned(), start_ms: 11_000.0, end_ms: 50_000.0 };
+    assert_eq!(damage(NodeClass::Arbiter, 11..52), [stalled]);
+    assert_eq!(damage(NodeClass::Arbiter, 11..35), [], "it has found another arbiter");
+    assert_eq!(damage(NodeClass::Arbiter, 11..60), [], "it may have finished its work");
+    assert_eq!(damage(NodeClass::Service, 11..52), []);
+}
+
+#[test]
 fn a_hung_test_command_is_damage() {
     let mut run = Run::failover();
     let properties = run.measured.programs.get_or_insert_default().properties.get_or_insert_default();

@@ -55,6 +55,15 @@ pub enum Damage {
         /// The recurring events that have stopped.
         events: Vec<Change>,
     },
+    /// A container beside the database has stopped using it for as long as an arbiter was away, although it served other clients.
+    StalledWork {
+        /// The container.
+        container: String,
+        /// When it last sent a request.
+        start_ms: f64,
+        /// When the arbiter returned.
+        end_ms: f64,
+    },
     /// A container beside the database has given up some of its work when the start of the deployment refused it.
     AbandonedWork(AbandonedRequest),
     /// The deployment or the user's application has applied writes twice.

@@ -159,6 +159,7 @@ fn of_kind(kind: ClueKind) -> Option<&'static str> {
         Kind::WeakerSetting => "The new primary guarantees less than the old one",
         Kind::LivenessKills => "A liveness probe kills a container that no fault has touched",
         Kind::StoppedWork => "A container stops working for good",
+        Kind::StalledWork => "A container depends on one arbiter",
         Kind::AbandonedWork => "A container gives up its work during the start",
         Kind::Duplicates => "Writes are applied twice",
         Kind::HungCommand => "A test command hangs",

@@ -100,7 +100,7 @@ fn name_of(clue: &Clue, all: &[Clue]) -> (String, bool) {
             let problem = clue.subjects.first().and_then(|problem| constant_words(problem, &clue.member));
             (with(&clue.kind, problem), false)
         }
-        Kind::StoppedWork | Kind::AbandonedWork => {
+        Kind::StoppedWork | Kind::AbandonedWork | Kind::StalledWork => {
             let events = clue.subjects.iter().filter_map(|event| constant_words(event, &clue.member));
             (with(&format!("{}: {}", clue.kind, service_of(&clue.member)), list_of(events)), false)
         }

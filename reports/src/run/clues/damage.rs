@@ -82,6 +82,15 @@ fn of_damage(scene: &Scene, damage: &Damage) -> Clue {
             }
         }
         Damage::StoppedWork { container, events } => stopped_work(scene, container, events),
+        Damage::StalledWork { container, start_ms, end_ms } => {
+            let text = format!(
+                "{container} sent nothing to the database from {} until the lost arbiter returned at {}, although the database \
+                 served other clients. Give it the addresses of all arbiters",
+                time(at(*start_ms)),
+                time(at(*end_ms))
+            );
+            new(ClueKind::StalledWork, container, at(*start_ms), text, Vec::new())
+        }
         Damage::AbandonedWork(AbandonedRequest { container, request, error }) => {
             let text = format!(
                 "{container} had stopped working before the first fault. While the deployment started, the database answered its \

@@ -1,12 +1,9 @@
 //! Describes a real program: the files on its disk, how it is started, and how its state is read.
 
-use crate::{ASSERTIONS, Exit};
-use firedrill_checkers::record::Sentence;
 use firedrill_clients::tls::Tls;
 use firedrill_contract::{Ipv4Addr, Observation, Shard};
 use firedrill_simulator::world::{Data, Log};
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 

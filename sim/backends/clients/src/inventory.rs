@@ -1,4 +1,4 @@
-//! Counts the user's own data in one server, without the data of the workload and without data that is meant to expire.
+//! Counts the user's own data in one server, without the data of the workload and without data that expires soon.
 
 use crate::failure::{Cause, Result};
 use crate::io::Io;

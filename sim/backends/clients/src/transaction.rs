@@ -95,6 +95,8 @@ pub struct Choices {
     /// The holder of a lock writes without making sure that it still holds the lock.
     pub has_unfenced_locks: bool,
     pub reads_from: ReadsFrom,
+    /// Without it, PostgreSQL's sessions have the setting of the server.
+    pub synchronous_commit: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

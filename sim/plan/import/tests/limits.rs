@@ -1,6 +1,6 @@
 //! Input past a limit is refused by name, and large input below the limits is read.
 
-use crate::project::{assert_says, read, refusal, tried};
+use crate::project::{refusal, tried};
 
 /// Returns lines that each refer nine times to the line before.
 fn growing(line: impl Fn(usize) -> String) -> String {

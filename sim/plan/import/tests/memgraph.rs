@@ -1,7 +1,6 @@
 //! Memgraph's charts and flags.
 
 use crate::project::{Project, assert_says, not_understood, read};
-use crate::samples::Sample;
 use serde_json::{Value, json};
 
 fn with(tag: &str, flag: &str) -> Value {

@@ -1,8 +1,7 @@
 //! Compares the readers with the servers themselves. The case `importer/real-tools` installs them and runs these tests.
 
 use crate::project::Project;
-use crate::samples::{SAMPLES, Sample};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};

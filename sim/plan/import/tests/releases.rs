@@ -1,6 +1,6 @@
 //! A release of a server or a chart that is not described never passes as if it were another.
 
-use crate::project::{Project, assert_says, not_understood, read, refusal};
+use crate::project::{Project, assert_says, read, refusal};
 use serde_json::{Value, json};
 
 /// Returns the report and the deployment for a file with `--version` or `--chart`.

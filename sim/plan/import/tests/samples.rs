@@ -61,11 +61,6 @@ impl Sample {
         files.iter().for_each(|(name, text)| project.write(name, text.replace(old, new)));
         project
     }
-
-    /// Imports it with a text replaced.
-    pub fn read_with(&self, old: &str, new: &str) -> Value {
-        self.edited(old, new).import(self.from).unwrap_or_else(|error| panic!("{error}"))
-    }
 }
 
 #[test]

@@ -2,8 +2,6 @@
 //! machines and processes, and add a line to `systems`.
 
 mod agent;
-#[macro_use(eprintln)]
-extern crate firedrill_engine;
 
 pub mod backends;
 pub mod cluster;
@@ -25,17 +23,16 @@ use firedrill_deployments::{RealPrograms, compose, programs};
 use firedrill_simulator::simulation::Worlds;
 pub use redis_server::written_for;
 
-use firedrill_simulator::layout::{Builder, Client, Network, SIMULATED};
+use firedrill_simulator::layout::{Builder, Client, Network};
 
 use firedrill_checkers::measure::Voters;
-use firedrill_checkers::record::{NodeClass, NodeIndex, SimTime};
+use firedrill_checkers::record::NodeIndex;
 use firedrill_contract::units::Span;
 use firedrill_contract::{Key, Shard, SocketAddrV4, System};
 use firedrill_driver::driver::Wire;
 use firedrill_engine::system::{Mention, SystemUnderTest};
 use firedrill_protocols::redis::persistence::Persistence;
-use firedrill_simulator::view::View;
-use firedrill_simulator::world::{Layout, Zones};
+use firedrill_simulator::world::Layout;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;

@@ -1,6 +1,6 @@
 //! Tests which placements of a fault count as the same.
 
-use firedrill_checkers::record::{Life, SimTime};
+use firedrill_checkers::record::Life;
 use firedrill_contract::{Observation, Role, Shard};
 use firedrill_engine::campaign::Position;
 use firedrill_engine::run::rng_for_targets;

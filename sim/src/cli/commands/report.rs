@@ -1,23 +1,16 @@
 //! Implements `firedrill report`, which regenerates the reports of a stored campaign.
 
 use clap::ValueEnum;
-use firedrill_contract::terms::CompactSort;
-use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{
-    Job, Plan, REPORTS, Runs, adopt_unlisted, build_id, open_runs, read_plan, unfinished, warnings,
-};
+use firedrill_engine::campaign::{REPORTS, adopt_unlisted, unfinished};
 use firedrill_engine::files::{Content, FolderError, Kind, LIST, OutputFolder, VISIBLE_LIST, seal};
-use firedrill_engine::scenario::load_recorded;
 use firedrill_gallery::RUNS;
 use firedrill_reports::Report;
-use firedrill_reports::result::{Campaign, StoredRun, Verdict};
+use firedrill_reports::result::Campaign;
 use firedrill_workflow::console::format::{Format, show};
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::results::conclude::print_runs;
-use firedrill_workflow::results::keep::{capsule_name, shelf};
 use firedrill_workflow::results::outputs::{file_name, must_be_free};
 use firedrill_workflow::results::stored::{Stored, stored_campaign};
-use firedrill_workflow::seed_choice::Choice;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 

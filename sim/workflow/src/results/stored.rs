@@ -1,23 +1,15 @@
 //! Reads the results of an earlier test run from their folder.
 
-use crate::console::format::{Format, show};
-use crate::exit::{Exit, Failure};
-use crate::results::conclude::print_runs;
+use crate::exit::Failure;
 use crate::results::keep::{capsule_name, shelf};
-use crate::results::outputs::{file_name, must_be_free};
+use crate::results::outputs::file_name;
 use crate::seed_choice::Choice;
 use clap::ValueEnum;
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{
-    Job, Plan, REPORTS, Runs, adopt_unlisted, build_id, open_runs, read_plan, unfinished, warnings,
-};
-use firedrill_engine::files::{Content, FolderError, Kind, LIST, OutputFolder, VISIBLE_LIST, seal};
+use firedrill_engine::campaign::{Job, Plan, Runs, build_id, open_runs, read_plan, warnings};
 use firedrill_engine::scenario::load_recorded;
-use firedrill_gallery::RUNS;
-use firedrill_reports::Report;
 use firedrill_reports::result::{Campaign, StoredRun, Verdict};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 /// The jobs of a stored campaign, all of them or those of its part.

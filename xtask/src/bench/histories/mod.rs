@@ -6,5 +6,5 @@ mod generated;
 pub(super) mod memory;
 mod table;
 
-use generated::{PORCUPINE, generate, proof, rng, stores, strings};
+use generated::{PORCUPINE, generate, proof, stores, strings};
 pub(super) use table::{Extent, run};

@@ -81,11 +81,6 @@ pub fn run(out: &mut dyn Write, extent: &Extent) -> io::Result<bool> {
     Ok(table.right && !slow)
 }
 
-/// The last line of such a table; the caller knows whether it is the last one.
-pub fn summary(met: bool) -> &'static str {
-    if met { "every bar is met" } else { "a bar is MISSED" }
-}
-
 type Section<'a> = fn(&mut Table<'a>) -> io::Result<()>;
 
 struct Table<'a> {

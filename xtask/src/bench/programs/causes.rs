@@ -7,7 +7,6 @@ use firedrill_checkers::record::{Records, SimTime};
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::{Backend, FinishedRun, RunOptions};
 use firedrill_reports::text::printable;
-use firedrill_systems::backends::binary;
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::time::Duration;

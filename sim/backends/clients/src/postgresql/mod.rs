@@ -67,7 +67,9 @@ impl Session {
                 default_isolation: None,
                 has_refused_serializable: false,
             };
-            Ok(login::log_in(&mut session, &settings.login, database, io.nonce()).await?.map(|_| session))
+            Ok(login::log_in(&mut session, &settings.login, database, purpose, io.nonce())
+                .await?
+                .map(|_| session))
         };
         match open(database).await? {
             Err(refusal) if refusal.kind == Kind::NoDatabase && purpose == Purpose::Work => {

@@ -57,6 +57,11 @@ const SAMPLE_OF_EXPIRIES: &str = "local keys = redis.call('scan', 0, 'count', 20
     for at, key in ipairs(keys) do keys[at] = tostring(redis.call('ttl', key) == -1) .. ' ' \
     .. (#key <= 16 and key or key:sub(1, 10) .. '...' .. redis.sha1hex(key):sub(1, 8)) end return keys";
 
+/// Counts the keys that will outlast any drill, such as sessions. Hardly any TTL is near 75 minutes, so no key crosses that limit in a run.
+/// The script blocks the server, so it leaves a large database alone.
+const COUNT_OF_LONG_LIVED: &str = "local count = 0 if redis.call('dbsize') <= 10000 then \
+    for _, key in ipairs(redis.call('keys', '*')) do if redis.call('ttl', key) > 4500 then count = count + 1 end end end return count";
+
 fn text_of(frame: &Frame) -> Option<String> {
     match frame {
         Frame::BulkString(bytes) | Frame::SimpleString(bytes) => Some(text(bytes)),
@@ -235,6 +240,18 @@ impl Session {
             let ours = keys.filter(|key| is_of_workload(key) && !transactions::is_lock(key)).count();
             let count = lasting_keys(info).get(&database).map_or(0, |all| all.saturating_sub(ours as u64));
             inventory.extend((count > 0).then(|| (format!("the database {database}"), count)));
+            let has_expiring_keys = text_of(info).is_some_and(|info| {
+                field(&info, &format!("db{database}:")).is_some_and(|line| !line.contains(",expires=0,"))
+            });
+            if has_expiring_keys
+                && let Frame::Integer(count @ 1..) =
+                    self.exchange(&["EVAL", COUNT_OF_LONG_LIVED, "0"]).await?
+            {
+                inventory.insert(
+                    format!("the set of long-lived keys in the database {database}"),
+                    count.unsigned_abs(),
+                );
+            }
             // A server without scripts answers with an error, and so has no sample.
             if let Frame::Array(sample) = self.exchange(&["EVAL", SAMPLE_OF_EXPIRIES, "0"]).await? {
                 for line in sample.iter().filter_map(text_of) {

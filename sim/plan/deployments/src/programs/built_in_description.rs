@@ -85,6 +85,9 @@ pub struct BuiltInClient {
     /// For MongoDB, `majority` or a number of members. It overrides the option `w`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub write_concern: Option<WriteConcern>,
+    /// For PostgreSQL, the value of this setting in the clients' sessions, such as `off`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub synchronous_commit: Option<String>,
     /// For `etcd`, `linearizable` (the default) or `serializable`. For `zookeeper`, `synced` (the default) or `local`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads: Option<String>,
@@ -137,7 +140,7 @@ pub(super) fn check_kind(client: &serde_json::Value) -> Result<(), String> {
         false => (
             "without",
             "servers user password database keeps_sessions reads group sentinel_user sentinel_password tls headers requests \
-             wait_replicas isolation locks reads_from read_concern write_concern",
+             wait_replicas isolation locks reads_from read_concern write_concern synchronous_commit",
         ),
     };
     match foreign.split(' ').find(|field| client.get(field).is_some()) {

@@ -12,6 +12,7 @@ pub(crate) const READ_CONCERN: &str = "readConcernLevel";
 pub(crate) const WRITE_CONCERN: &str = "w";
 
 const READ_CONCERNS: [&str; 5] = ["local", "available", "majority", "linearizable", "snapshot"];
+const COMMIT_LEVELS: [&str; 5] = ["off", "local", "remote_write", "on", "remote_apply"];
 
 /// The fields of [`BuiltInClient`] that a hint may give without a protocol, as the user has written them.
 #[derive(Clone, Default, Deserialize)]
@@ -23,6 +24,7 @@ pub(crate) struct WrittenChoices {
     reads_from: Option<ReadSource>,
     read_concern: Option<String>,
     write_concern: Option<WriteConcern>,
+    synchronous_commit: Option<String>,
 }
 
 /// The valid values of those fields. A missing one leaves the client as it is.
@@ -34,6 +36,7 @@ pub(crate) struct ClientChoices {
     pub(crate) reads_from: Option<ReadsFrom>,
     pub(crate) read_concern: Option<String>,
     pub(crate) write_concern: Option<String>,
+    pub(crate) synchronous_commit: Option<String>,
 }
 
 impl From<&BuiltInClient> for WrittenChoices {
@@ -45,13 +48,21 @@ impl From<&BuiltInClient> for WrittenChoices {
             reads_from: client.reads_from.clone(),
             read_concern: client.read_concern.clone(),
             write_concern: client.write_concern.clone(),
+            synchronous_commit: client.synchronous_commit.clone(),
         }
     }
 }
 
 impl WrittenChoices {
-    pub(crate) const FIELDS: [&str; 6] =
-        ["wait_replicas", "isolation", "locks", "reads_from", "read_concern", "write_concern"];
+    pub(crate) const FIELDS: [&str; 7] = [
+        "wait_replicas",
+        "isolation",
+        "locks",
+        "reads_from",
+        "read_concern",
+        "write_concern",
+        "synchronous_commit",
+    ];
 
     /// Fills the templates, and fails for the first wrong value.
     pub(crate) fn read(&self, variables: &Variables) -> Result<ClientChoices, Mistake> {
@@ -86,6 +97,12 @@ impl WrittenChoices {
                 variables,
                 |word| (word == "majority" || word.parse::<u8>().is_ok()).then(|| word.to_owned()),
                 "`majority` or a number of members",
+            )?,
+            synchronous_commit: read_word(
+                ("synchronous_commit", &self.synchronous_commit),
+                variables,
+                |word| COMMIT_LEVELS.contains(&word).then(|| word.to_owned()),
+                "`off`, `local`, `remote_write`, `on` or `remote_apply`",
             )?,
         })
     }
@@ -146,6 +163,7 @@ fn fit_of(field: &str, protocol: &Protocol) -> (bool, &'static str) {
         protocol.is_redis() || matches!(protocol, Etcd | EtcdSerializable | Consul | Zookeeper { .. });
     match field {
         "wait_replicas" => (protocol.is_redis(), "Redis and Valkey"),
+        "synchronous_commit" => (matches!(protocol, Postgresql), "PostgreSQL"),
         "isolation" => (is_sql, "PostgreSQL, MySQL and MariaDB"),
         "locks" => (has_locks, "etcd, Consul, ZooKeeper, Redis and Valkey"),
         "reads_from" => (
@@ -170,6 +188,7 @@ impl ClientChoices {
             self.reads_from.is_some(),
             self.read_concern.is_some(),
             self.write_concern.is_some(),
+            self.synchronous_commit.is_some(),
         ];
         WrittenChoices::FIELDS.into_iter().zip(are_given).filter(|(_, is_given)| *is_given).map(|it| it.0)
     }
@@ -187,6 +206,9 @@ impl ClientChoices {
         let choices = &mut login.choices;
         choices.isolation = self.isolation.or(choices.isolation);
         choices.has_unfenced_locks = self.has_unfenced_locks.unwrap_or(choices.has_unfenced_locks);
+        if self.synchronous_commit.is_some() {
+            choices.synchronous_commit.clone_from(&self.synchronous_commit);
+        }
         if let Some(source) = &self.reads_from {
             choices.reads_from = source.clone();
         }
@@ -229,6 +251,7 @@ pub(crate) fn present_values(client: &Settings) -> Vec<(&'static str, String)> {
         },
         option(READ_CONCERN),
         option(WRITE_CONCERN),
+        choices.synchronous_commit.as_deref().unwrap_or("default").to_owned(),
     ];
     let all = WrittenChoices::FIELDS.into_iter().zip(values);
     all.filter(|(field, _)| fits(field, &client.protocol)).collect()

@@ -27,7 +27,7 @@ const RECREATED: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[Pitfall::LateFailure],
+    pitfalls: &[Pitfall::LateFailure, Pitfall::SideService],
     plan: One(|fit| {
         let (others, of_data) = fit.platform.recreate_all()?;
         require(!fit.profile.without.contains_key("all-restart"), "`all-restart` is left out")?;

@@ -170,7 +170,7 @@ const ARBITER_LOST: Drill = Drill {
     needs: &[Need::Arbiter],
     on_models: OnModels::If(ModelFacts::has_sentinels),
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: One(|fit| {
         if fit.model.is_some() {
             return Ok(loses_power(fit, &Victim::new(Target::Arbiter, "a sentinel")));
@@ -193,7 +193,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: Variants(|fit| {
         let data =
             if Need::Failover.check(fit).is_ok() { fit.representatives(NodeRole::Data) } else { Vec::new() };
@@ -305,7 +305,7 @@ const ALL_RESTART: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[Pitfall::ShortRace, Pitfall::LateFailure],
+    pitfalls: &[Pitfall::ShortRace, Pitfall::LateFailure, Pitfall::SideService],
     plan: One(|fit| {
         let repair = fit.repair("all-restart");
         let expect = [RecoveryAfterLag(returns::spread(fit)), fit.lost(Loss::Failures(1))];

@@ -22,16 +22,14 @@ use firedrill_engine::run::properties::are_faults_over;
 use firedrill_engine::run::steady_state::confirmation_of;
 use firedrill_engine::run::time::{Moment, START, moment};
 use firedrill_engine::run::{
-    Detail, Injected, Outcome, Setup, drive_to_first_fault, drive_with_plans, kernel_settings,
+    Detail, Outcome, Setup, drive_to_first_fault, drive_with_plans, kernel_settings,
 };
 use firedrill_engine::scenario::faults::Fault;
 use firedrill_engine::scenario::{Scenario, Span, Workload, load_begins};
 use firedrill_files::secrets::run::mask;
 use firedrill_simulator::layout::SIMULATED;
-use firedrill_simulator::view::View;
 use firedrill_simulator::world::Layout;
 use firedrill_simulator::world::programs::Exit;
-use std::time::Duration;
 use tracing::subscriber::NoSubscriber;
 
 /// What a command that ran inside a world has printed.

@@ -1,9 +1,8 @@
 //! Produces warnings about parts of a scenario that are suspicious but may be intended.
 
-use crate::scenario::faults::{DiskHarm, Fault};
-use crate::scenario::{Scenario, clients_of, shortened};
+use crate::scenario::faults::Fault;
+use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::expect::registry;
-use firedrill_checkers::record::NodeClass;
 use firedrill_files::input::nearest::nearest;
 use firedrill_reports::summarise::recovery_target;
 use firedrill_reports::text::plural;

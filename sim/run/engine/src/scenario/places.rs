@@ -2,9 +2,7 @@
 
 use super::{Scenario, clients_of};
 use firedrill_checkers::record::SimTime;
-use firedrill_simulator::layout::Network;
 use firedrill_simulator::view::View;
-use firedrill_simulator::world::Layout;
 
 /// Who is there before anything has happened, to check a scenario's words.
 pub fn view_of(scenario: &Scenario) -> View {

@@ -76,7 +76,7 @@ fn command(target: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{FILES, INDEX, PAGES, page_named, with_commands};
+    use super::{FILES, INDEX, PAGES, with_commands};
     use clap::Parser;
     use std::path::Path;
 

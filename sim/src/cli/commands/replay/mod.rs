@@ -1,6 +1,5 @@
 //! Implements `firedrill replay`, which repeats one run and prints its timeline.
 
-use firedrill_systems::SystemConfig;
 mod examine;
 mod original;
 mod private_file;

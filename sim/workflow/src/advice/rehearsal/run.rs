@@ -11,7 +11,6 @@ use firedrill_engine::scenario::{Evidence, Rate, Scenario, Workload};
 use firedrill_engine::system::AnySystem;
 use firedrill_gallery::profiles::rollout::Step;
 use firedrill_systems::SystemConfig;
-use firedrill_systems::backends::binary;
 use std::sync::{Arc, Mutex};
 
 /// The drills' first seed, whose start is the likeliest to have a snapshot.

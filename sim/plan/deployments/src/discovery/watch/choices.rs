@@ -16,6 +16,7 @@ fn in_words(field: &str, value: &str) -> Option<String> {
         ("reads_from", "primary") => return None,
         ("reads_from", "replicas") => "clients also read from the replicas".to_owned(),
         ("reads_from", addresses) => format!("clients also read from {addresses}"),
+        ("synchronous_commit", level) => format!("clients commit with `synchronous_commit={level}`"),
         ("read_concern", level) => format!("clients have the read concern {level}"),
         ("write_concern", members) => format!("clients have the write concern {members}"),
         _ => return None,
@@ -93,7 +94,7 @@ impl Watch<'_> {
         settings
     }
 
-    /// Takes the isolation level and the preference for replicas from the application. Of several levels, the weakest
+    /// Takes the isolation level, the durability of commits and the preference for replicas from the application. Of several levels, the weakest
     /// counts, because it admits the most anomalies.
     fn follow_settings_of_application(&self, formation: &mut Formation) -> Result<(), String> {
         let Some(protocol) = formation.built_in_client().map(|it| it.protocol.clone()) else { return Ok(()) };
@@ -109,6 +110,14 @@ impl Watch<'_> {
             && fits("isolation", &protocol)
         {
             let choices = ClientChoices { isolation: Some(level), ..ClientChoices::default() };
+            formation.choose(&choices, &format!("as {} says", setting.origin))?;
+        }
+        let levels = settings.iter().filter_map(|setting| Some((setting.weak_commit_level()?, setting)));
+        if let Some((level, setting)) = levels.min_by_key(|(level, _)| *level != "off")
+            && fits("synchronous_commit", &protocol)
+        {
+            let choices =
+                ClientChoices { synchronous_commit: Some(level.to_owned()), ..ClientChoices::default() };
             formation.choose(&choices, &format!("as {} says", setting.origin))?;
         }
         if let Some(setting) = settings.iter().find(|it| it.prefers_replicas())

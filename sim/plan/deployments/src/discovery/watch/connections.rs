@@ -72,6 +72,20 @@ impl Setting {
         }
     }
 
+    /// Returns the value of `synchronous_commit` if it lets PostgreSQL acknowledge a commit that no standby has.
+    pub(super) fn weak_commit_level(&self) -> Option<&'static str> {
+        static OPTION: LazyLock<Regex> =
+            LazyLock::new(|| Regex::new(r"synchronous[_-]commit=(\w+)").expect("it is valid"));
+        if !self.mentions(&["options"]) {
+            return None;
+        }
+        match &OPTION.captures_iter(&self.value).last()?[1] {
+            "off" | "false" | "no" | "0" => Some("off"),
+            "local" => Some("local"),
+            _ => None,
+        }
+    }
+
     /// Whether it tells the driver to choose a replica among its servers.
     pub(super) fn prefers_replicas(&self) -> bool {
         static OPTION: LazyLock<Regex> = LazyLock::new(|| {
@@ -123,6 +137,15 @@ mod tests {
         [(Protocol::Postgresql, "postgres"), (Protocol::Mysql, "mysql")].map(|(protocol, scheme)| {
             if setting.concerns(&protocol, &[scheme.to_owned()]) { setting.isolation() } else { None }
         })
+    }
+
+    #[test]
+    fn only_options_of_a_session_that_weaken_its_commits_count() {
+        let level = |name, value| Setting::new(String::new(), name, value).weak_commit_level();
+        assert_eq!(level("PGOPTIONS", "-c statement_timeout=30s -c synchronous_commit=OFF"), Some("off"));
+        assert_eq!(level("URL", "postgres://db/shop?options=-c%20synchronous_commit%3Dlocal"), Some("local"));
+        assert_eq!(level("PGOPTIONS", "-c synchronous_commit=on"), None);
+        assert_eq!(level("", "command: postgres -c synchronous_commit=off"), None);
     }
 
     #[test]

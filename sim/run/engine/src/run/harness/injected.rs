@@ -1,10 +1,9 @@
 //! Reports the faults of one run as its seed resolved them, for tools that repeat the run elsewhere.
 
-use super::{Detail, Harness, Setup, kernel_settings};
+use super::{Detail, Harness, Setup};
 use crate::scenario::Scenario;
 use crate::scenario::faults::Plan;
 use firedrill_checkers::record::{Records, SimTime};
-use firedrill_simulator::layout::SIMULATED;
 use firedrill_simulator::world::World;
 use std::cell::RefCell;
 

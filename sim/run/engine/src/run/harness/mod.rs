@@ -39,7 +39,6 @@ use firedrill_checkers::record::behaviour::tick_length;
 use firedrill_checkers::record::{Choice, Life, NodeIndex, Records, Shard, SimTime};
 use firedrill_contract as node;
 use firedrill_contract::{Random, RequestId, stream};
-use firedrill_simulator::layout::SIMULATED;
 use firedrill_simulator::shared::load::{Clients, FINAL_READS, event_name};
 use firedrill_simulator::trace::TraceHash;
 use firedrill_simulator::view::View;

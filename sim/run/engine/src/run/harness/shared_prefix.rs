@@ -1,11 +1,10 @@
 //! Executes runs that are identical up to some moment. The common prefix is simulated once, and each run continues from
 //! a copy of the world.
 
-use super::{Branch, Detail, Harness, Outcome, Setup, kernel_settings};
+use super::{Branch, Detail, Harness, Outcome};
 use crate::run::alarms::Alarm;
 use crate::scenario::faults::Fault;
 use crate::scenario::{At, Scenario, Seeds, clients_of};
-use firedrill_simulator::layout::SIMULATED;
 use firedrill_simulator::world::{Happening, World};
 
 /// One of several runs that share a prefix.

@@ -3,7 +3,7 @@
 use super::{Injectable, Plan, named};
 use crate::scenario::units::Span;
 use firedrill_checkers::record::Sentence;
-use firedrill_contract::{Duration, Failure};
+use firedrill_contract::Duration;
 use firedrill_files::secrets::without_passwords;
 use firedrill_simulator::view::View;
 use rand_chacha::ChaCha8Rng;
