@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures the servers' own work, which is the limit for the speed of their simulation.
 
-It runs the systems of `firedrill bench programs` on Linux itself, under the same load, and prints their user time for each second.
+It runs the systems of `cargo xtask bench programs` on Linux itself, under the same load, and prints their user time for each second.
 It needs the same as `real_time.py`, and finds only programs below /usr and /opt.
 """
 

@@ -15,7 +15,7 @@ use firedrill_reports::{Report, timeline};
 use insta::assert_snapshot;
 
 fn campaign() -> Campaign {
-    sample::campaign(sample::Size::Small).reproducible()
+    sample::campaign().reproducible()
 }
 
 fn rendered(report: &dyn Report) -> String {

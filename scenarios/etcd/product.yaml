@@ -127,7 +127,6 @@ advice:
     hints: {client: {locks: fenced}}
 files:
   words: etcd
-  images: etcd
   names: etcd*.conf etcd.conf.y* etcd.y* etcd.env
   keys: >-
     initial-cluster* listen-peer-urls listen-client-urls advertise-client-urls --initial-cluster* --listen-peer-urls ETCD_*

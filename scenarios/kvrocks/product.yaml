@@ -22,5 +22,4 @@ advice:
       source: https://github.com/apache/kvrocks/blob/unstable/src/config/config.cc
 files:
   words: kvrocks
-  images: kvrocks
   names: kvrocks*.conf

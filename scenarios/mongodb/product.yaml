@@ -24,7 +24,6 @@ signs:
   - {kind: no-majority, log: [Can't see a majority of the set], means: "saw no majority of its replica set, and gave up the primary's role", explains: [outage]}
 files:
   words: mongo mongod mongodb psmdb
-  images: mongo mongod mongodb
   names: mongod*.conf mongod.y*
   keys: >-
     replSet replSetName systemLog replication.replSetName storage.dbPath replicaSetName auth.replicaSetKey arbiter

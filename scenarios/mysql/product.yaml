@@ -22,7 +22,6 @@ long_outage: 15m
 files:
   of: MySQL or MariaDB
   words: mysql mysqld mariadb galera xtradb pxc proxysql innodbcluster
-  images: mysql mysqld mariadb galera xtradb pxc percona
   names: "*.cnf my.ini"
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
 size:

@@ -21,7 +21,6 @@ whole:
   - {http: /healthz, port: 8222, lacks: '"status": ?"(unavailable|error)".*', flaw: is not healthy}
 files:
   words: nats
-  images: nats
   names: nats*.conf
   keys: jetstream server_name leafnodes http_port routes config.jetstream natsBox
 advice:

@@ -201,7 +201,6 @@ advice:
 advice_from: postgresql
 files:
   words: patroni spilo zalan crunchydata stackgres pgv2
-  images: patroni spilo
   keys: PATRONI_* patroni
   help: give its patroni.yml, or save what `patronictl show-config` prints in one of the containers and give that
   imported: true

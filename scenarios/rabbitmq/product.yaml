@@ -30,7 +30,6 @@ signs:
   - {kind: boot-failed, log: [Error during startup], means: aborted its start, explains: [redundancy, outage]}
 files:
   words: rabbitmq
-  images: rabbitmq
   names: rabbitmq*.conf rabbitmq.config advanced.config
   keys: >-
     cluster_formation.* cluster_partition_handling listeners.tcp.* loopback_users* vm_memory_high_watermark* auth.erlangCookie

@@ -25,7 +25,6 @@ advice:
     hints: {client: {locks: fenced}}
 files:
   words: zookeeper
-  images: zookeeper
   names: zoo*.cfg zookeeper.properties
   keys: tickTime initLimit syncLimit ZOO_*
   help: "`firedrill run zookeeper --real` runs drills on the installed ZooKeeper. To test your own settings, {describe}"

@@ -11,6 +11,8 @@ use std::process::Stdio;
 
 pub struct Build {
     pub program: PathBuf,
+    /// The developers' tools, if a case needs them.
+    pub xtask: Option<PathBuf>,
     /// The keys have the form of [`crate::case::RustTests::program`].
     pub tests: BTreeMap<String, Artifact>,
 }
@@ -52,15 +54,17 @@ impl Build {
         }
         let program = match program {
             Some(program) => program.canonicalize()?,
-            None => {
-                cargo(root, ["build", "--bin=firedrill"])?
-                    .pop()
-                    .context("cargo has built no program")?
-                    .executable
-            }
+            None => executable(root, "--bin=firedrill")?,
         };
-        Ok(Self { program, tests })
+        let needs_xtask =
+            cases.iter().flat_map(|case| &case.steps).any(|step| step.run.trim_start().starts_with("xtask "));
+        let xtask = needs_xtask.then(|| executable(root, "--bin=xtask")).transpose()?;
+        Ok(Self { program, xtask, tests })
     }
+}
+
+fn executable(root: &Path, target: &str) -> Result<PathBuf> {
+    Ok(cargo(root, ["build", target])?.pop().context("cargo has built no program")?.executable)
 }
 
 fn cargo<'a>(root: &Path, arguments: impl IntoIterator<Item = &'a str>) -> Result<Vec<Artifact>> {

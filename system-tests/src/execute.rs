@@ -50,6 +50,9 @@ impl<'a> Execution<'a> {
         fs::remove_file(work.join("case.toml"))?;
         variables.set("WORK", work.display());
         variables.set("FIREDRILL", build.program.display());
+        if let Some(xtask) = &build.xtask {
+            variables.set("XTASK", xtask.display());
+        }
         File::create(&log)?;
         let variables = variables.with(&case.env)?;
         let deadline = Instant::now() + case.timeout;
@@ -103,8 +106,13 @@ impl<'a> Execution<'a> {
     fn run_step(&mut self, step: &Step) -> Result<()> {
         let variables = self.variables.with(&step.env)?;
         let work = self.work.clone();
-        let expand =
-            |word: &String| variables.expand(if word == "firedrill" { "${FIREDRILL}" } else { word });
+        let expand = |word: &String| {
+            variables.expand(match word.as_str() {
+                "firedrill" => "${FIREDRILL}",
+                "xtask" => "${XTASK}",
+                other => other,
+            })
+        };
         let words = step.words()?.iter().map(expand).collect::<Result<Vec<_>>>()?;
         if let Some(out) = step.out() {
             // The results of an earlier step must not meet the expectations of this one.

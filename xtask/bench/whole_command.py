@@ -2,7 +2,7 @@
 """Measures the CPU time and the peak memory of `firedrill run FILE --real`, with an earlier build and with this one.
 
 Each build after the first gets only the drills that the first has run. FIREDRILL_IMAGES must have the images of `.ci/images`, and the
-project `kubernetes` needs Helm and the control plane on the PATH. `firedrill bench causes` splits the CPU time by its causes.
+project `kubernetes` needs Helm and the control plane on the PATH. `cargo xtask bench causes` splits the CPU time by its causes.
 """
 
 import argparse

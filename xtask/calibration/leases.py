@@ -3,7 +3,7 @@
 
     leases.py etcd --rounds 20 --out mine.json
     leases.py zookeeper --rounds 20 --out mine.json
-    firedrill calibrate --measured mine.json
+    cargo xtask calibrate --measured mine.json
 
 Needs Debian's `etcd-server`, or `zookeeper` and Java; cutting a ZooKeeper follower off happens in network namespaces, which
 need root. Three members run on this machine. Holders renew at a third of what they were granted. Sets that are in the file

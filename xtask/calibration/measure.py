@@ -4,7 +4,7 @@
     measure.py sentinel --fault kill --down-after 5000 --runs 20 --out mine.json
     measure.py sentinel --fault isolate --layout near --runs 10 --out mine.json
     measure.py cluster --fault term --server valkey-server --extra 'shutdown-on-sigterm failover' --out mine.json
-    firedrill calibrate --measured mine.json
+    cargo xtask calibrate --measured mine.json
 
 Needs `redis-server` (or another one by `--server`), redis-py for Sentinel's sets, and root for isolation, which happens in
 network namespaces. Every run starts fresh processes, waits a random time, strikes, and takes the times from what a writer was
@@ -567,7 +567,7 @@ class Cluster(Drill):
 
 
 def described(args):
-    """The set's name and settings, in the words of the other sets: `firedrill calibrate` reads them."""
+    """The set's name and settings, in the words of the other sets: `cargo xtask calibrate` reads them."""
     version = subprocess.run([args.server, "--version"], capture_output=True, text=True).stdout
     server, number = re.match(r"(\w+).*v=([\d.]+)", version).groups()
     extra = args.extra.replace("\\n", "\n")
@@ -687,7 +687,7 @@ def measure_with_sleeps(args):
 
 
 def noise(seconds):
-    """What `firedrill calibrate` reads of these seconds."""
+    """What `cargo xtask calibrate` reads of these seconds."""
     medians, tails, longest = (sorted(column) for column in zip(*seconds))
     return {
         "note": "overshoot of a 5 ms sleep, ms, per 1 s window",

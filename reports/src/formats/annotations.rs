@@ -147,7 +147,7 @@ mod tests {
     use crate::sample;
 
     fn written(report: &dyn Report) -> String {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let broken = &mut campaign.scenarios[1].summary;
         broken.path = "./drills/a, b.json".to_owned();
         broken.expectations.iter_mut().for_each(|expectation| expectation.line = Some(12));

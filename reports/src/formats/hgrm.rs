@@ -94,7 +94,7 @@ mod tests {
 
     #[test]
     fn the_last_line_of_the_table_holds_every_run_and_the_maximum() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let scenario = &campaign.scenarios[0];
         let mut out = Vec::new();
         write_scenario(scenario, &mut out).unwrap();

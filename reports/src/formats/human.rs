@@ -42,7 +42,7 @@ mod tests {
 
     #[test]
     fn a_failure_ends_with_the_command_that_replays_it() {
-        let text = table(&sample::campaign(sample::Size::Small), Style::Plain);
+        let text = table(&sample::campaign(), Style::Plain);
         assert!(text.contains("FAIL  3 scenarios"), "{text}");
         let last = text.lines().last().unwrap_or_default();
         assert!(last.starts_with("replay  firedrill replay "), "{text}");
@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     fn the_heading_comes_first_line_by_line() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         campaign.heading = vec!["Engine 1: 3 runs".into(), "second\u{1b}[31m line".into()];
         let text = table(&campaign, Style::Plain);
         let mut lines = text.lines();
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn plain_style_has_no_escape_codes_even_if_a_name_has_some() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         campaign.scenarios[0].summary.name = "evil\u{1b}[31m".into();
         assert!(!table(&campaign, Style::Plain).contains('\u{1b}'));
         assert!(table(&campaign, Style::Colour).contains('\u{1b}'));
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn the_full_results_have_the_figures_that_one_screen_leaves_out() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let passed = &mut campaign.scenarios[0].summary;
         passed.failures_total = 2;
         passed.rto_ms.samples = 300;

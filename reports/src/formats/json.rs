@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn runs_survive_the_way_out_and_back() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let mut stored = Vec::new();
         JsonLines.write(&campaign, &mut stored).unwrap();
         let back = read_lines(stored.as_slice()).unwrap();
@@ -216,7 +216,7 @@ mod tests {
 
     #[test]
     fn a_line_torn_by_a_kill_is_left_out_and_told() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let mut stored = Vec::new();
         JsonLines.write(&campaign, &mut stored).unwrap();
         let lines = stored.iter().filter(|b| **b == b'\n').count();
@@ -227,7 +227,7 @@ mod tests {
 
     #[test]
     fn nonsense_in_the_middle_is_an_error_with_its_line() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let mut stored = Vec::new();
         write_line(&campaign.scenarios[0].lines[0], &mut stored).unwrap();
         stored.extend_from_slice(b"{\"scenario\": 7}\n{}\n");

@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn the_replay_command_comes_first_in_the_failure_text() {
-        let text = xml(&sample::campaign(sample::Size::Small));
+        let text = xml(&sample::campaign());
         let at = text.find(" type=\"expectation").expect("an expectation is broken");
         let body = &text[at..][text[at..].find('>').unwrap() + 1..];
         assert!(body.starts_with("firedrill replay "), "{body}");
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn other_seeds_give_the_same_cases() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let names = |campaign: &Campaign| -> Vec<String> {
             let text = xml(campaign);
             let cases = text.lines().filter(|line| line.contains("<testcase "));
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn at_most_fifty_seeds_are_listed_and_the_rest_is_counted() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let summary = &mut campaign.scenarios[0].summary;
         summary.verdict = Verdict::Safety;
         let failure =
@@ -239,14 +239,14 @@ mod tests {
 
     #[test]
     fn a_name_cannot_act_as_a_command_in_a_ci_log() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         campaign.scenarios[0].summary.name = "a\n::error ##[x]".into();
         assert!(xml(&campaign).contains("&#58;:error ##&#91;x]"));
     }
 
     #[test]
     fn control_characters_do_not_reach_the_file() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         campaign.scenarios[0].summary.name = "a<b>\u{1}&\"'\u{1b}".into();
         let text = xml(&campaign);
         assert!(text.contains("a&lt;b&gt;\u{fffd}&amp;&quot;&#39;\u{fffd}"));

@@ -93,7 +93,7 @@ mod tests {
 
     /// A gallery of so many scenarios, every third of which fails.
     fn gallery(of_each: usize) -> Campaign {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let scenarios = campaign.scenarios.iter().cycle().take(of_each * 3).cloned().collect();
         Campaign { scenarios, heading: Vec::new(), ..campaign }
     }

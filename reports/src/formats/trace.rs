@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn it_is_json_with_every_node_named_and_every_fault_drawn() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let mut out = Vec::new();
         Trace.write(&campaign, &mut out).unwrap();
         let trace: Value = serde_json::from_slice(&out).unwrap();

@@ -13,24 +13,13 @@ use firedrill_reports::result::{
 };
 use firedrill_reports::summarise::summarise;
 
-/// How much of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Size {
-    /// Three scenarios of 20 runs.
-    Small,
-    /// Three scenarios of 400 runs.
-    Full,
-    /// Three scenarios of as many runs.
-    Runs(u64),
+/// One scenario that holds, one that breaks safety, one that is inconclusive.
+pub fn campaign() -> Campaign {
+    campaign_of(20)
 }
 
-/// One scenario that holds, one that breaks safety, one that is inconclusive.
-pub fn campaign(size: Size) -> Campaign {
-    let runs = match size {
-        Size::Small => 20,
-        Size::Full => 400,
-        Size::Runs(runs) => runs,
-    };
+/// The same, with this many runs of each scenario.
+pub fn campaign_of(runs: u64) -> Campaign {
     Campaign {
         scenarios: vec![crash(runs), cut_off(runs), host_lost(runs)],
         heading: vec!["A made-up campaign: no run stands behind these numbers.".to_owned()],

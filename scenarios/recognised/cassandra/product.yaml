@@ -2,6 +2,5 @@ name: Cassandra or ScyllaDB
 rank: 150
 files:
   words: cassandra scylla scylladb k8ssandra
-  images: cassandra scylla scylladb
   names: cassandra.y* scylla.y*
   keys: seed_provider endpoint_snitch

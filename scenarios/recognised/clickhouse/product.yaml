@@ -2,5 +2,4 @@ name: ClickHouse
 rank: 170
 files:
   words: clickhouse
-  images: clickhouse
   keys: "<clickhouse>"

@@ -2,4 +2,3 @@ name: CockroachDB
 rank: 180
 files:
   words: cockroach cockroachdb
-  images: cockroach cockroachdb

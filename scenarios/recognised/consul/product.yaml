@@ -36,7 +36,6 @@ advice:
     hints: {client: {locks: fenced}}
 files:
   words: consul
-  images: consul
   names: consul*.hcl consul*.json
   keys: bootstrap_expect retry_join datacenter server.bootstrapExpect connectInject CONSUL_*
   help: if it is part of a cluster of Patroni, give the patroni.yml. Otherwise {describe}

@@ -2,6 +2,5 @@ name: Elasticsearch or OpenSearch
 rank: 160
 files:
   words: elasticsearch opensearch
-  images: elasticsearch opensearch
   names: elasticsearch.y* opensearch.y*
   keys: discovery.seed_hosts cluster.initial_*

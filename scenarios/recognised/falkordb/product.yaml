@@ -11,4 +11,3 @@ whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
 advice_from: redis
 files:
-  images: falkordb

@@ -2,5 +2,4 @@ name: MinIO
 rank: 210
 files:
   words: minio
-  images: minio
   keys: MINIO_*

@@ -2,6 +2,5 @@ name: Neo4j
 rank: 190
 files:
   words: neo4j
-  images: neo4j
   names: neo4j.conf
   keys: dbms.*

@@ -296,7 +296,6 @@ advice:
     edits: [{option: synchronous_commit, to: remote_apply, default: "on"}]
 files:
   words: postgres postgresql postgis timescaledb cnpg repmgr pgpool
-  images: postgres postgresql postgis timescaledb pgvector citus repmgr
   names: postgresql*.conf pg_hba.conf pg_ident.conf recovery.conf repmgr.conf pgpool.conf
   keys: >-
     listen_addresses wal_level shared_buffers max_wal_senders hot_standby primary_conninfo synchronous_commit

@@ -1,4 +1,4 @@
-//! Implements `firedrill bench`, which measures every performance figure that the project promises and compares it with
+//! Implements `cargo xtask bench`, which measures every performance figure that the project promises and compares it with
 //! its target. The benchmarks are in the crate `firedrill-bench`.
 
 use crate::bench::{Bench, Section};

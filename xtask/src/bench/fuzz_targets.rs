@@ -2,7 +2,7 @@
 //!
 //! Each target receives damaged copies of valid samples, and sometimes random bytes. It may accept or reject an input,
 //! but it must not panic, hang, or retain more than it received. The tests below feed each target a few inputs, and
-//! `firedrill bench fuzz` feeds it a million.
+//! `cargo xtask bench fuzz` feeds it a million.
 
 use bytes::BytesMut;
 use firedrill_checkers::import;

@@ -1,4 +1,4 @@
-//! Implements `firedrill calibrate`, which checks whether the model predicts real servers.
+//! Implements `cargo xtask calibrate`, which checks whether the model predicts real servers.
 //!
 //! The model runs with the settings of each measured set, and every figure of the set is compared with the same figure
 //! of the model's runs. The settings come from the scenario tagged `set:ID`, in any folder. If there is no such

@@ -458,7 +458,7 @@ mod tests {
 
     #[test]
     fn an_inconclusive_scenario_meets_nothing_although_its_expectations_hold() {
-        let mut result = crate::sample::campaign(crate::sample::Size::Small).scenarios.remove(0);
+        let mut result = crate::sample::campaign().scenarios.remove(0);
         assert!(Figures::of(&result).met);
         result.summary.worsen(Verdict::Inconclusive);
         let unproven = Figures::of(&result);

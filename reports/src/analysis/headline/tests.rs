@@ -11,7 +11,7 @@ fn campaign_of(summaries: impl IntoIterator<Item = ScenarioSummary>) -> Campaign
 
 #[test]
 fn the_answers_make_the_claims_of_the_summary() {
-    let campaign = sample::campaign(sample::Size::Small);
+    let campaign = sample::campaign();
     let account = Account::of(&campaign);
     let lines = answers(&campaign).map(|answer| answer.lines).concat();
     for claim in [account.slowest_recovery(), account.loss(), account.split_brain()] {
@@ -36,7 +36,7 @@ fn an_empty_campaign_claims_nothing() {
 
 #[test]
 fn without_a_recovery_the_longest_gap_says_how_long_clients_were_out() {
-    let mut campaign = sample::campaign(sample::Size::Small);
+    let mut campaign = sample::campaign();
     campaign.scenarios.truncate(1);
     let scenario = &mut campaign.scenarios[0];
     scenario.summary.rto_ms = RtoSummary::default();
@@ -54,7 +54,7 @@ fn without_a_recovery_the_longest_gap_says_how_long_clients_were_out() {
 
 #[test]
 fn the_time_without_an_answer_stands_beside_the_time_until_writes_survive() {
-    let mut campaign = sample::campaign(sample::Size::Small);
+    let mut campaign = sample::campaign();
     campaign.scenarios.truncate(1);
     for line in &mut campaign.scenarios[0].lines {
         line.measurement.rto.first = Some(Span { ms: 17_200.0, censored: false });
@@ -70,7 +70,7 @@ fn the_time_without_an_answer_stands_beside_the_time_until_writes_survive() {
 
 #[test]
 fn the_longest_time_without_an_answer_is_that_of_all_scenarios() {
-    let mut campaign = sample::campaign(sample::Size::Small);
+    let mut campaign = sample::campaign();
     campaign.scenarios.truncate(2);
     for (scenario, (recovery, no_answer)) in
         campaign.scenarios.iter_mut().zip([(11_300.0, 57.0), (8_000.0, 7_900.0)])
@@ -91,7 +91,7 @@ fn the_longest_time_without_an_answer_is_that_of_all_scenarios() {
 
 #[test]
 fn an_outage_that_an_expectation_forbids_is_red_whatever_the_recovery_target() {
-    let mut campaign = sample::campaign(sample::Size::Small);
+    let mut campaign = sample::campaign();
     campaign.scenarios.truncate(1);
     let broken = ExpectationResult {
         lasts_with_fault: false,
@@ -113,7 +113,7 @@ fn an_outage_that_an_expectation_forbids_is_red_whatever_the_recovery_target() {
 
 #[test]
 fn the_headline_keeps_clients_that_hang_apart_from_the_recovery() {
-    let mut campaign = sample::campaign(sample::Size::Small);
+    let mut campaign = sample::campaign();
     campaign.scenarios.truncate(1);
     for line in &mut campaign.scenarios[0].lines {
         line.measurement.rto.first = Some(Span { ms: 10_600.0, censored: false });
@@ -129,7 +129,7 @@ fn the_headline_keeps_clients_that_hang_apart_from_the_recovery() {
 
 #[test]
 fn a_broken_promise_is_named_with_its_scenario() {
-    let campaign = sample::campaign(sample::Size::Small);
+    let campaign = sample::campaign();
     let held = &answers(&campaign)[0];
     assert_eq!(held.mood, Mood::Bad);
     assert!(held.lines[0].contains("safety broken: sentinel/primary-cut-off"), "{:?}", held.lines);
@@ -137,7 +137,7 @@ fn a_broken_promise_is_named_with_its_scenario() {
 
 #[test]
 fn worse_than_the_baseline_is_red_although_all_passed() {
-    let mut campaign = sample::campaign(sample::Size::Small);
+    let mut campaign = sample::campaign();
     campaign.scenarios.truncate(1);
     assert_eq!(answers(&campaign)[0].mood, Mood::Good);
     campaign.comparison =

@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn no_phase_is_called_the_longest_if_more_time_is_in_none() {
-        let mut lines = sample::campaign(sample::Size::Small).scenarios[0].lines.clone();
+        let mut lines = sample::campaign().scenarios[0].lines.clone();
         let longest =
             |lines: &[_]| longest_phase(&crate::analysis::summarise::summarise(lines)).map(|(name, _)| name);
         assert_eq!(longest(&lines), Some("detect"));

@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn runs_are_counted_by_the_stage_of_their_faults() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let result = &mut campaign.scenarios[0];
         for line in &mut result.lines {
             line.measurement.strikes.clear();

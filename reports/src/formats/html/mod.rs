@@ -306,24 +306,24 @@ mod tests {
 
     #[test]
     fn equal_campaigns_give_equal_bytes_and_cpu_time_does_not_show() {
-        let mut other = sample::campaign(sample::Size::Small);
+        let mut other = sample::campaign();
         for scenario in &mut other.scenarios {
             scenario.summary.cpu_seconds = Some(123.0);
             scenario.lines.iter_mut().for_each(|line| line.cpu_seconds = Some(7.0));
         }
-        assert!(page(&sample::campaign(sample::Size::Small)) == page(&other));
+        assert!(page(&sample::campaign()) == page(&other));
     }
 
     #[test]
     fn the_page_needs_no_network_and_no_script() {
-        let page = page(&sample::campaign(sample::Size::Small)).to_lowercase();
+        let page = page(&sample::campaign()).to_lowercase();
         for part in ["<script", "http://", "https://", "src=", "@import", "<link", "onclick"] {
             assert!(!page.contains(part), "{part} is in the page");
         }
     }
 
     fn many() -> Campaign {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let passed = campaign.scenarios[0].clone();
         let system = "cluster".to_owned();
         for n in 0..SECTIONS_MAX {
@@ -367,7 +367,7 @@ mod tests {
 
     #[test]
     fn the_heading_and_each_violation_of_a_drawn_run_are_on_the_page() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         campaign.heading = vec!["Engine 1: 3 runs".into(), "of the second kind".into()];
         let run = &mut campaign.scenarios[1].stored[0];
         let mut second = run.violations[0].clone();
@@ -384,7 +384,7 @@ mod tests {
 
     #[test]
     fn strange_names_stay_text() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let evil = "\"><script>alert('x')</script>&\u{1}";
         let result = &mut campaign.scenarios[1];
         result.summary.name = evil.into();
@@ -411,7 +411,7 @@ mod tests {
 
     #[test]
     fn the_page_begins_with_the_verdict_the_four_figures_and_a_cell_for_each_scenario() {
-        let page = page(&sample::campaign(sample::Size::Small));
+        let page = page(&sample::campaign());
         let (opening, _) = page.split_once("<article").expect("a finding follows");
         let parts = [
             "Did it pass?",
@@ -428,7 +428,7 @@ mod tests {
 
     #[test]
     fn every_link_has_its_target_and_only_a_folder_has_links_into_the_viewer() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let alone = vec![("report.html".to_owned(), page(&campaign))];
         for (pages, has_viewer) in [(alone, false), (pages(&campaign), true)] {
             let report = &pages[0].1;
@@ -449,7 +449,7 @@ mod tests {
 
     #[test]
     fn ids_are_unique() {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let page = page(&campaign);
         let mut ids: Vec<&str> =
             page.split(" id=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
@@ -462,7 +462,7 @@ mod tests {
 
     #[test]
     fn every_drawing_has_a_title_and_a_description() {
-        let page = page(&sample::campaign(sample::Size::Small));
+        let page = page(&sample::campaign());
         let drawings = page.matches("<svg role=\"img\"").count();
         assert!(drawings > 8);
         assert_eq!(page.matches("<desc id=").count(), drawings);
@@ -492,7 +492,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn twenty_scenarios_stay_below_a_megabyte() {
-        let mut campaign = sample::campaign(sample::Size::Full);
+        let mut campaign = sample::campaign_of(400);
         while campaign.scenarios.len() < 20 {
             let next = campaign.scenarios[campaign.scenarios.len() % 3].clone();
             campaign.scenarios.push(next);

@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn it_begins_with_the_verdict_and_the_four_figures() {
-        let page = render(&sample::campaign(sample::Size::Small));
+        let page = render(&sample::campaign());
         assert!(page.starts_with("## Firedrill: Failover test"), "{page}");
         let verdict = page.lines().nth(2).expect("it follows the title");
         assert!(verdict.starts_with("**Did it pass? No: only 1 of 3 scenarios passed.**"), "{page}");
@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn names_cannot_leave_their_cell() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         campaign.scenarios[0].summary.name = "a|b\n<script>@all`*".into();
         let page = render(&campaign);
         assert!(page.contains("| a\\|b\u{fffd}&lt;script&gt;@\u{2060}all\\`\\* |"), "{page}");
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn a_name_is_text_wherever_the_report_shows_it() {
         const NAME: &str = "MARK _db_1_ `a` *b* [c](d) <i> ~e~ $f$ | \\ &lt;";
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         for scenario in &mut campaign.scenarios {
             scenario.summary.name = NAME.to_owned();
             scenario.summary.notes.push(NAME.to_owned());
@@ -230,7 +230,7 @@ mod tests {
     #[test]
     #[ignore = "slow, so the nightly runs it"]
     fn a_thousand_failing_scenarios_still_fit_into_a_comment() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let mut bad = campaign.scenarios[1].clone();
         // A comment draws no runs, so their records need not be copied a thousand times.
         bad.stored.clear();

@@ -643,7 +643,7 @@ mod tests {
     use crate::sample;
 
     fn pictures(scenario: usize) -> Vec<Picture> {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         swimlanes("w", "s", &campaign.scenarios[scenario].stored[0])
     }
 
@@ -665,7 +665,7 @@ mod tests {
 
     #[test]
     fn the_checks_of_an_application_get_a_lane() {
-        let mut run = sample::campaign(sample::Size::Small).scenarios.remove(0).stored.remove(0);
+        let mut run = sample::campaign().scenarios.remove(0).stored.remove(0);
         let before = brief("b", "s", &run);
         let attempt = serde_json::json!({ "ended": run.records.journal.faults[0].began.at, "error": "500" });
         let application = serde_json::json!({ "checks": [{ "service": "web", "attempts": [attempt] }] });
@@ -685,7 +685,7 @@ mod tests {
 
     #[test]
     fn of_many_violations_the_first_five_are_drawn() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let run = &mut campaign.scenarios[1].stored[0];
         let at = run.violations[0].at;
         let violation = |n: u64| ViolationAt { at: SimTime(at.0 + n), what: format!("broken {n}") };
@@ -704,7 +704,7 @@ mod tests {
 
     #[test]
     fn a_hundred_thousand_operations_stay_within_the_bound_and_are_told() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let run = &mut campaign.scenarios[0].stored[0];
         let template = run.records.history.operations[0].clone();
         for i in 0..100_000_u64 {

@@ -19,7 +19,7 @@ fn objecting(objections: &[Objection]) -> Judged<'_> {
 }
 
 fn run() -> StoredRun {
-    sample::campaign(sample::Size::Small).scenarios.remove(0).stored.remove(0)
+    sample::campaign().scenarios.remove(0).stored.remove(0)
 }
 
 fn between<'a>(page: &'a str, start: &str, end: &str) -> &'a str {

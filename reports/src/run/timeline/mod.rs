@@ -658,7 +658,7 @@ mod tests {
     use firedrill_checkers::record::{Action, Returned};
 
     fn told(scenario: usize, verbose: bool) -> Timeline {
-        let campaign = sample::campaign(sample::Size::Small);
+        let campaign = sample::campaign();
         let run = &campaign.scenarios[scenario].stored[0];
         timeline(&run.records, Some(&run.measurement), &run.violations, verbose)
     }
@@ -689,7 +689,7 @@ mod tests {
 
     #[test]
     fn a_switchover_has_no_template_and_names_the_elected_sentinel() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let records = &mut campaign.scenarios[0].stored[0].records;
         records.journal.faults[0].label = "operator to sentinel-2: SENTINEL FAILOVER {group}".to_owned();
         records.observations.retain(|it| !matches!(it.fact, Fact::Mark { mark: Mark::Declared, .. }));
@@ -706,7 +706,7 @@ mod tests {
 
     #[test]
     fn an_outage_that_began_before_the_fault_is_not_blamed_on_it() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let run = &mut campaign.scenarios[0].stored[0];
         run.measurement.clients.unprovoked = Some(Span { ms: 40_000.0, censored: true });
         run.measurement.clients.unprovoked_from_ms = Some(12_000.0);
@@ -719,7 +719,7 @@ mod tests {
 
     #[test]
     fn an_answer_that_did_not_last_does_not_end_the_outage() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let run = &mut campaign.scenarios[0].stored[0];
         run.measurement.rto.first = Some(Span { ms: 17_000.0, censored: false });
         let text = timeline(&run.records, Some(&run.measurement), &[], false).to_text();
@@ -751,7 +751,7 @@ mod tests {
 
     #[test]
     fn a_long_timeline_is_cut_to_a_screen_and_says_so() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let records = &mut campaign.scenarios[0].stored[0].records;
         let note = records.observations[0].clone();
         for i in 0..500 {
@@ -769,7 +769,7 @@ mod tests {
 
     #[test]
     fn what_many_nodes_repeat_does_not_hide_what_one_says() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let records = &mut campaign.scenarios[0].stored[0].records;
         let first = records.observations[0].clone();
         for at in 0..500 {
@@ -789,7 +789,7 @@ mod tests {
 
     #[test]
     fn what_led_to_the_first_state_is_background_but_a_change_of_primaries_is_not() {
-        let mut campaign = sample::campaign(sample::Size::Small);
+        let mut campaign = sample::campaign();
         let records = &mut campaign.scenarios[0].stored[0].records;
         let mut early = records.observations[0].clone();
         // At the start data-1 is primary; the failover of the run itself comes much later.

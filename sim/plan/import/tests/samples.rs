@@ -1,7 +1,7 @@
 //! The deployments in the folder `samples`. Each is understood completely, and has the password [`PASSWORD`].
 
 use crate::project::Project;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::path::Path;
 
 pub const PASSWORD: &str = "Canary-4711";

@@ -12,7 +12,7 @@ use firedrill_contract::Shard;
 use firedrill_driver::tls::Refusal;
 
 /// The CPU time that both sides spend creating and verifying P-256 signatures, as measured by
-/// `firedrill bench tls`.
+/// `cargo xtask bench tls`.
 const WORK_MICROS: u64 = 400;
 /// The size of the client's hello. `ANSWER_BYTES` is the size of the server's answer with its certificate.
 const HELLO_BYTES: usize = 64;

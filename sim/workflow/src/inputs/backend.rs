@@ -24,7 +24,7 @@ pub struct BackendArgs {
     /// Where to run. Default: `binary` for containers and with --real or --run, and otherwise `kernel`, which runs the model.
     #[arg(long, value_enum)]
     backend: Option<Backend>,
-    /// As --real, with this installation of the server, such as /opt/redis/bin/redis-server. With --backend tcp, it runs in real time.
+    /// As --real, with this installation of the server, such as /opt/redis/bin/redis-server.
     #[arg(long, value_name = "PROGRAM")]
     run: Option<String>,
     /// With --real: also run redis-py or ioredis instead of the modelled clients, or haproxy instead of its model.

@@ -1,5 +1,5 @@
 //! This module exercises backups without a network. It restores and compares a long chain, and simulates a year of
-//! nightly backups. The tests and `firedrill bench` share it.
+//! nightly backups. The tests and `cargo xtask bench` share it.
 
 use super::*;
 use crate::agent::wal::{Content, Entry, Lsn, Term, WalRecord};

@@ -312,8 +312,6 @@ pub struct Files {
     pub of: String,
     /// Words in the names of its images, variables, charts and custom resources, in lower case.
     pub words: String,
-    /// The words that end the names of the images and charts that run it. Only a server that keeps data has them.
-    pub images: String,
     /// The names of its configuration files.
     pub names: String,
     /// Keys that begin a line of its configuration. A dot separates the keys of a path.

@@ -594,7 +594,6 @@ fn files(mapping: Cursor<'_>, name: &str) -> Result<Files, Error> {
     let files = Files {
         of: fields.text("of")?.unwrap_or_else(|| name.to_owned()),
         words: fields.text("words")?.unwrap_or_default(),
-        images: fields.text("images")?.unwrap_or_default(),
         names: fields.text("names")?.unwrap_or_default(),
         keys: fields.text("keys")?.unwrap_or_default(),
         help: fields.text("help")?.unwrap_or_else(|| "to test it, {describe}".to_owned()),

@@ -274,14 +274,6 @@ fn timeouts_and_lags_follow_the_objectives() {
 }
 
 #[test]
-fn every_database_that_the_importer_names_is_also_recognised_by_its_images() {
-    let stores = Catalog::built_in().products().iter().filter(|it| matches!(it.purpose, Purpose::Store(_)));
-    for files in stores.filter_map(|it| it.files.as_ref()) {
-        assert!(!files.images.is_empty(), "add `files.images` to {}", files.of);
-    }
-}
-
-#[test]
 fn a_file_that_would_have_no_effect_is_refused() {
     let error = |files: &[(&str, &str)]| with_files(files).unwrap_err();
     assert!(error(&[("a.yaml", "")]).contains("move it to firedrill-servers/NAME/product.yaml"));

@@ -58,7 +58,7 @@ settings! {
     /// Settings of the system `cluster`. Options in kebab-case are those of `redis.conf`, and the defaults are those of
     /// Redis and Valkey.
     pub struct Config {
-        /// The program that runs instead of the model with `--real` or `--backend tcp`, such as `redis-server` or
+        /// The program that runs instead of the model with `--real`, such as `redis-server` or
         /// `valkey-server`.
         #[serde(skip_serializing_if = "Option::is_none")]
         run: Option<String> = None,

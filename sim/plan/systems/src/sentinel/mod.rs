@@ -63,7 +63,7 @@ settings! {
     pub struct Config {
         /// The server and its release. With Pika, the sentinels are Redis 7.0.
         version: Release<Version> = Release::default(),
-        /// The program that runs instead of the model with `--real` or `--backend tcp`, such as `redis-server` or
+        /// The program that runs instead of the model with `--real`, such as `redis-server` or
         /// `valkey-server`.
         #[serde(skip_serializing_if = "Option::is_none")]
         run: Option<String> = None,

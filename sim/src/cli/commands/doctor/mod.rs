@@ -172,7 +172,7 @@ fn check_runs(cli: &Cli, args: &Args, jobs: &[Job]) -> Result<Exit, Failure> {
 const CROSS_CHECKED: usize = 2;
 
 /// Whether turmoil comes to the kernel's verdicts: for the first scenario of each system that turmoil can run, because it is
-/// slow. `run --cross-check` does it for all, and compares times as well.
+/// slow. `cargo xtask cross-check` does it for all, and compares times as well.
 fn turmoil_agrees(jobs: &[Job]) -> Result<bool, Failure> {
     let mut systems = BTreeSet::new();
     let mut agrees = true;
