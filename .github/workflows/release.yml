@@ -35,7 +35,7 @@ jobs:
       # The gate has done this on x86-64.
       - name: Let this kernel judge the simulated one
         if: matrix.platform == 'linux-aarch64'
-        run: cargo test --locked --profile gate -p firedrill-binary -p firedrill-images
+        run: cargo test --locked --profile gate -p firedrill-binary -p firedrill-containers
       - name: Build the static program and the wheel, and run a Compose drill with each
         run: .ci/packages
       - run: .ci/dist ${{ matrix.platform }}

@@ -429,6 +429,7 @@ fn every_kind_of_fault_can_come_again_and_last_for_a_drawn_time() {
 fn what_is_no_json_is_told_by_its_name() {
     for (text, said) in [
         ("{ // why\n}", "no comments"),
+        ("{\"system\": {\"sentinel\": { // why\n}}}", "no comments"),
         ("version: 1\nname: x", "YAML"),
         ("```json\n{}\n```", "Markdown"),
         ("", "empty"),

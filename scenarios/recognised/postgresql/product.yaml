@@ -38,7 +38,9 @@ whole:
   - statement: *leftovers
     lists: prepared
     entries: abandoned prepared transactions
-    means: Such a transaction keeps its locks, and holds back vacuum. Let its coordinator resolve `pg_prepared_xacts` after each error
+    means: >-
+      Such a transaction keeps its locks, and holds back vacuum. Let its coordinator resolve `pg_prepared_xacts` after each error.
+      If that takes more than a minute, raise `steady_state.watch`
   - statement: select name, reset_val from pg_settings where category ~ 'Write-Ahead Log|Replication'
     guarantees:
       # A list without a number waits for one standby.

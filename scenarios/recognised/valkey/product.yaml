@@ -20,7 +20,7 @@ whole:
     guarantees:
       min-replicas-to-write: ["0", "1", "2", '\d+']
       # 0 switches the fence off, and a longer lag lets an isolated primary take writes for longer.
-      min-replicas-max-lag: ["0", '\d{3,}', '[3-9]\d', '2\d', '1[1-9]', "10", "9", "8", "7", "6", "5", "4", "3", "2", "1"]
+      min-replicas-max-lag if min-replicas-to-write: ["0", '\d{3,}', '[3-9]\d', '2\d', '1[1-9]', "10", "9", "8", "7", "6", "5", "4", "3", "2", "1"]
       appendonly: ["no", "yes"]
       appendfsync: ["no", everysec, always]
       maxmemory-policy: ['.+-.+', noeviction]

@@ -46,7 +46,9 @@ fn stall(behaviour: &Behaviour, container: &str, fault: &FaultRecord, watch: &Wa
             active.extend(series.ticks.iter().map(|tick| tick.at));
         }
     }
-    let before: Vec<u32> = active.range(..=began).copied().collect();
+    // The time before the first request is a pause too, or one burst of a rare job would look like steady work.
+    let mut before = vec![began.saturating_sub(tick_of(watch.length))];
+    before.extend(active.range(before[0]..=began));
     let usual_pause = before.windows(2).map(|pair| pair[1] - pair[0]).max()?;
     let last = *active.range(..tick_of(healed)).next_back()?;
     let silence = tick_of(healed) - last;

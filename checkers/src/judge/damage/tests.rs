@@ -279,6 +279,7 @@ fn a_side_service_that_pauses_while_one_arbiter_is_away_is_damage() {
     assert_eq!(damage(NodeClass::Arbiter, 11..35), [], "it has found another arbiter");
     assert_eq!(damage(NodeClass::Arbiter, 11..60), [], "it may have finished its work");
     assert_eq!(damage(NodeClass::Service, 11..52), []);
+    assert_eq!(damage(NodeClass::Arbiter, 0..52), [], "it was idle before the fault");
 }
 
 #[test]

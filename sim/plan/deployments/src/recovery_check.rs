@@ -136,8 +136,13 @@ impl Entry {
                 .map_err(|why| format!("`{pattern}` is not a regular expression: {why}"))
         };
         let mut scales = BTreeMap::<String, Vec<Regex>>::new();
-        for (setting, patterns) in settings {
-            scales.insert(setting.clone(), patterns.iter().map(whole_value).collect::<Result<_, _>>()?);
+        let mut conditions = BTreeMap::new();
+        for (key, patterns) in settings {
+            let (setting, condition) = key
+                .split_once(" if ")
+                .map_or((key.as_str(), None), |(setting, other)| (setting, Some(other)));
+            scales.insert(setting.to_owned(), patterns.iter().map(whole_value).collect::<Result<_, _>>()?);
+            conditions.extend(condition.map(|other| (setting.to_owned(), other.to_owned())));
         }
         let of_row = move |row: &str| {
             let (setting, value) = row.split_once(' ').unwrap_or((row, ""));
@@ -146,7 +151,15 @@ impl Entry {
         };
         let Some(route) = self.route(member)? else { return Ok(None) };
         let mut question = Question::new(member.node, route, "", |_| Answer::Counted(0));
-        question.guarantees = Some(Rc::new(move |reply| reply.lines().filter_map(&of_row).collect()));
+        question.guarantees = Some(Rc::new(move |reply| {
+            let all: Vec<Guarantee> = reply.lines().filter_map(&of_row).collect();
+            let is_on =
+                |setting: &String| all.iter().any(|other| other.setting == *setting && other.strength > 0);
+            all.iter()
+                .filter(|guarantee| conditions.get(&guarantee.setting).is_none_or(is_on))
+                .cloned()
+                .collect()
+        }));
         Ok(Some(question))
     }
 
@@ -411,6 +424,15 @@ mod tests {
             |reply| Vec::from_iter(question.guarantees.as_ref().unwrap()(reply).iter().map(|it| it.strength));
         assert_eq!(strengths("copies \ncopies\ncopies 1\ncopies 12\nlog NO"), [0, 0, 1, 2, 0]);
         assert!(strengths("log none\nport 1").is_empty());
+    }
+
+    #[test]
+    fn a_guarantee_counts_only_while_the_setting_that_it_needs_is_on() {
+        let client = (Settings::new(firedrill_clients::Protocol::Redis), "db:1".parse().unwrap());
+        let member = Member { client: Some(client), ..Member::default() };
+        let entry = serde_json::json!({"statement": "a", "guarantees": {"fence": ["0", "1"], "lag if fence": ["9", "2"]}});
+        let read = Entry::deserialize(entry).unwrap().question(&member).unwrap().unwrap().guarantees.unwrap();
+        assert_eq!(["lag 2\nfence 0", "lag 2\nfence 1"].map(|reply| read(reply).len()), [1, 2]);
     }
 
     #[test]

@@ -2,7 +2,6 @@
 
 use super::{Session, garbled, refusal};
 use crate::failure::{Cause, Failure, Result, text};
-use crate::session::Purpose;
 use crate::sql::{Answer, Kind};
 use crate::{Login, scram};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
@@ -17,17 +16,11 @@ pub(super) async fn log_in(
     session: &mut Session,
     login: &Login,
     database: &str,
-    purpose: Purpose,
     nonce: [u8; 32],
 ) -> Result<Answer> {
     let user = login.user_or("postgres");
     let password = login.password.as_str();
-    // An inspection must see the server's own setting.
-    let options = match &login.choices.synchronous_commit {
-        Some(level) if purpose != Purpose::Inspection => format!("options\0-c synchronous_commit={level}\0"),
-        _ => String::new(),
-    };
-    let parameters = format!("user\0{user}\0database\0{database}\0application_name\0firedrill\0{options}\0");
+    let parameters = format!("user\0{user}\0database\0{database}\0application_name\0firedrill\0\0");
     session.send(None, &[&VERSION, parameters.as_bytes()].concat());
     let first = format!("n=,r={}", BASE64.encode(&nonce[..18]));
     let mut signature = None;

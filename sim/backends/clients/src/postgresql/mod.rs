@@ -67,9 +67,15 @@ impl Session {
                 default_isolation: None,
                 has_refused_serializable: false,
             };
-            Ok(login::log_in(&mut session, &settings.login, database, purpose, io.nonce())
-                .await?
-                .map(|_| session))
+            let mut answer = login::log_in(&mut session, &settings.login, database, io.nonce()).await?;
+            // A pooler refuses this as an option of the login. An inspection must see the server's own setting.
+            if let Some(level) = &settings.login.choices.synchronous_commit
+                && answer.is_ok()
+                && purpose == Purpose::Work
+            {
+                answer = session.query(&format!("set synchronous_commit = '{level}'")).await?;
+            }
+            Ok(answer.map(|_| session))
         };
         match open(database).await? {
             Err(refusal) if refusal.kind == Kind::NoDatabase && purpose == Purpose::Work => {

@@ -57,10 +57,10 @@ const SAMPLE_OF_EXPIRIES: &str = "local keys = redis.call('scan', 0, 'count', 20
     for at, key in ipairs(keys) do keys[at] = tostring(redis.call('ttl', key) == -1) .. ' ' \
     .. (#key <= 16 and key or key:sub(1, 10) .. '...' .. redis.sha1hex(key):sub(1, 8)) end return keys";
 
-/// Counts the keys that will outlast any drill, such as sessions. Hardly any TTL is near 75 minutes, so no key crosses that limit in a run.
-/// The script blocks the server, so it leaves a large database alone.
-const COUNT_OF_LONG_LIVED: &str = "local count = 0 if redis.call('dbsize') <= 10000 then \
-    for _, key in ipairs(redis.call('keys', '*')) do if redis.call('ttl', key) > 4500 then count = count + 1 end end end return count";
+/// Counts the keys that expire after the next day, such as sessions. The limit is a date, so that neither the passing of time nor a
+/// step of the clock moves a key across it.
+const COUNT_OF_LONG_LIVED: &str = "local count, left = 0, 2 * 86400 - redis.call('time')[1] % 86400 \
+    for _, key in ipairs(redis.call('keys', '*')) do if redis.call('ttl', key) > left then count = count + 1 end end return count";
 
 fn text_of(frame: &Frame) -> Option<String> {
     match frame {

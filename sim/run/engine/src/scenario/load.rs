@@ -190,7 +190,13 @@ pub fn parse<T: DeserializeOwned>(text: &str, path: &str) -> Result<T, LoadError
     deserialize(text, path).map_err(|error| in_plain_words(error, |diagnosis| diagnosis))
 }
 
+/// An error of syntax comes first. Inside a system, whose type is erased, it would look like a wrong value.
 fn deserialize<T: DeserializeOwned>(text: &str, path: &str) -> Result<T, LoadError> {
+    deserialize_once(text, path)
+        .map_err(|error| deserialize_once::<serde_json::Value>(text, path).err().unwrap_or(error))
+}
+
+fn deserialize_once<T: DeserializeOwned>(text: &str, path: &str) -> Result<T, LoadError> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let parsed = serde_path_to_error::deserialize(&mut deserializer).map_err(|error| {
         let place = error.path().to_string();

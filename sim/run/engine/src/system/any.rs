@@ -27,13 +27,25 @@ pub struct Registry {
 inventory::collect!(Registry);
 
 static WITHOUT_SYSTEMS: Registry = Registry {
-    read: |from| erased_serde::deserialize::<OnlyOwn>(from).map(AnySystem::new),
+    read: read_own,
     schema: OnlyOwn::json_schema,
     names_with_defaults: Vec::new,
     release_meant: |_| None,
     drop_start: |_| {},
     build_id: env!("FIREDRILL_BUILD_ID"),
 };
+
+fn read_own(from: &mut dyn erased_serde::Deserializer<'_>) -> Result<AnySystem, erased_serde::Error> {
+    erased_serde::deserialize::<OnlyOwn>(from).map(AnySystem::new).map_err(|error| {
+        if error.to_string().starts_with("unknown variant") {
+            serde::de::Error::custom(
+                "this program knows only the system `own`: give the crate firedrill the feature `systems`",
+            )
+        } else {
+            error
+        }
+    })
+}
 
 pub(crate) fn registry() -> &'static Registry {
     inventory::iter::<Registry>().next().unwrap_or(&WITHOUT_SYSTEMS)
