@@ -162,11 +162,12 @@ fn drills(names: &[&str]) -> Campaign {
 
 /// Adds a change with safe steps and a diff, which fits this drill.
 fn suggest(campaign: &mut Campaign, drill: &str, setting: &str) {
-    let mut line = ChangedLine::default();
-    line.file = "compose.yaml".to_owned();
-    line.line = 19;
-    line.before = "command: redis-server".to_owned();
-    line.after = format!("command: redis-server --{setting}");
+    let line = ChangedLine {
+        file: "compose.yaml".to_owned(),
+        line: 19,
+        before: "command: redis-server".to_owned(),
+        after: format!("command: redis-server --{setting}"),
+    };
     let mut change = AdvisedChange::new(&format!("Set `{setting}`."), "Writes then take longer.", Vec::new());
     change.requires = format!("A node that restarts with `{setting}` must have been prepared for it.");
     change.rollout_source = "the server's documentation".to_owned();

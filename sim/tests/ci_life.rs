@@ -6,7 +6,7 @@ use crate::program::text;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const PROJECT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tools/bench/changes");
+const PROJECT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../xtask/bench/changes");
 const MODEL: &str = "sentinel.conf redis.conf --runs 3";
 const CONTAINERS: &str = "compose.yaml --real";
 const OPTIONS: &str = "--drill frozen\n--rto 20s --title 'The shop'";

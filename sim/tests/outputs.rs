@@ -35,7 +35,7 @@ fn no_text_of_a_file_acts_on_the_terminal_or_a_ci_service() {
         "replay bad.json --seed 1",
         "list --plain bad.json",
         "validate broken.json",
-        "year bad.json unknown.json",
+        "availability bad.json unknown.json",
         "sweep bad.json unknown.json --vary down_after=1s --runs 1",
         "compare bad.json --b down_after=2s --runs 1",
         "hunt bad.json --runs 2",

@@ -19,7 +19,7 @@ fn every_command_names_a_fault_that_heal_at_cuts_short_and_none_passes() {
         ("replay cut.json --seed 1", 6),
         ("sweep cut.json --vary down_after=1s,2s --runs 2", 6),
         ("compare cut.json --b cut.for=1s --runs 2", 6),
-        ("year cut.json", 6),
+        ("availability cut.json", 6),
         ("hunt cut.json --runs 1", 6),
         ("shrink cut.json", 2),
         ("why cut.json", 2),

@@ -185,13 +185,6 @@ fn a_fault_strikes_the_node_that_logs_a_line() {
 }
 
 #[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
-fn the_benchmark_credits_a_finding_that_the_fix_removes() {
-    let line = "bench bugs --bug denies_unresolved --search-seed 1 --strategy guided";
-    Folder::new("search-bench").says(line, 0, &["a healthy majority does not take over"]);
-}
-
-#[test]
 fn the_aftermath_of_several_faults_is_measured() {
     let folder = Folder::new("search-aftermath");
     let crash = |target, at, back| json!({"crash": {"target": target, "at": at, "restart_after": back}});

@@ -42,8 +42,8 @@ impl Build {
             for artifact in
                 cargo(root, ["test", "--no-run"].into_iter().chain(targets.iter().map(String::as_str)))?
             {
-                // An id ends in `#NAME@VERSION`.
-                let package = artifact.package_id.rsplit(['#', '@']).nth(1).unwrap_or_default();
+                // An id ends in `#NAME@VERSION`, or in `/NAME#VERSION` if the folder has that name.
+                let package = artifact.package_id.rsplit(['#', '@', '/']).nth(1).unwrap_or_default();
                 match (artifact.target.kind[0].as_str(), artifact.target.name.as_str()) {
                     ("test", test) => _ = tests.insert(format!("{package}::{test}"), artifact),
                     ("lib", _) => _ = tests.insert(package.to_owned(), artifact),

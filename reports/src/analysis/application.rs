@@ -49,11 +49,13 @@ mod tests {
     #[test]
     fn both_recovery_times_stand_in_one_sentence() {
         let said = |database: f64, possible: f64, own: f64, censored| {
-            let mut it = Application::default();
-            it.service = "web".to_owned();
-            it.possible_ms = possible * 1e3;
-            it.database = Some(Span { ms: database * 1e3, censored: false });
-            it.recovery = Some(Span { ms: own * 1e3, censored });
+            let it = Application {
+                service: "web".to_owned(),
+                possible_ms: possible * 1e3,
+                database: Some(Span { ms: database * 1e3, censored: false }),
+                recovery: Some(Span { ms: own * 1e3, censored }),
+                ..Application::default()
+            };
             returns(&it)
         };
         assert_eq!(

@@ -32,6 +32,12 @@ pub enum Form {
 /// Shows how many runs an exploration has made, and how many it will take once that can be told.
 pub struct Progress(Mutex<ProgressBar>);
 
+impl Default for Progress {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl Progress {
     pub fn new() -> Self {
         Progress(Mutex::new(ProgressBar::new(0.0)))

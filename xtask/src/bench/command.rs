@@ -68,7 +68,7 @@ pub(crate) fn main(gallery: &Path, args: &Args) -> Result<Exit, Failure> {
     real.images.clone_from(&args.images);
     real.images.apply();
     let bench = Bench {
-        gallery: gallery,
+        gallery,
         scenarios: if args.scenario.is_empty() {
             Vec::new()
         } else {

@@ -191,8 +191,10 @@ impl Writer<'_> {
         if let Some(recovered) = plan.recovers_at.map(SimTime)
             && let Some(next) = began.find(|at| *at >= recovered)
         {
-            let mut calls = RollCalls::default();
-            calls.spells = vec![(SimTime(FIRST_FAULT - 1), Some(recovered)), (next, None)];
+            let calls = RollCalls {
+                spells: vec![(SimTime(FIRST_FAULT - 1), Some(recovered)), (next, None)],
+                ..RollCalls::default()
+            };
             self.records.roll_calls = Some(calls);
         }
     }

@@ -67,9 +67,11 @@ fn the_page_loads_nothing_and_parses_no_markup() {
 #[test]
 fn the_headline_leads_with_an_application_that_did_not_recover() {
     let mut run = run();
-    let mut application = Application::default();
-    application.service = "web".to_owned();
-    application.recovery = Some(Span { ms: 200_000.0, censored: true });
+    let application = Application {
+        service: "web".to_owned(),
+        recovery: Some(Span { ms: 200_000.0, censored: true }),
+        ..Application::default()
+    };
     run.measurement.application = Some(application);
     let broken = ["rto.max < 1s", "application.recovers"].map(unmet);
     let page = page("title", "about", &run, objecting(&broken));

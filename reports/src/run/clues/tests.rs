@@ -71,8 +71,7 @@ impl Run {
         records.journal.life.extend((0..6).map(|node| event(0, node, Life::Up)));
         records.journal.life.extend(down.iter().map(|node| event(10, *node, Life::HostLost)));
         records.journal.life.extend(down.iter().map(|node| event(60, *node, Life::Up)));
-        let mut known = Knowledge::default();
-        known.strikes_single_machines = true;
+        let known = Knowledge { strikes_single_machines: true, ..Knowledge::default() };
         let mut measured = Measurement::default();
         measured.account.outages.push(Outage {
             service: Service::Shard(0),
@@ -115,20 +114,23 @@ impl Run {
     }
 
     fn with_sign(mut self, text: &str, means: &str) -> Run {
-        let mut sign = Sign::default();
-        sign.kind = "own".to_owned();
-        sign.texts = vec![text.to_owned()];
-        sign.means = means.to_owned();
-        sign.explains = vec![Symptom::Redundancy];
+        let sign = Sign {
+            kind: "own".to_owned(),
+            texts: vec![text.to_owned()],
+            means: means.to_owned(),
+            explains: vec![Symptom::Redundancy],
+        };
         self.known.signs.push(sign);
         self
     }
 
     pub fn with_exit(mut self, second: u64, node: u16) -> Run {
-        let mut crash = Crash::default();
-        crash.node = NAMES[usize::from(node)].to_owned();
-        crash.at = at(second).at;
-        crash.how = "exit code 1".to_owned();
+        let crash = Crash {
+            node: NAMES[usize::from(node)].to_owned(),
+            at: at(second).at,
+            how: "exit code 1".to_owned(),
+            ..Crash::default()
+        };
         self.records.programs.as_mut().unwrap().crashes.push(crash);
         self
     }
@@ -212,10 +214,12 @@ fn a_crash_loop_is_quoted_by_its_gravest_line_without_the_date() {
         "shutting down",
     );
     for second in [61, 62, 64] {
-        let mut crash = Crash::default();
-        crash.node = "db-1".to_owned();
-        crash.at = at(second).at;
-        crash.how = "exit code 1".to_owned();
+        let crash = Crash {
+            node: "db-1".to_owned(),
+            at: at(second).at,
+            how: "exit code 1".to_owned(),
+            ..Crash::default()
+        };
         run.records.programs.as_mut().unwrap().crashes.push(crash);
     }
     let expected =
@@ -253,11 +257,7 @@ fn a_sign_explains_the_end_only_on_an_unhealthy_member_or_if_it_lasts() {
         let mut run = Run::new(&[0], 12).unhealthy("db-1").logs(seconds, node, "said NOAUTH");
         let texts = vec!["NOAUTH".to_owned()];
         let explains = vec![Symptom::Redundancy];
-        let mut sign = Sign::default();
-        sign.kind = "no-login".to_owned();
-        sign.texts = texts;
-        sign.means = "cannot log in".to_owned();
-        sign.explains = explains;
+        let sign = Sign { kind: "no-login".to_owned(), texts, means: "cannot log in".to_owned(), explains };
         run.known.signs.push(sign);
         run.cause(Symptom::Redundancy)
     };
@@ -333,10 +333,7 @@ fn a_disk_that_stops_the_writes_is_their_cause_and_a_known_bug_needs_its_release
     fault.label = "disk of db-1 is stuck".to_owned();
     let name = "db/waits".to_owned();
     let clue = "during-disk".to_owned();
-    let mut bug = KnownBug::default();
-    bug.name = name;
-    bug.clue = clue;
-    bug.software = vec!["DB 1.2".to_owned()];
+    let bug = KnownBug { name, clue, software: vec!["DB 1.2".to_owned()] };
     run.known.bugs.push(bug);
     for (software, is_named) in [("db 1.2 with etcd 3", true), ("DB 1.20", false)] {
         run.records.programs.as_mut().unwrap().software = software.to_owned();

@@ -95,9 +95,8 @@ fn a_snapshot_keeps_held_threads_and_breakpoints() {
     let run = |snapshots: &mut Snapshots, heals_at: u64| {
         let programs = vec![program(&compiled("held", &[]), &[])];
         let (layout, settings, deployment) = parts(programs, 1, Deployment::default());
-        let mut branching = Branching::default();
-        branching.deployment = Some(String::new());
-        branching.bytes_max = u64::MAX;
+        let branching =
+            Branching { deployment: Some(String::new()), bytes_max: u64::MAX, ..Branching::default() };
         let mut stage =
             StageIn::of(snapshots.start(layout, &settings, None, deployment, &branching).unwrap());
         delay(&mut stage, everywhere());

@@ -43,10 +43,12 @@ fn a_run_from_a_snapshot_has_the_same_edges_and_can_load_the_library_again() {
     let digests = [false, true].map(|is_copy| {
         let programs = vec![script("/opt/test/program cover; /opt/test/program random")];
         let (layout, settings, deployment) = parts(programs, 1, Deployment::default());
-        let mut branching = Branching::default();
-        branching.at = Duration::from_secs(1);
-        branching.deployment = Some(String::new());
-        branching.bytes_max = u64::MAX;
+        let branching = Branching {
+            at: Duration::from_secs(1),
+            deployment: Some(String::new()),
+            bytes_max: u64::MAX,
+            ..Branching::default()
+        };
         let mut stage =
             StageIn::of(snapshots.start(layout, &settings, None, deployment, &branching).unwrap());
         assert_eq!(stage.finish().problems(), "");

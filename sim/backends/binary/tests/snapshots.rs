@@ -14,11 +14,13 @@ fn branch(
     shares: bool,
 ) -> StageIn<'_> {
     let (layout, settings, deployment) = parts(programs, 1, Deployment::default());
-    let mut branching = Branching::default();
-    branching.seed = seed;
-    branching.at = Duration::from_micros(at);
-    branching.deployment = shares.then(String::new);
-    branching.bytes_max = u64::MAX;
+    let branching = Branching {
+        seed,
+        at: Duration::from_micros(at),
+        deployment: shares.then(String::new),
+        bytes_max: u64::MAX,
+        ..Branching::default()
+    };
     StageIn::of(snapshots.start(layout, &settings, None, deployment, &branching).unwrap())
 }
 
@@ -128,10 +130,12 @@ fn a_group_of_drills_keeps_its_snapshots_only_until_another_first_fault() {
     let mut snapshots = Snapshots::default();
     let mut run = |hold_outputs: bool, shares_first_fault: bool| {
         let (layout, settings, deployment) = parts(copied(&[]), 1, Deployment::default());
-        let mut branching = Branching::default();
-        branching.deployment = Some(String::new());
-        branching.bytes_max = u64::MAX;
-        branching.shares_first_fault = shares_first_fault;
+        let branching = Branching {
+            deployment: Some(String::new()),
+            bytes_max: u64::MAX,
+            shares_first_fault,
+            ..Branching::default()
+        };
         let mut stage =
             StageIn::of(snapshots.start(layout, &settings, None, deployment, &branching).unwrap());
         stage.until(500).act(1, Action::Pause { node: NodeIndex(0), hold_outputs }).until(900).undo(1);

@@ -55,8 +55,8 @@ impl Session {
             End::Server(connection.into())
         } else {
             // The real kubelet accepts any certificate in its probes too.
-            let mut tls = firedrill_clients::tls::Tls::default();
-            tls.is_unchecked = true;
+            let tls =
+                firedrill_clients::tls::Tls { is_unchecked: true, ..firedrill_clients::tls::Tls::default() };
             End::Client(Channel::open(&tls, "", EPOCH).expect(VALID))
         };
         Session { end, inputs: Vec::new() }

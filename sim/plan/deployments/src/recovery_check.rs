@@ -111,12 +111,10 @@ impl Entry {
         };
         let regex =
             Regex::new(pattern).map_err(|why| format!("`{pattern}` is not a regular expression: {why}"))?;
-        let list = self.entries.clone().map(|entries| {
-            let mut list = List::default();
-            list.entries = entries;
-            list.means = self.means.clone().unwrap_or_default();
-            list.is_harmless = self.harmless == Some(true);
-            list
+        let list = self.entries.clone().map(|entries| List {
+            entries,
+            means: self.means.clone().unwrap_or_default(),
+            is_harmless: self.harmless == Some(true),
         });
         Ok((regex, list))
     }

@@ -260,8 +260,7 @@ impl Draft {
     fn drills_of_model(&self, model: &Model, objectives: Objectives, prefix: &str) -> Files {
         let facts = &model.facts;
         // The topology has no members, because the facts take their place.
-        let mut topology = Topology::default();
-        topology.has_primary = true;
+        let topology = Topology { has_primary: true, ..Topology::default() };
         let profile = Profile {
             recovery: Span::millis(model.usual_recovery_ms),
             asynchronous: true,

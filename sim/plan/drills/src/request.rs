@@ -247,10 +247,11 @@ impl Request {
     }
 
     pub(crate) fn size(&self) -> Size {
-        let mut size = Size::default();
-        size.data_size = self.data_size.map(Bytes);
-        size.write_rate = self.write_rate.map(ByteRate::new);
-        size
+        Size {
+            data_size: self.data_size.map(Bytes),
+            write_rate: self.write_rate.map(ByteRate::new),
+            ..Size::default()
+        }
     }
 
     /// Fails if `--check`, `--test` or `--invariant` would write a password into the drills, or if the deployment has

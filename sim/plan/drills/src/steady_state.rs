@@ -64,10 +64,11 @@ impl Fit<'_> {
         if settings.expect {
             plan.expect.push(Expect::SteadyState);
         }
-        let mut steady_state = SteadyState::default();
-        steady_state.containers = containers.into_iter().map(str::to_owned).collect();
-        steady_state.watch = settings.watch;
-        steady_state.accept.clone_from(&settings.accept);
+        let steady_state = SteadyState {
+            containers: containers.into_iter().map(str::to_owned).collect(),
+            watch: settings.watch,
+            accept: settings.accept.clone(),
+        };
         plan.steady_state = Some(steady_state);
     }
 }

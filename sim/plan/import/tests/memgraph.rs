@@ -9,7 +9,7 @@ fn with(tag: &str, flag: &str) -> Value {
 
 #[test]
 fn a_flag_that_the_model_cannot_follow_keeps_the_scenarios_from_passing() {
-    let report = with("3.12.0", "--storage-mode IN_MEMORY_ANALYTICAL");
+    let report = with("3.12.0", "--storage-mode=IN_MEMORY_ANALYTICAL");
     assert_eq!(report["not_simulated"], json!(["--storage-mode=IN_MEMORY_ANALYTICAL"]));
 }
 

@@ -32,7 +32,7 @@ fn edit(project: &Project, name: &str, change: impl FnOnce(&mut Value)) {
 
 #[test]
 fn an_update_does_not_bring_back_an_entry_that_the_user_has_reviewed() {
-    let project = Project::new(&[("values.yaml", "sentinel: {enabled: true}\nmine: 1\n")]);
+    let project = Project::new(&[("values.yaml", "data: [{}, {}]\nmine: 1\n")]);
     let mut options = project.options(&["values.yaml"]);
     assert_eq!(report(&options)["not_simulated"].as_array().map(Vec::len), Some(1));
     let mut reviewed = project.output("deployment.json");
@@ -41,7 +41,7 @@ fn an_update_does_not_bring_back_an_entry_that_the_user_has_reviewed() {
     options.update = true;
     assert_eq!(report(&options)["not_simulated"], json!([]));
 
-    project.write("values.yaml", "sentinel: {enabled: true}\nmine: 1\nnewer: 2\n");
+    project.write("values.yaml", "data: [{}, {}]\nmine: 1\nnewer: 2\n");
     assert!(report(&options)["not_simulated"].to_string().contains("newer"));
 }
 

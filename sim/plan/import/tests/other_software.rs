@@ -83,8 +83,8 @@ fn files_that_resemble_those_of_redis_get_no_drills_and_point_to_describing_the_
         ("a.conf", "port 6379\nactive-replica yes\n", "KeyDB"),
         ("a.conf", "port 4222\ncluster {\n  port 6222\n}\n", "does not read this kind of file"),
         ("a.conf", "port 4222\nworker-threads-of-mine 8\n", "no such option"),
-        ("a.yml", "global: {scrape_interval: 15s}\nscrape_configs: []\n", "scrape_configs"),
-        ("a.yml", "alpha: {listen: 'a:22121', redis: true}\n", "alpha"),
+        ("a.yml", "global: {scrape_interval: 15s}\nscrape_configs: []\n", "no model reads"),
+        ("a.yml", "alpha: {listen: 'a:22121', redis: true}\n", "no model reads"),
     ] {
         let message = tried(&[(name, text)]).expect_err(text);
         assert!(message.contains(sign) && message.contains("any-server"), "{text}\n{message}");

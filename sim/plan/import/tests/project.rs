@@ -27,10 +27,11 @@ impl Project {
 
     /// Returns the options that import these files into the folder `out`.
     pub fn options(&self, from: &[&str]) -> Options {
-        let mut options = Options::default();
-        options.from = from.iter().map(|name| self.folder.join(name)).collect();
-        options.out = self.folder.join("out");
-        options
+        Options {
+            from: from.iter().map(|name| self.folder.join(name)).collect(),
+            out: self.folder.join("out"),
+            ..Options::default()
+        }
     }
 
     /// Imports these files anew. Returns the report as JSON, or the error's message.

@@ -47,9 +47,9 @@ fn the_drills_strike_the_weakest_shard_that_can_fail_over_and_one_that_cannot() 
 
 #[test]
 fn nodes_that_do_not_divide_evenly_are_further_replicas() {
-    assert_eq!(replicas(&imported("cluster: {nodes: 7, replicas: 1}\n").0), json!([3, 1, [0, 0, 1]]));
+    assert_eq!(replicas(&imported("cluster_size:3\ncluster_known_nodes:7\n").0), json!([3, 1, [0, 0, 1]]));
     assert_eq!(replicas(&imported("cluster_size:3\ncluster_known_nodes:5\n").0), json!([3, 0, [1, 1, 0]]));
-    assert_eq!(replicas(&imported("cluster: {nodes: 6, replicas: 1}\n").0), json!([3, 1, null]));
+    assert_eq!(replicas(&imported("cluster_size:3\ncluster_known_nodes:6\n").0), json!([3, 1, null]));
 }
 
 #[test]

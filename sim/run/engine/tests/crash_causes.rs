@@ -27,11 +27,13 @@ fn explains((kind, label): (&str, &str), (node, seconds, how): (&str, u64, &str)
         effects: 1,
         planned: false,
     });
-    let mut crash = Crash::default();
-    crash.node = node.to_owned();
-    crash.at = SimTime(seconds * 1_000_000);
-    crash.how = how.to_owned();
-    crash.last_lines = vec![log.to_owned()];
+    let crash = Crash {
+        node: node.to_owned(),
+        at: SimTime(seconds * 1_000_000),
+        how: how.to_owned(),
+        last_lines: vec![log.to_owned()],
+        ..Crash::default()
+    };
     cause(&crash, &SystemConfig::Sentinel(Box::default()), &records).is_some()
 }
 

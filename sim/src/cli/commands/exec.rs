@@ -59,12 +59,13 @@ impl Args {
             return installation::run_alone(&self.command[0], &self.command[1..], self.seed, output);
         };
         self.sources.apply();
-        let mut container = LoneContainer::default();
-        container.image = image.clone();
-        container.entrypoint = self.entrypoint.clone();
-        container.command = self.command.clone();
-        container.environment = self.env.clone();
-        container.user = self.user.clone();
+        let container = LoneContainer {
+            image: image.clone(),
+            entrypoint: self.entrypoint.clone(),
+            command: self.command.clone(),
+            environment: self.env.clone(),
+            user: self.user.clone(),
+        };
         container.run(self.seed, output)
     }
 }

@@ -184,7 +184,7 @@ fn largest_size(vary: &[Values]) -> Option<Bytes> {
 
 /// The drills of containers wait only as long as their own size needs.
 fn check_room(scenario: &Scenario, largest: Option<Bytes>) -> Result<(), Failure> {
-    let own = SystemConfig::of(&scenario).topology().unwrap_or_default().size.data_size;
+    let own = SystemConfig::of(scenario).topology().unwrap_or_default().size.data_size;
     match largest {
         Some(size) if scenario.system.runs_containers() && largest > own => Err(Failure::Usage(format!(
             "these drills would end before {size} have been copied\n  help: name the deployment's files, or run `firedrill new --update --real --data-size {size} --out DIR`"

@@ -58,8 +58,10 @@ fn validate_deployment(names: &[String]) -> Result<Exit, Failure> {
     let warnings = if deployment.is_empty() {
         Vec::new()
     } else if are_yaml && has(&["apiVersion:"]) {
-        let mut config = firedrill_deployments::kubernetes::Config::default();
-        config.files = files.to_vec();
+        let config = firedrill_deployments::kubernetes::Config {
+            files: files.to_vec(),
+            ..firedrill_deployments::kubernetes::Config::default()
+        };
         let (place, hints) = config.validated_hints().map_err(|why| {
             Failure::BadInput(Vec::from_iter(why.to_string().lines().map(printable)).join("\n"))
         })?;

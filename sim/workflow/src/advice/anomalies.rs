@@ -44,9 +44,11 @@ mod tests {
         let example = json!({"scenario": "a", "seed": "1", "anomaly": anomaly});
         let sum = serde_json::from_value(json!({"settings": settings, "anomalies": [example]})).unwrap();
         let clue = allowed(&sum).remove(0).clue;
-        let mut situation = Situation::default();
-        situation.replicas = replicas;
-        situation.profiles = profiles.iter().map(|id| (*id).to_owned()).collect();
+        let situation = Situation {
+            replicas,
+            profiles: profiles.iter().map(|id| (*id).to_owned()).collect(),
+            ..Situation::default()
+        };
         let catalog = Catalog::built_in();
         let known = profiles.iter().flat_map(|id| catalog.advice_for(catalog.by_id(id).unwrap()));
         let fitting = known.filter_map(|it| it.fitted(&situation)).filter(|it| fits(it, &clue));

@@ -187,7 +187,7 @@ pub(super) fn applicable(job: &Job) -> Vec<Advice> {
 /// Returns the changes that fit one result, in the order of the profiles.
 fn matches(job: &Job, summary: &ScenarioSummary) -> Vec<(Advice, Match)> {
     let scenario = &job.loaded.scenario;
-    let advisor = Advisor::of(SystemConfig::of(&scenario));
+    let advisor = Advisor::of(SystemConfig::of(scenario));
     let situation = advisor.situation(objective(job, "rto."), objective(job, "rpo."));
     let kinds = Vec::from_iter(summary.cause.iter().flat_map(|it| &it.clues).map(|it| it.kind.as_str()));
     let of_model =
@@ -298,11 +298,12 @@ mod tests {
     use firedrill_gallery::profiles::Catalog;
 
     fn clue(kind: &str, symptom: Symptom) -> Clue {
-        let mut clue = Clue::default();
-        clue.kind = kind.to_owned();
-        clue.text = format!("A member showed {kind}");
-        clue.explains = vec![symptom];
-        clue
+        Clue {
+            kind: kind.to_owned(),
+            text: format!("A member showed {kind}"),
+            explains: vec![symptom],
+            ..Clue::default()
+        }
     }
 
     /// Returns the fit of the advice whose sentence has these words, to a failure with these clues.

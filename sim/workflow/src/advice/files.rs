@@ -254,13 +254,15 @@ impl Files {
             None => self.import.as_ref().and_then(|import| Some(import.from.first()?.parent()?.to_owned())),
         };
         let shown = |(path, Changed { index, before, after, .. }): &(PathBuf, Changed)| {
-            let mut line = ChangedLine::default();
-            line.file = path
-                .strip_prefix(base.as_ref().unwrap_or(&self.drills))
-                .unwrap_or(path)
-                .display()
-                .to_string();
-            line.line = *index as u64 + 1;
+            let mut line = ChangedLine {
+                file: path
+                    .strip_prefix(base.as_ref().unwrap_or(&self.drills))
+                    .unwrap_or(path)
+                    .display()
+                    .to_string(),
+                line: *index as u64 + 1,
+                ..ChangedLine::default()
+            };
             [line.before, line.after] = excerpts([before, after].map(|text| passwords.hide(text.trim())));
             line
         };

@@ -38,8 +38,10 @@ fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<Change>, Advice) {
         job.loaded.scenario.not_simulated.is_empty() && job.loaded.scenario.system.stand_in().is_none()
     };
     let (jobs, others): (Vec<Job>, Vec<Job>) = jobs.iter().filter_map(on_the_model).partition(is_decidable);
-    let mut advice = Advice::default();
-    advice.inconclusive = others.into_iter().map(|job| job.loaded.scenario.name).collect();
+    let advice = Advice {
+        inconclusive: others.into_iter().map(|job| job.loaded.scenario.name).collect(),
+        ..Advice::default()
+    };
     let changes = applicable(&jobs);
     (jobs, changes, advice)
 }

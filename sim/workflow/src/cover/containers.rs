@@ -24,7 +24,7 @@ const ROLES: [(NodeRole, [&str; 2]); 6] = [
 
 /// The addresses of the user's application, if the load goes through it.
 pub(super) fn application(scenario: &Scenario) -> Option<String> {
-    match SystemConfig::of(&scenario).topology()?.route {
+    match SystemConfig::of(scenario).topology()?.route {
         Route::Application(addresses) => Some(addresses),
         _ => None,
     }
@@ -33,7 +33,7 @@ pub(super) fn application(scenario: &Scenario) -> Option<String> {
 /// Whether the load or the checks go through the user's application.
 pub(super) fn tests_application(scenario: &Scenario) -> bool {
     application(scenario).is_some()
-        || firedrill_systems::servers::tested_application(SystemConfig::of(&scenario)).is_some()
+        || firedrill_systems::servers::tested_application(SystemConfig::of(scenario)).is_some()
 }
 
 /// The variables and overrides without which the files would describe another deployment.
@@ -42,7 +42,7 @@ pub(super) fn configuration(scenario: &Scenario) -> Vec<String> {
     let images = |replaced: &BTreeMap<String, String>| {
         Vec::from_iter(replaced.iter().map(|(old, new)| format!("the image {new} for {old}")))
     };
-    match SystemConfig::of(&scenario) {
+    match SystemConfig::of(scenario) {
         SystemConfig::Compose(config) => {
             let shell = config.shell.iter().filter(|(name, _)| !config.variables.contains_key(*name));
             let shell = shell.map(|(name, value)| format!("{name}={value}"));

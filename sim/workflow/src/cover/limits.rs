@@ -85,7 +85,7 @@ fn clients(job: &Job) -> String {
     let real = if job.backend == Backend::Binary { config["real"]["client"].as_str() } else { None };
     match (real, config["client"]["library"].as_str().or(config["client"]["driver"].as_str())) {
         (Some(library), _) => format!("The clients use the real library {library}."),
-        _ if matches!(SystemConfig::of(&scenario), SystemConfig::Programs(_)) => "The clients are real programs that the scenarios name.".to_owned(),
+        _ if matches!(SystemConfig::of(scenario), SystemConfig::Programs(_)) => "The clients are real programs that the scenarios name.".to_owned(),
         _ if super::containers::application(scenario).is_some() => "The load goes through your application, so its own clients reach the database.".to_owned(),
         _ if super::containers::tests_application(scenario) => "Checks test your application, and Firedrill's own clients measure the database.".to_owned(),
         _ if scenario.system.runs_containers() => "The load comes from Firedrill's clients. Your client library may recover later.".to_owned(),
@@ -98,14 +98,14 @@ fn clients(job: &Job) -> String {
 
 /// Whether a Compose project has several members, and no setting puts any of its containers on a machine.
 pub(super) fn assumes_own_machines(scenario: &Scenario) -> bool {
-    let SystemConfig::Compose(config) = SystemConfig::of(&scenario) else { return false };
+    let SystemConfig::Compose(config) = SystemConfig::of(scenario) else { return false };
     let members = config.containers.iter().filter(|node| node.role < NodeRole::Service).count();
     config.managed.is_none() && members > 1 && config.machines().is_empty()
 }
 
 /// Returns the bytes that the server in a scenario's containers loads in each second of its start.
 pub(super) fn load_rate(scenario: &Scenario) -> Option<u64> {
-    let size = match SystemConfig::of(&scenario) {
+    let size = match SystemConfig::of(scenario) {
         SystemConfig::Compose(config) => config.size.as_ref(),
         SystemConfig::Kubernetes(config) => config.size.as_ref(),
         _ => None,

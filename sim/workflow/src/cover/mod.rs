@@ -58,7 +58,7 @@ fn describe_tests(jobs: &[Job], cover: &mut Cover) {
     cover.load = distinct(scenarios(jobs).map(load));
     cover.faults = Some(scenarios(jobs).map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
     let applications = scenarios(jobs)
-        .filter_map(|scenario| firedrill_systems::servers::tested_application(SystemConfig::of(&scenario)));
+        .filter_map(|scenario| firedrill_systems::servers::tested_application(SystemConfig::of(scenario)));
     cover.checks = distinct(applications.flat_map(|application| application.titles.clone()));
 }
 

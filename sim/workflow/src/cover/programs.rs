@@ -84,7 +84,7 @@ fn process((name, process): (&String, &Process)) -> String {
 /// Adds what applies only to the scenarios that run on real programs.
 pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
     for scenario in jobs.iter().filter(|job| job.backend.has_programs()).map(|job| &job.loaded.scenario) {
-        cover.servers.extend(servers::files(SystemConfig::of(&scenario)));
+        cover.servers.extend(servers::files(SystemConfig::of(scenario)));
         cover.without_roles.extend((!scenario.system.shows_failovers()).then(|| scenario.name.clone()));
     }
     let is_installed =

@@ -19,8 +19,10 @@ const RANGES_MAX: usize = 8;
 /// Returns the build, the seeds, and the digests of the input files of Compose projects and manifests. Images and file
 /// modes are left out, and [`add_command`] adds the command.
 pub(super) fn of(jobs: &[Job]) -> Provenance {
-    let mut it = Provenance::default();
-    it.version = format!("{}, build {}", env!("CARGO_PKG_VERSION"), build_id());
+    let mut it = Provenance {
+        version: format!("{}, build {}", env!("CARGO_PKG_VERSION"), build_id()),
+        ..Provenance::default()
+    };
     set_seeds(&mut it, &Plan::of(jobs, None));
     for job in jobs {
         add_inputs(

@@ -23,7 +23,7 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
     let config = &scenario.to_value()["system"][scenario.system.name()];
     let number = |name: &str| config[name].as_u64().unwrap_or(0);
     let some = |name: &str, noun: &str| plural(number(name), noun);
-    let mut description = match SystemConfig::of(&scenario) {
+    let mut description = match SystemConfig::of(scenario) {
         SystemConfig::Sentinel(_) => Description {
             topology: format!(
                 "{}1 primary and {}, watched by {} with a quorum of {}{}",
@@ -84,10 +84,10 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
             ..Description::default()
         },
     };
-    if let Some(program) = SystemConfig::of(&scenario).program() {
+    if let Some(program) = SystemConfig::of(scenario).program() {
         description.software = program.to_owned();
     }
-    let titles = firedrill_systems::servers::tested_application(SystemConfig::of(&scenario))
+    let titles = firedrill_systems::servers::tested_application(SystemConfig::of(scenario))
         .map_or(&[][..], |it| &it.titles);
     if !titles.is_empty() {
         let all = listed(&Vec::from_iter(titles.iter().map(|title| format!("`{title}`"))));

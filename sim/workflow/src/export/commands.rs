@@ -68,10 +68,10 @@ impl Args {
     pub fn refusal(&self, scenario: &Scenario, words: &str) -> Option<String> {
         let name = split(words).into_iter().take(2).collect::<Vec<_>>().join(" ").to_lowercase();
         let is_redis =
-            matches!(SystemConfig::of(&scenario), SystemConfig::Sentinel(_) | SystemConfig::Cluster(_));
+            matches!(SystemConfig::of(scenario), SystemConfig::Sentinel(_) | SystemConfig::Cluster(_));
         if self.without_commands {
             None
-        } else if matches!(SystemConfig::of(&scenario), SystemConfig::Kubernetes(_)) {
+        } else if matches!(SystemConfig::of(scenario), SystemConfig::Kubernetes(_)) {
             deletion(words).is_none().then(|| {
                 "of the commands in Kubernetes, only `kubectl delete pod $POD` is exported".to_owned()
             })

@@ -137,7 +137,7 @@ fn chosen(gallery: &Path, args: &Args) -> Result<(Scenario, u64, Option<Vec<Faul
 }
 
 fn simulate(scenario: &Scenario, seed: u64) -> Result<(Records, Vec<Injected>), String> {
-    if !matches!(SystemConfig::of(&scenario), SystemConfig::Kubernetes(_)) {
+    if !matches!(SystemConfig::of(scenario), SystemConfig::Kubernetes(_)) {
         return run::injected(scenario, seed)
             .ok_or_else(|| "its system has no model, which predictions need".to_owned());
     }

@@ -70,7 +70,7 @@ impl<'a> Pods<'a> {
     pub fn new(args: &'a Args, scenario: &'a Scenario, topology: &'a Topology) -> Result<Self, String> {
         let view = view_of(scenario);
         let nodes = &topology.nodes[..];
-        let containers = if let SystemConfig::Kubernetes(cluster) = SystemConfig::of(&scenario) {
+        let containers = if let SystemConfig::Kubernetes(cluster) = SystemConfig::of(scenario) {
             &cluster.containers[..]
         } else {
             &[]

@@ -152,7 +152,7 @@ impl BackendArgs {
                 return Err(Failure::Usage(what));
             }
         }
-        let was_usual = installation::is_usual(SystemConfig::of(&scenario));
+        let was_usual = installation::is_usual(SystemConfig::of(scenario));
         let takes_program = SystemConfig::edit(scenario, |system| system.set_program(program));
         if !takes_program {
             let name = &scenario.name;
@@ -163,7 +163,7 @@ impl BackendArgs {
         }
         // Hints would say `--real` for the usual name, and that runs the program which the file names. A path avoids that.
         if !was_usual
-            && installation::is_usual(SystemConfig::of(&scenario))
+            && installation::is_usual(SystemConfig::of(scenario))
             && let Some(path) = installation::path_of(program)
         {
             SystemConfig::edit(scenario, |system| system.set_program(&path));
@@ -214,9 +214,8 @@ impl BackendArgs {
     /// Refuses to repeat the stored runs of containers if their files or images have changed.
     pub fn must_be_unchanged(&self, scenario: &Scenario) -> Result<(), Failure> {
         self.images.apply();
-        changes::render_withheld(SystemConfig::of(&scenario))?;
-        match changes::changes(SystemConfig::of(&scenario))
-            .and_then(|(_, changed)| changed.into_iter().next())
+        changes::render_withheld(SystemConfig::of(scenario))?;
+        match changes::changes(SystemConfig::of(scenario)).and_then(|(_, changed)| changed.into_iter().next())
         {
             Some(change) => Err(Failure::BadInput(format!(
                 "since these runs were made, {}\n  help: restore it, because the report repeats some of them",
@@ -234,8 +233,8 @@ impl BackendArgs {
 
     /// Refuses to repeat stored runs of real programs unless the command line asks for real programs too.
     pub fn must_allow(&self, stored: Backend, scenario: &Scenario, what: &str) -> Result<(), Failure> {
-        let starts_programs = stored.has_programs()
-            || stored == Backend::Tcp && SystemConfig::of(&scenario).program().is_some();
+        let starts_programs =
+            stored.has_programs() || stored == Backend::Tcp && SystemConfig::of(scenario).program().is_some();
         if self.chosen() == Some(stored) || !starts_programs {
             return Ok(());
         }

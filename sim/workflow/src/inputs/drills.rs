@@ -236,15 +236,17 @@ impl ComposeArgs {
     /// Reads the files of a deployment, and writes its drills into `folder`. With real programs, this starts the deployment
     /// once to discover its servers and their roles.
     fn write_drills(&self, files: &[String], real: &BackendArgs, folder: &Path) -> Result<Report, Failure> {
-        let mut options = Options::default();
-        options.from = files.iter().map(PathBuf::from).collect();
-        options.out = folder.to_owned();
-        options.real = real.backend().has_programs();
-        // The folder may hold the drills of an earlier command, whose options must not apply again.
-        options.update = true;
-        options.forget_options = true;
-        options.is_for_test = self.is_for_test;
-        options.least_detection_ms = Some(self.least_detection_ms);
+        let options = Options {
+            from: files.iter().map(PathBuf::from).collect(),
+            out: folder.to_owned(),
+            real: real.backend().has_programs(),
+            // The folder may hold the drills of an earlier command, whose options must not apply again.
+            update: true,
+            forget_options: true,
+            is_for_test: self.is_for_test,
+            least_detection_ms: Some(self.least_detection_ms),
+            ..Options::default()
+        };
         if real.backend() != Backend::Binary {
             return self.import.import(options, &real.images);
         }

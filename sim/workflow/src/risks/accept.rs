@@ -117,9 +117,11 @@ impl Accepted {
 
         let mut reasons = Vec::from_iter(used.iter().map(|entry| entry.risk.reason.trim()));
         reasons.dedup();
-        let mut acceptance = Acceptance::default();
-        acceptance.reason = reasons.join("; ");
-        acceptance.terms = used.iter().flat_map(|entry| terms(&entry.risk)).collect();
+        let mut acceptance = Acceptance {
+            reason: reasons.join("; "),
+            terms: used.iter().flat_map(|entry| terms(&entry.risk)).collect(),
+            ..Acceptance::default()
+        };
         if summary.verdict != Verdict::Ok {
             acceptance.applies = objections.is_empty();
             acceptance.objection = objections.into_iter().next();

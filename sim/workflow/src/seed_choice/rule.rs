@@ -243,8 +243,8 @@ mod tests {
         let job = drill("machine-lost", &json!({"workload": {"append": {"until_whole": {"within": "20s"}}}}));
         let need_with = |seconds: f64| {
             let mut line = run(&job, 1, 2.0);
-            let mut whole = Whole::default();
-            whole.after = Some(Span { ms: seconds * 1e3, censored: false });
+            let whole =
+                Whole { after: Some(Span { ms: seconds * 1e3, censored: false }), ..Whole::default() };
             line.measurement.whole = Some(whole);
             need(&job, &[line], Purpose::default())
         };

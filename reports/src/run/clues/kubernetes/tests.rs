@@ -276,11 +276,8 @@ fn a_copy_that_outlasts_the_next_deletion_explains_the_outage_and_names_the_prob
     let cause = |until| {
         let mut run = rollout();
         run.cluster().pods[2].containers[0].readiness_probe = Some("tcpSocket 1".to_owned());
-        let mut copy = Work::default();
-        copy.node = 1;
-        copy.kind = WorkKind::Copy;
-        copy.from = at(12).at;
-        copy.until = at(until).at;
+        let copy =
+            Work { node: 1, kind: WorkKind::Copy, from: at(12).at, until: at(until).at, ..Work::default() };
         run.records.programs.as_mut().unwrap().data.get_or_insert_default().work.push(copy);
         run.cause(Symptom::Outage)
     };

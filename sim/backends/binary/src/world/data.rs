@@ -32,10 +32,12 @@ impl BinaryWorld {
         if !self.has_begun {
             self.fail(node, &format!("{what}. Raise the limit, or give it less data"));
         } else if self.report.data.out_of_memory.iter().all(|it| it.member != member) {
-            let mut kill = Limit::default();
-            kill.text = format!("At {:.1} s, {member} {what}", self.shared.now().as_ms() / 1e3);
-            kill.kind = "out-of-memory".to_owned();
-            kill.member = member;
+            let kill = Limit {
+                text: format!("At {:.1} s, {member} {what}", self.shared.now().as_ms() / 1e3),
+                kind: "out-of-memory".to_owned(),
+                member,
+                ..Limit::default()
+            };
             self.report.data.out_of_memory.push(kill);
         }
     }

@@ -142,12 +142,14 @@ impl BinaryWorld {
 
     pub(super) fn witnessed(&self) -> Witnessed {
         let Witness { servers, cuts, reached, emptied, spared } = &self.witness;
-        let mut seen = Witnessed::default();
-        seen.sees_inside = self.shared.real_time.is_none();
-        seen.grown = self.recovery.grown();
-        seen.state = self.recovery.state();
-        seen.cluster = self.shared.recorded_cluster();
-        seen.lack_of_inventory = self.lack_of_inventory();
+        let mut seen = Witnessed {
+            sees_inside: self.shared.real_time.is_none(),
+            grown: self.recovery.grown(),
+            state: self.recovery.state(),
+            cluster: self.shared.recorded_cluster(),
+            lack_of_inventory: self.lack_of_inventory(),
+            ..Witnessed::default()
+        };
         for (key, is_certain) in
             reached.clone().into_iter().chain(cuts.keys().flat_map(|cut| self.reached_during(*cut)))
         {

@@ -133,10 +133,7 @@ impl<'a> Rules<'a> {
             }
             Some(permits)
         };
-        let mut filter = Filter::default();
-        filter.inbound = permits(true, "ingress");
-        filter.outbound = permits(false, "egress");
-        filter
+        Filter { inbound: permits(true, "ingress"), outbound: permits(false, "egress") }
     }
 }
 

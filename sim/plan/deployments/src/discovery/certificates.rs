@@ -92,8 +92,10 @@ impl Certificates {
     /// Returns the ways in which a client may speak TLS. Each one with a certificate of its own has the name of that file.
     pub(super) fn ways(&self) -> Vec<(Tls, Option<String>)> {
         let is_issuer = |it: &&Certificate| self.all().any(|(_, issued)| issued.is_issued_by(it));
-        let mut tls = Tls::default();
-        tls.authorities = self.all().map(|(_, it)| it).filter(is_issuer).cloned().collect();
+        let tls = Tls {
+            authorities: self.all().map(|(_, it)| it).filter(is_issuer).cloned().collect(),
+            ..Tls::default()
+        };
         let mut chains = self.chains.clone();
         chains.compact_sort_by_key(|(name, chain)| (!name.contains("client"), is_issuer(&&chain[0])));
         let with_identity = |(name, chain): (String, Vec<Certificate>)| {

@@ -91,12 +91,14 @@ impl ClientTls {
         };
         let authority = filled(fill, "tls", &self.authority)?;
         let identity = filled(fill, "tls", &self.identity)?;
-        let mut tls = Tls::default();
-        tls.authorities = Certificate::all_in(&authority).into();
-        tls.identity = PrivateKey::all_in(&identity)
-            .pop()
-            .and_then(|key| Identity::new(Certificate::all_in(&identity), key))
-            .map(Arc::new);
+        let tls = Tls {
+            authorities: Certificate::all_in(&authority).into(),
+            identity: PrivateKey::all_in(&identity)
+                .pop()
+                .and_then(|key| Identity::new(Certificate::all_in(&identity), key))
+                .map(Arc::new),
+            ..Tls::default()
+        };
         match (
             self.authority.is_some() && tls.authorities.is_empty(),
             self.identity.is_some() && tls.identity.is_none(),

@@ -328,8 +328,8 @@ fn program_of(
     let mut program = Program::new(first.clone());
     program.files = variables.files(&process.files)?;
     program.set_up = commands_of(&process.set_up, "set_up", &make)?;
-    let mut additions = Additions::default();
-    additions.once = commands_of(&process.once, "once", &make)?;
+    let mut additions =
+        Additions { once: commands_of(&process.once, "once", &make)?, ..Additions::default() };
     let formed = process.formed.as_ref().map(|formed| formed.monitor(process.port, (&make, &fill)));
     additions.formed = formed.transpose().map_err(in_field("formed"))?;
     program.pre_stop = process.pre_stop.as_ref().map(make).transpose().map_err(in_field("pre_stop"))?;

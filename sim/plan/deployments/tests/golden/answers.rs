@@ -39,12 +39,14 @@ impl From<&Image> for ImageDefaults {
 
 impl From<ImageDefaults> for Image {
     fn from(stored: ImageDefaults) -> Image {
-        let mut config = firedrill_containers::images::Config::default();
-        config.entrypoint = stored.entrypoint;
-        config.command = stored.command;
-        config.environment = stored.environment;
-        config.volumes = stored.volumes;
-        config.stop_signal = stored.stop_signal;
+        let config = firedrill_containers::images::Config {
+            entrypoint: stored.entrypoint,
+            command: stored.command,
+            environment: stored.environment,
+            volumes: stored.volumes,
+            stop_signal: stored.stop_signal,
+            ..firedrill_containers::images::Config::default()
+        };
         Image::new("recorded".to_owned(), config, Entry::new(Kind::Directory(Default::default()), 0o755))
     }
 }
@@ -133,15 +135,15 @@ impl From<ContainerState> for State {
 
 impl From<State> for ContainerState {
     fn from(stored: State) -> ContainerState {
-        let mut state = ContainerState::default();
-        state.starts = stored.starts;
-        state.is_running = stored.is_running;
-        state.exit = stored.exit.map(|exit| exit.0);
-        state.ended_at = stored.ended_at;
-        state.is_finished = stored.is_finished;
-        state.lacks_health = stored.lacks_health;
-        state.awaits_health = stored.awaits_health;
-        state
+        ContainerState {
+            starts: stored.starts,
+            is_running: stored.is_running,
+            exit: stored.exit.map(|exit| exit.0),
+            ended_at: stored.ended_at,
+            is_finished: stored.is_finished,
+            lacks_health: stored.lacks_health,
+            awaits_health: stored.awaits_health,
+        }
     }
 }
 

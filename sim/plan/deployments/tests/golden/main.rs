@@ -132,12 +132,17 @@ impl Deployment {
         // The name of the folder becomes that of the project.
         let folder = temporary.path().join(self.name);
         self.copy_to(&folder);
-        let mut config = Config::default();
-        config.files = vec![folder.join("compose.yaml").display().to_string()];
-        config.images = Vec::from_iter(std::env::var("FIREDRILL_IMAGES"));
-        config.variables =
-            self.variables.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        config.size = Some(Default::default());
+        let config = Config {
+            files: vec![folder.join("compose.yaml").display().to_string()],
+            images: Vec::from_iter(std::env::var("FIREDRILL_IMAGES")),
+            variables: self
+                .variables
+                .iter()
+                .map(|(name, value)| (name.to_string(), value.to_string()))
+                .collect(),
+            size: Some(Default::default()),
+            ..Config::default()
+        };
         outcome::to_text(config.discover_on(runtime)).replace(&format!("{}/", folder.display()), "")
     }
 

@@ -90,13 +90,15 @@ pub fn draft_with(
         };
         config.images = inputs.images.iter().map(|path| change(path).display().to_string()).collect();
     };
-    let mut config = Config::default();
-    config.namespace = inputs.namespace.clone().or_else(|| derived.namespace.clone());
-    config.tested_application = match derived.inputs.is_empty() {
-        true => inputs.application()?,
-        false => inputs.application_beside(own.first().copied())?,
+    let mut config = Config {
+        namespace: inputs.namespace.clone().or_else(|| derived.namespace.clone()),
+        tested_application: match derived.inputs.is_empty() {
+            true => inputs.application()?,
+            false => inputs.application_beside(own.first().copied())?,
+        },
+        size: Some(inputs.size()),
+        ..Config::default()
     };
-    config.size = Some(inputs.size());
     set_paths(&mut config, staging.path(), &Path::to_owned);
     let mut discovered = config.discover().map_err(|why| failed_discovery(&why, why.to_string()))?;
     let out = without_links(&inputs.out);

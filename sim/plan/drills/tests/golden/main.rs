@@ -4,6 +4,9 @@
 //! To store a new discovery, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. A renewal of the
 //! test `stored_deployments` then starts the containers once, with the images of `FIREDRILL_IMAGES`.
 
+// The drills are validated as scenarios of the built-in systems, which a program knows if it links them.
+extern crate firedrill_systems;
+
 use firedrill_deployments::topology::FirstStart;
 use firedrill_deployments::{compose, kubernetes};
 use firedrill_drills::{Draft, Request};

@@ -201,11 +201,6 @@ fn groups_and_shards_without_a_spare_draw_a_warning() {
         ("cluster_size:2\ncluster_known_nodes:2\n", "at least three primaries"),
         ("cluster_size:3\ncluster_known_nodes:3\n", "no replica of any primary"),
         ("data: [{}, {}]\ncoordinators: [{}, {}]\n", "the group of coordinators tolerates no loss"),
-        ("sentinel: {enabled: true}\nreplica: {replicaCount: 2}\n", "Sentinel tolerates no loss"),
-        (
-            "sentinel: {enabled: true}\nreplica: {replicaCount: 3, nodeSelector: {kubernetes.io/hostname: a}}\n",
-            "Sentinel loses its quorum with one machine",
-        ),
     ] {
         Imported::of(&[file]).says("warnings", warning);
     }

@@ -17,8 +17,6 @@ enum Input {
 
 use Input::{Edited, Sample as Plain, Text};
 
-const WITHOUT_SENTINELS: &str = "replicaof 10.0.0.1 6379\nsave 60 100\n";
-
 const CASES: &[(&str, Input)] = &[
     ("sentinel", Plain("config-files")),
     ("sentinel-experiments", Plain("chaos-mesh")),
@@ -26,7 +24,6 @@ const CASES: &[(&str, Input)] = &[
         "sentinel-syncs-always",
         Text("sentinel monitor m 10.0.0.1 6379 2\nappendonly yes\nappendfsync always\n"),
     ),
-    ("unwatched", Text(WITHOUT_SENTINELS)),
     ("cluster", Plain("client-output")),
     ("cluster-lone-primary", Text("cluster_size:3\ncluster_known_nodes:5\n")),
     ("memgraph-pods", Plain("values-memgraph")),
@@ -112,15 +109,20 @@ fn models_get_their_stored_drills() {
 
 #[test]
 fn a_model_whose_disk_does_not_matter_gets_the_loss_of_a_replica_once() {
-    let without_snapshots = WITHOUT_SENTINELS.replace("60 100", "''");
-    let report = crate::project::read(&without_snapshots);
+    let report = crate::project::read("replicaCount: 2\nmemgraphConfig: ['--log-level=INFO']\n");
     crate::project::assert_says(&report, "notes", "replica-lost takes its place");
     assert_eq!(report["wrote"].to_string().matches("replica-lost.json").count(), 1, "{report:#}");
 }
 
 #[test]
 fn a_server_that_goes_on_after_a_failed_snapshot_gets_no_full_disk() {
-    let has_drill = |file: &str| crate::project::read(file)["wrote"].to_string().contains("disk-full.json");
-    assert!(has_drill(WITHOUT_SENTINELS));
-    assert!(!has_drill(&WITHOUT_SENTINELS.replace("60 100", "60 100\nstop-writes-on-bgsave-error no")));
+    let has_drill = |options: &str| {
+        let without_replicas = "cluster_size:3\ncluster_known_nodes:3\n";
+        let options = format!("cluster-enabled yes\nsave 60 100\n{options}");
+        let report = crate::project::tried(&[("info", without_replicas), ("redis.conf", &options)])
+            .expect("it is valid");
+        report["wrote"].to_string().contains("disk-full.json")
+    };
+    assert!(has_drill(""));
+    assert!(!has_drill("stop-writes-on-bgsave-error no\n"));
 }

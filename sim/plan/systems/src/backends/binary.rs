@@ -376,12 +376,14 @@ fn questions_of(scenario: &Scenario, deployment: &Deployment, port: &dyn Fn(usiz
 
 /// Says where the run leaves the start that it shares with other seeds, and how much memory the snapshots may take.
 fn branching_of(request: RunRequest<'_>, options: &AttemptOptions) -> Result<Branching, String> {
-    let mut branching = Branching::default();
-    branching.seed = request.seed;
-    branching.at = load_begins(request.scenario).0;
-    branching.bytes_max = snapshot_threads::budget()? / snapshot_threads::IDLE_THREADS_MAX as u64;
-    branching.shares_first_fault = starts::shares_first_fault(request.scenario);
-    branching.reuse = options.run.reuse;
+    let branching = Branching {
+        seed: request.seed,
+        at: load_begins(request.scenario).0,
+        bytes_max: snapshot_threads::budget()? / snapshot_threads::IDLE_THREADS_MAX as u64,
+        shares_first_fault: starts::shares_first_fault(request.scenario),
+        reuse: options.run.reuse,
+        ..Branching::default()
+    };
     Ok(branching)
 }
 
@@ -480,9 +482,11 @@ fn finish_test_commands(world: &mut dyn ProgramWorld, of_run: Report, are_faults
 
 /// Converts the world's report into the form that the records store.
 fn programs_in(report: &Report) -> Programs {
-    let mut programs = Programs::default();
-    programs.problems = report.problems.clone();
-    programs.hanging_clients = report.hanging.clone();
+    let mut programs = Programs {
+        problems: report.problems.clone(),
+        hanging_clients: report.hanging.clone(),
+        ..Programs::default()
+    };
     programs.application.clone_from(&report.application);
     programs.data = Some(report.data.clone());
     programs.behaviour.clone_from(&report.behaviour);
@@ -499,12 +503,14 @@ fn programs_in(report: &Report) -> Programs {
         }
     }
     for (index, found) in report.crashes.iter().enumerate() {
-        let mut crash = Crash::default();
-        crash.node = found.node.clone();
-        crash.at = START.later_by(found.at);
-        crash.how = found.exit.to_string();
-        crash.last_lines = found.last_lines.clone();
-        crash.stack = report.stacks.get(&index).cloned();
+        let crash = Crash {
+            node: found.node.clone(),
+            at: START.later_by(found.at),
+            how: found.exit.to_string(),
+            last_lines: found.last_lines.clone(),
+            stack: report.stacks.get(&index).cloned(),
+            ..Crash::default()
+        };
         programs.crashes.push(crash);
     }
     programs

@@ -13,11 +13,12 @@ use std::path::{Path, PathBuf};
 pub(super) fn of(report: &Report) -> Fingerprints {
     let digest =
         |path: &PathBuf| (path.to_string_lossy().into_owned(), file_fingerprint(path).unwrap_or_default());
-    let mut prints = Fingerprints::default();
-    prints.files = report.loaded.iter().map(digest).collect();
-    prints.read =
-        report.read.iter().filter(|it| report.loaded.binary_search(it).is_err()).map(digest).collect();
-    prints.modes = modes_of(&report.seen);
+    let mut prints = Fingerprints {
+        files: report.loaded.iter().map(digest).collect(),
+        read: report.read.iter().filter(|it| report.loaded.binary_search(it).is_err()).map(digest).collect(),
+        modes: modes_of(&report.seen),
+        ..Fingerprints::default()
+    };
     let unusual = prints.modes.values().filter(|mode| !["644", "755"].contains(&mode.as_str()));
     // Some other set of files, or a file that becomes executable, changes only the first digest.
     let entries = prints.modes.iter().map(|(name, mode)| format!("{name} {}", mode.starts_with('7')));

@@ -62,9 +62,11 @@ mod tests {
 
     #[test]
     fn a_command_keeps_the_entry_point_and_an_entry_point_drops_the_default_command() {
-        let mut defaults = Config::default();
-        defaults.entrypoint = vec!["enter".to_owned()];
-        defaults.command = vec!["serve".to_owned()];
+        let defaults = Config {
+            entrypoint: vec!["enter".to_owned()],
+            command: vec!["serve".to_owned()],
+            ..Config::default()
+        };
         let words = |entrypoint: Option<&str>, command: &str| {
             let entrypoint = entrypoint.map(str::to_owned);
             let command = command.split_whitespace().map(str::to_owned).collect();

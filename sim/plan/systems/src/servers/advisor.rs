@@ -66,11 +66,13 @@ impl Advisor {
 
     /// Returns the facts for the formulas of an advice. The objectives are in seconds.
     pub fn situation(&self, rto: f64, rpo: f64) -> Situation {
-        let mut situation = Situation::default();
-        situation.rto = rto;
-        situation.rpo = rpo;
-        situation.replicas = self.replicas;
-        situation.profiles = self.servers.iter().cloned().chain(self.platform.map(str::to_owned)).collect();
+        let mut situation = Situation {
+            rto,
+            rpo,
+            replicas: self.replicas,
+            profiles: self.servers.iter().cloned().chain(self.platform.map(str::to_owned)).collect(),
+            ..Situation::default()
+        };
         if let Some(node) = self.members().find(|node| node.role == NodeRole::Data) {
             situation.settings = node.settings.clone();
         }

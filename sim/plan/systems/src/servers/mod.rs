@@ -98,27 +98,31 @@ pub fn has_equal_peers(system: &SystemConfig) -> bool {
 /// Returns what the folders of the servers know about the clues of a run.
 pub fn knowledge(system: &SystemConfig) -> Knowledge {
     let catalog = read_catalog(system).unwrap_or_default();
-    let mut known = Knowledge::default();
-    known.needs_majority = products(system, &catalog).iter().any(|it| it.needs_majority);
+    let mut known = Knowledge {
+        needs_majority: products(system, &catalog).iter().any(|it| it.needs_majority),
+        ..Knowledge::default()
+    };
     // A container may run several servers, so the signs of all folders apply.
     for own in catalog.products().iter().flat_map(|it| &it.signs) {
-        let mut sign = Sign::default();
-        sign.kind = own.kind.clone();
-        sign.texts = own.log.clone();
-        sign.means = own.means.clone();
-        sign.explains = own
-            .explains
-            .iter()
-            .filter_map(|word| serde_json::from_value(word.as_str().into()).ok())
-            .collect();
+        let sign = Sign {
+            kind: own.kind.clone(),
+            texts: own.log.clone(),
+            means: own.means.clone(),
+            explains: own
+                .explains
+                .iter()
+                .filter_map(|word| serde_json::from_value(word.as_str().into()).ok())
+                .collect(),
+        };
         known.signs.push(sign);
     }
     for product in catalog.products() {
         for own in &product.known_bugs {
-            let mut bug = firedrill_checkers::symptoms::KnownBug::default();
-            bug.name = own.name.clone();
-            bug.clue = own.clue.clone();
-            bug.software = own.releases.iter().map(|release| format!("{} {release}", product.name)).collect();
+            let bug = firedrill_checkers::symptoms::KnownBug {
+                name: own.name.clone(),
+                clue: own.clue.clone(),
+                software: own.releases.iter().map(|release| format!("{} {release}", product.name)).collect(),
+            };
             known.bugs.push(bug);
         }
     }

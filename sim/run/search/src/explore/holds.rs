@@ -163,8 +163,7 @@ mod tests {
             micros: 500,
             began: None,
         };
-        let mut programs = Programs::default();
-        programs.holds = (0..count).map(hold).collect();
+        let programs = Programs { holds: (0..count).map(hold).collect(), ..Programs::default() };
         let mut records = Records { programs: Some(programs), ..Records::default() };
         let node =
             |name| json!({"name": name, "class": NodeClass::Data, "host": name, "zone": "", "region": ""});

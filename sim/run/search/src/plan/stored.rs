@@ -65,7 +65,7 @@ fn fields_of(fault: &Fault) -> Option<Map<String, Value>> {
             fields.set_unless("jump", clock.jump.map(in_millis), None);
             fields.set_unless("jump_back", clock.jump_back.map(in_millis), None);
         }
-        Fault::Disk(disk) => match disk.harm {
+        Fault::Disk(disk) if disk.path.is_none() && disk.free.is_none() => match disk.harm {
             DiskHarm::Slow(delay) => fields.set("harm", json!({ "slow": in_millis(delay) })),
             harm => fields.set("harm", harm),
         },

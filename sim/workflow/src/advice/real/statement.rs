@@ -34,18 +34,19 @@ impl<'s, 'a> Statement<'s, 'a> {
 
     pub(super) fn into_advice(mut self) -> Advice {
         let drills = self.search.lab.drills;
-        let mut advice = Advice::default();
-        advice.on_real_programs = true;
-        advice.inconclusive.clone_from(&drills.inconclusive);
-        advice.runs = drills.jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0);
-        advice.tried = self.tried();
-        advice.today = self.figures_of_all(&[]);
-        advice.steps = self.recommended.iter().map(|change| self.step(*change)).collect();
-        advice.new_drills = self.search.lab.new_drills(&self.patch);
-        advice.findings = (0..self.findings.len()).map(|finding| self.outcome(finding)).collect();
-        advice.rejected = self.search.rejected.iter().map(|it| self.rejection(it).in_words()).collect();
-        advice.untested = self.ideas();
-        advice
+        Advice {
+            on_real_programs: true,
+            inconclusive: drills.inconclusive.clone(),
+            runs: drills.jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0),
+            tried: self.tried(),
+            today: self.figures_of_all(&[]),
+            steps: self.recommended.iter().map(|change| self.step(*change)).collect(),
+            new_drills: self.search.lab.new_drills(&self.patch),
+            findings: (0..self.findings.len()).map(|finding| self.outcome(finding)).collect(),
+            rejected: self.search.rejected.iter().map(|it| self.rejection(it).in_words()).collect(),
+            untested: self.ideas(),
+            ..Advice::default()
+        }
     }
 
     fn tried(&self) -> u64 {
@@ -98,8 +99,7 @@ impl<'s, 'a> Statement<'s, 'a> {
     }
 
     fn outcome(&mut self, finding: usize) -> Outcome {
-        let mut outcome = Outcome::default();
-        outcome.drills = self.names(&self.findings[finding]);
+        let mut outcome = Outcome { drills: self.names(&self.findings[finding]), ..Outcome::default() };
         outcome.gains.extend(self.gain_of_patch(finding));
         let in_client = self.search.in_client.iter().filter(|it| it.finding == finding);
         outcome.gains.extend(in_client.filter_map(|choice| self.gain_in_client(choice)));
@@ -148,11 +148,13 @@ impl<'s, 'a> Statement<'s, 'a> {
     }
 
     fn gain(&self, changes: &[Change], before: &[Change], after: &[Change], drill: usize) -> Option<Gain> {
-        let mut gain = Gain::default();
-        gain.steps =
-            (0..self.recommended.len()).filter(|at| changes.contains(&self.recommended[*at])).collect();
-        gain.before = self.figures(before, drill)?;
-        gain.after = self.figures(after, drill)?;
+        let gain = Gain {
+            steps: (0..self.recommended.len())
+                .filter(|at| changes.contains(&self.recommended[*at]))
+                .collect(),
+            before: self.figures(before, drill)?,
+            after: self.figures(after, drill)?,
+        };
         Some(gain)
     }
 
@@ -171,27 +173,26 @@ impl<'s, 'a> Statement<'s, 'a> {
 
     fn rejection(&self, rejected: &Rejected) -> Rejection {
         let lab = &self.search.lab;
-        let mut rejection = Rejection::default();
-        rejection.changes =
-            rejected.changes.iter().map(|it| lab.changes[*it].advice.change.clone()).collect();
-        rejection.objection = match &rejected.reason {
-            Reason::NoGain(drill) => Objection::NoGain(lab.drills.name(*drill).clone()),
-            Reason::Inconclusive(drill) => {
-                Objection::Unmeasured(format!("{} was inconclusive with it", lab.drills.name(*drill)))
-            }
-            Reason::Harms(drills) => Objection::Harms(self.names(drills)),
-            Reason::Unchecked => Objection::Unchecked,
-            Reason::Unmeasured(made) => match lab.error(made) {
-                Some(error) if error.is_failed_start => Objection::FailedStart(error.message.clone()),
-                error => Objection::Unmeasured(error.map(|it| it.message.clone()).unwrap_or_default()),
+        Rejection {
+            changes: rejected.changes.iter().map(|it| lab.changes[*it].advice.change.clone()).collect(),
+            objection: match &rejected.reason {
+                Reason::NoGain(drill) => Objection::NoGain(lab.drills.name(*drill).clone()),
+                Reason::Inconclusive(drill) => {
+                    Objection::Unmeasured(format!("{} was inconclusive with it", lab.drills.name(*drill)))
+                }
+                Reason::Harms(drills) => Objection::Harms(self.names(drills)),
+                Reason::Unchecked => Objection::Unchecked,
+                Reason::Unmeasured(made) => match lab.error(made) {
+                    Some(error) if error.is_failed_start => Objection::FailedStart(error.message.clone()),
+                    error => Objection::Unmeasured(error.map(|it| it.message.clone()).unwrap_or_default()),
+                },
+                Reason::Rollout => {
+                    let own = rejected.changes.iter().filter_map(|change| self.rehearsals.get(change));
+                    let failed = Vec::from_iter(own.filter(|it| it.has_failed()).map(|it| it.in_words()));
+                    Objection::Rollout(failed.join(" "))
+                }
             },
-            Reason::Rollout => {
-                let own = rejected.changes.iter().filter_map(|change| self.rehearsals.get(change));
-                let failed = Vec::from_iter(own.filter(|it| it.has_failed()).map(|it| it.in_words()));
-                Objection::Rollout(failed.join(" "))
-            }
-        };
-        rejection
+        }
     }
 
     /// Returns the changes that fit the findings which still fail, and that were not measured for them.

@@ -2,8 +2,7 @@ use super::judge::{self, Harm};
 use firedrill_checkers::measure::{Measurement, Whole};
 
 fn measurement(lost: Option<u64>, is_everything: bool, has_recovered: Option<bool>) -> Measurement {
-    let mut whole = Whole::default();
-    whole.holds = has_recovered;
+    let whole = Whole { holds: has_recovered, ..Whole::default() };
     let mut measurement = Measurement { whole: Some(whole), ..Measurement::default() };
     measurement.rpo.writes = lost;
     measurement.rpo.everything = is_everything;

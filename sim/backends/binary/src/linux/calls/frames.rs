@@ -29,8 +29,7 @@ impl Linux {
             return Err(Errno::SOCKTNOSUPPORT.into());
         }
         self.meet(cases::PACKET_SOCKET);
-        let mut options = IpOptions::default();
-        options.frame_type = u16::from_be(protocol as u16);
+        let options = IpOptions { frame_type: u16::from_be(protocol as u16), ..IpOptions::default() };
         Ok(Kind::Datagram(self.net.open(
             self.nodes[call.node].host,
             call.node as u16,

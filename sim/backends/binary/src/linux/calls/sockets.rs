@@ -106,8 +106,7 @@ impl Linux {
         if is_ipv6 {
             self.meet(cases::IPV6_SOCKET);
         }
-        let mut options = IpOptions::default();
-        options.is_ipv6 = is_ipv6;
+        let options = IpOptions { is_ipv6, ..IpOptions::default() };
         let socket = self.net.open(self.nodes[call.node].host, call.node as u16, protocol, options);
         if protocol == Protocol::Tcp {
             self.apply_keepalive(call.node, socket);

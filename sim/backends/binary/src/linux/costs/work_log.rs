@@ -68,10 +68,7 @@ impl WorkLog {
         {
             return &mut self.stretches[latest].1;
         }
-        let mut work = Work::default();
-        work.node = activity.node as u16;
-        work.kind = activity.kind;
-        work.from = from;
+        let work = Work { node: activity.node as u16, kind: activity.kind, from, ..Work::default() };
         self.stretches.push((activity, work));
         &mut self.stretches.last_mut().expect("one was just pushed").1
     }

@@ -128,12 +128,7 @@ impl BinaryWorld {
                 last.until = now
             }
             _ => {
-                let mut new = Finding::default();
-                new.kind = kind.to_owned();
-                new.member = member;
-                new.text = text;
-                new.from = now;
-                new.until = now;
+                let new = Finding { kind: kind.to_owned(), member, text, from: now, until: now };
                 findings.push(new);
             }
         }

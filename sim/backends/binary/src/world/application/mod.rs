@@ -119,14 +119,18 @@ fn kind_of(name: &str) -> String {
 
 impl BinaryWorld {
     pub(super) fn take_application(&mut self, plan: Application) {
-        let mut record = record::Application::default();
-        record.is_managed = plan.managed.is_some();
-        record.hides_database = plan.hides_database;
+        let mut record = record::Application {
+            is_managed: plan.managed.is_some(),
+            hides_database: plan.hides_database,
+            ..record::Application::default()
+        };
         for check in &plan.checks {
-            let mut own = record::Check::default();
-            own.service = check.service.clone();
-            own.usual = SimTime(check.usual.as_micros() as u64);
-            own.is_invariant = check.is_invariant;
+            let own = record::Check {
+                service: check.service.clone(),
+                usual: SimTime(check.usual.as_micros() as u64),
+                is_invariant: check.is_invariant,
+                ..record::Check::default()
+            };
             record.checks.push(own);
         }
         let repeaters = vec![Repeater::default(); plan.checks.len()];

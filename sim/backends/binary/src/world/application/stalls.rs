@@ -105,13 +105,13 @@ impl BinaryWorld {
     }
 
     fn finding(&self, node: usize, (kind, text): Found) -> Finding {
-        let mut new = Finding::default();
-        new.kind = kind.name().to_owned();
-        new.member = self.shared.members[node].name.clone();
-        new.text = text;
-        new.from = self.shared.now();
-        new.until = self.shared.now();
-        new
+        Finding {
+            kind: kind.name().to_owned(),
+            member: self.shared.members[node].name.clone(),
+            text,
+            from: self.shared.now(),
+            until: self.shared.now(),
+        }
     }
 
     /// Whether the run must go on for a container that no check reaches, or for one that stalls.

@@ -170,9 +170,11 @@ impl BinaryWorld {
             return None;
         }
         let name = |member: &usize| self.shared.members[*member].name.clone();
-        let mut behaviour = Behaviour::default();
-        behaviour.containers = containers.iter().map(name).collect();
-        behaviour.under_load = under_load.iter().map(name).collect();
+        let mut behaviour = Behaviour {
+            containers: containers.iter().map(name).collect(),
+            under_load: under_load.iter().map(name).collect(),
+            ..Behaviour::default()
+        };
         for ((member, _), (request, error)) in &refusals.not_repeated {
             if containers.contains(member) && !under_load.contains(member) {
                 let request = request.clone();

@@ -107,9 +107,11 @@ mod tests {
         let subnet = Subnet::around([10, 5, 0, 8].into(), 29);
         let last_bytes = |network| assignable(subnet, network).map(|it| it.octets()[3]).collect::<Vec<_>>();
         assert_eq!(last_bytes(None), [10, 11, 12, 13, 14]);
-        let mut network = Network::default();
-        network.ip_range = Some(Subnet::around([10, 5, 0, 12].into(), 30));
-        network.gateway = Some([10, 5, 0, 13].into());
+        let network = Network {
+            ip_range: Some(Subnet::around([10, 5, 0, 12].into(), 30)),
+            gateway: Some([10, 5, 0, 13].into()),
+            ..Network::default()
+        };
         assert_eq!(last_bytes(Some(&network)), [12, 14]);
     }
 }

@@ -220,14 +220,18 @@ mod tests {
 
     #[test]
     fn empty_entry_points_and_commands_mean_what_they_mean_to_docker() {
-        let mut image = firedrill_containers::images::Config::default();
-        image.entrypoint = vec!["enter".to_owned()];
-        image.command = vec!["serve".to_owned()];
+        let image = firedrill_containers::images::Config {
+            entrypoint: vec!["enter".to_owned()],
+            command: vec!["serve".to_owned()],
+            ..firedrill_containers::images::Config::default()
+        };
         let line = |entrypoint: Option<&[&str]>, command: Option<&[&str]>| {
             let owned = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
-            let mut service = compose::Service::default();
-            service.entrypoint = entrypoint.map(owned);
-            service.command = command.map(owned);
+            let service = compose::Service {
+                entrypoint: entrypoint.map(owned),
+                command: command.map(owned),
+                ..compose::Service::default()
+            };
             command_line(&service, &image).join(" ")
         };
         assert_eq!(line(None, Some(&[])), "enter serve");

@@ -269,10 +269,12 @@ mod tests {
 
     #[test]
     fn a_folder_names_further_variables_and_options() {
-        let mut places = Logins::default();
-        places.user_variables = vec!["PG_USER".into()];
-        places.password_variables = vec!["KV_TOKEN".into()];
-        places.password_options = vec!["token".into()];
+        let places = Logins {
+            user_variables: vec!["PG_USER".into()],
+            password_variables: vec!["KV_TOKEN".into()],
+            password_options: vec!["token".into()],
+            ..Logins::default()
+        };
         let variables = [("KV_TOKEN", "a"), ("KV_USER", "app"), ("PG_DB", "shop"), ("PG_USER", "boss")];
         let variables = variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
         assert_eq!(logins(in_variables(&variables, &[&places])), ["app:a/", "boss:/shop"]);

@@ -68,8 +68,7 @@ impl Formation {
 impl Watch<'_> {
     /// Describes the containers for the causes of a run. It must be called before the run is prepared.
     pub(crate) fn setup(&mut self, formation: &Formation) -> Setup {
-        let mut setup = Setup::default();
-        setup.settings = settings_of_cluster(formation);
+        let mut setup = Setup { settings: settings_of_cluster(formation), ..Setup::default() };
         for server in &formation.servers {
             let name = self.name(server.node).to_owned();
             let purpose = server.product.purpose;

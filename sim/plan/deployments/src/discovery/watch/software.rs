@@ -55,11 +55,13 @@ impl Watch<'_> {
             .with_purpose(Purpose::Group)
             .find(|it| it.group_ports.iter().any(is_for_members));
         let manager = managers(servers).find(|server| server.node == store.node);
-        let mut timing = Timing::default();
-        timing.proxies = servers
-            .iter()
-            .filter(|it| it.role == NodeRole::Proxy && it.product.purpose != Purpose::WebProxy)
-            .count();
+        let mut timing = Timing {
+            proxies: servers
+                .iter()
+                .filter(|it| it.role == NodeRole::Proxy && it.product.purpose != Purpose::WebProxy)
+                .count(),
+            ..Timing::default()
+        };
         let layers =
             [Some((&store.product, store)), group.map(|it| (it, store)), manager.map(|it| (&it.product, it))];
         for (product, server) in layers.into_iter().flatten() {

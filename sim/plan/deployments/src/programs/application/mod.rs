@@ -43,12 +43,14 @@ impl Config {
         tested: &TestedApplication,
         environments: &Environments,
     ) -> Result<Application, String> {
-        let mut plan = Application::default();
-        plan.members = tested
-            .members
-            .iter()
-            .map(|name| self.application_node(tested, name))
-            .collect::<Result<_, _>>()?;
+        let mut plan = Application {
+            members: tested
+                .members
+                .iter()
+                .map(|name| self.application_node(tested, name))
+                .collect::<Result<_, _>>()?,
+            ..Application::default()
+        };
         let others =
             self.instances().into_iter().enumerate().filter(|(node, _)| !plan.members.contains(node));
         plan.servers = others.filter_map(|(node, instance)| Some((node, instance.process.port?))).collect();

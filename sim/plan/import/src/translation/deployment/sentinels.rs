@@ -8,9 +8,6 @@ use firedrill_checkers::text::{ms, plural};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Without a failover, an owner expects that a process is back as soon as this.
-const RESTART_MS: u64 = 5_000;
-
 /// What `sentinel.conf` says of one group.
 #[derive(Default)]
 pub(super) struct Group {
@@ -62,19 +59,6 @@ impl Deployment {
         self.priorities(&mut data, priority, replicas);
         self.host_names(&mut settings, group.is_named);
         settings.insert("data".to_owned(), Value::Object(data));
-        if sentinels == 0 {
-            self.is_unwatched = true;
-            // A Service of Kubernetes, or an address in the application.
-            settings.insert("client".to_owned(), json!({ "finds_primary_by": "nothing" }));
-            settings.remove("quorum");
-            self.detection_ms = RESTART_MS;
-            self.summary = format!(
-                "1 primary, {} and no sentinels: no replica is promoted",
-                plural(replicas.into(), "replica")
-            );
-            self.system = json!({ "sentinel": settings });
-            return Ok(());
-        }
         self.summary = format!(
             "1 primary, {replicas} replica{}, {sentinels} sentinel{}, quorum {quorum}, down-after {}",
             if replicas == 1 { "" } else { "s" },

@@ -215,8 +215,8 @@ impl Documents {
 /// Returns the error for values that only their chart can give a meaning.
 pub(crate) fn values_without_chart(values: &Node) -> Error {
     Error::Usage(format!(
-        "{}: these look like the values of a chart\n  help: name the chart's folder or archive before them, as in \
-         `firedrill test CHART VALUES`",
+        "{}: no model reads this YAML file\n  help: if it has the values of a chart, name the chart's folder or archive before it, as in \
+         `firedrill test CHART VALUES`. For another server, see `firedrill manual any-server`",
         values.entry.place().file
     ))
 }

@@ -51,9 +51,11 @@ impl Harness<'_> {
             Digests { answers: Vec::new(), unanswered: nodes.len(), round: self.digests.round + 1 };
         debug_assert!(self.digests.round <= ROUNDS_MAX, "the end of the run leaves no time for more rounds");
         for ((node, shard), request) in nodes.into_iter().zip(self.digests.first_request_id()..) {
-            let mut digest = Digest::default();
-            digest.node = self.view.name(node).to_owned();
-            digest.shard = shard.unwrap_or_default().0;
+            let digest = Digest {
+                node: self.view.name(node).to_owned(),
+                shard: shard.unwrap_or_default().0,
+                ..Digest::default()
+            };
             self.digests.answers.push(digest);
             let op = Op::Command { node: self.view.address(node), words: command.clone() };
             world.request(self.operator, RequestId(request), op, REQUEST_TIMEOUT);

@@ -12,23 +12,26 @@ impl Harness<'_> {
     /// between data nodes that it blocks, and a service such as DNS. [`Self::impacts`] adds its end.
     pub(super) fn impact(&self, index: usize, plan: &Plan, now: SimTime) -> Impact {
         let fault = &self.scenario.faults[index];
-        let mut impact = Impact::default();
-        impact.fault = index as u32;
-        impact.from = now;
-        impact.is_planned = fault.planned();
-        impact.out = if stops_its_targets(fault) { plan.targets.clone() } else { plan.isolated.clone() };
-        impact.separated = self.separated_data_nodes(plan);
-        impact.withheld = match fault {
-            Fault::Dns(dns) if matches!(dns.harm, DnsHarm::Failing | DnsHarm::Silent | DnsHarm::Stale) => {
-                Some(Withheld::Dns)
-            }
-            Fault::Idle(_) => Some(Withheld::Requests),
-            Fault::Reset(_) if index == 0 && self.scenario.lets_certificate_expire() => {
-                Some(Withheld::Certificate)
-            }
-            _ => None,
-        };
-        impact
+        Impact {
+            fault: index as u32,
+            from: now,
+            is_planned: fault.planned(),
+            out: if stops_its_targets(fault) { plan.targets.clone() } else { plan.isolated.clone() },
+            separated: self.separated_data_nodes(plan),
+            withheld: match fault {
+                Fault::Dns(dns)
+                    if matches!(dns.harm, DnsHarm::Failing | DnsHarm::Silent | DnsHarm::Stale) =>
+                {
+                    Some(Withheld::Dns)
+                }
+                Fault::Idle(_) => Some(Withheld::Requests),
+                Fault::Reset(_) if index == 0 && self.scenario.lets_certificate_expire() => {
+                    Some(Withheld::Certificate)
+                }
+                _ => None,
+            },
+            ..Impact::default()
+        }
     }
 
     /// Returns the pairs of data nodes whose link the plan blocks, each with the lower index first.

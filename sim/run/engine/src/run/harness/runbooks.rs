@@ -74,8 +74,7 @@ impl Harness<'_> {
         if steps.is_empty() {
             return;
         }
-        let mut record = Runbook::default();
-        record.began = world.now();
+        let mut record = Runbook { began: world.now(), ..Runbook::default() };
         if let Fault::Restore(restore) = &self.scenario.faults[self.injections[injection].fault] {
             record.cycle = Some(moment(restore.cycle));
             record.calculated = restore.calculated.map(moment);

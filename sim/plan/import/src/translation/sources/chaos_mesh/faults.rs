@@ -48,8 +48,7 @@ fn required<T>(value: Option<T>, spec: Cursor<'_>, key: &str) -> Result<T, Error
 
 impl<'a> Translator<'a> {
     pub fn new(name: &str, object: Cursor<'a>, deployment: &'a Deployment) -> Self {
-        let mut experiment = Experiment::default();
-        experiment.name = name.to_owned();
+        let experiment = Experiment { name: name.to_owned(), ..Experiment::default() };
         Translator { deployment, pods: Pods::new(deployment, object), experiment, assumed: Vec::new() }
     }
 
