@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The checks install the packages of Debian 12, and need root for images, loop devices and network namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     timeout-minutes: 90
     steps:

@@ -23,7 +23,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     # The image of the Compose drill is built from the packages of Debian 12, as root.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     timeout-minutes: 120
     steps:
@@ -52,7 +52,7 @@ jobs:
   from-source:
     runs-on: ubuntu-24.04
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     timeout-minutes: 90
     steps:

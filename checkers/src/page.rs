@@ -4,7 +4,7 @@
 //! harmless in a browser, but not in an XML parser, a terminal or the log of a CI service.
 
 use crate::text::is_unprintable;
-use maud::{Markup, PreEscaped, Render, html};
+use maud::{Html, ToHtml, html};
 
 /// Followed by `[`, these begin a command of GitHub Actions or Azure Pipelines anywhere in a line of the log.
 pub const COMMAND_MARKS: [&str; 2] = ["##", "##vso"];
@@ -19,10 +19,10 @@ pub struct Document<'a> {
     /// The relative address of a file with the same CSS, for servers that forbid embedded styles.
     pub style_sheet: Option<String>,
     /// The content.
-    pub body: Markup,
+    pub body: Html,
     /// The `script` elements that follow the content. They are not sanitised, because a browser does not decode
     /// character references in a script. A page without them may not run scripts.
-    pub scripts: Option<Markup>,
+    pub scripts: Option<Html>,
 }
 
 impl Document<'_> {
@@ -35,19 +35,19 @@ impl Document<'_> {
             @if self.scripts.is_some() { "; script-src 'unsafe-inline'" }
         };
         let page = html! {
-            (PreEscaped("<!doctype html>\n"))
+            (raw("<!doctype html>\n"))
             html lang="en" {
                 head {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     meta http-equiv="Content-Security-Policy" content=(policy);
-                    title { (PreEscaped(escape(self.title))) } "\n"
+                    title { (raw(escape(self.title))) } "\n"
                     @if let Some(address) = &self.style_sheet { link rel="stylesheet" href=(address); }
-                    style { "\n" @for css in self.styles { (PreEscaped(css)) } }
+                    style { "\n" @for css in self.styles { (raw(*css)) } }
                 }
                 "\n"
                 body {
-                    "\n" (PreEscaped(sanitise(&self.body.0)))
+                    "\n" (raw(sanitise(&self.body.into_string())))
                     @if let Some(scripts) = &self.scripts { (scripts) }
                 }
             }
@@ -57,9 +57,14 @@ impl Document<'_> {
     }
 }
 
+/// Marks text as HTML that needs no more escaping.
+pub fn raw(html: impl Into<String>) -> Html {
+    Html::from_already_escaped(html.into())
+}
+
 /// Escapes and sanitises text for an element or a quoted attribute. It is for SVG, which is built from strings.
 pub fn escape(text: &str) -> String {
-    sanitise(&text.render().0)
+    sanitise(&text.to_html().into_string())
 }
 
 /// Makes finished HTML or XML safe to parse and to print. Its attributes must be in double quotes.
@@ -111,7 +116,7 @@ mod tests {
     #[test]
     fn only_a_page_with_scripts_may_run_them() {
         assert!(!Document::default().into_string().contains("script-src"));
-        let page = Document { scripts: Some(Markup::default()), ..Document::default() };
+        let page = Document { scripts: Some(Html::default()), ..Document::default() };
         assert!(page.into_string().contains("script-src 'unsafe-inline'"));
     }
 }

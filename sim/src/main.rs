@@ -51,5 +51,7 @@ unsafe impl GlobalAlloc for Allocator {
 }
 
 fn main() -> std::process::ExitCode {
+    // By default, unused memory returns to the system after a second: too late for the judges of a run that lasts a day.
+    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 10);
     firedrill::cli::main()
 }

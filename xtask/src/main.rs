@@ -10,5 +10,6 @@ unsafe extern "C" {}
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
+    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 10);
     xtask::main()
 }

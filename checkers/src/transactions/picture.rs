@@ -2,7 +2,8 @@
 
 use super::report::Report;
 use crate::linear::picture::verdict_page;
-use maud::{PreEscaped, html};
+use crate::page::raw;
+use maud::html;
 use std::fmt::Write as _;
 
 /// Radius of the circle in a drawing.
@@ -22,7 +23,7 @@ pub(super) fn html(report: &Report, title: &str, word: &str) -> String {
         @for (n, anomaly) in report.anomalies.iter().enumerate() {
             h2 { (anomaly.name) } "\n"
             p { (anomaly.summary) "." } "\n"
-            @if n == 0 && anomaly.circle { (PreEscaped(draw(anomaly.steps.len()))) }
+            @if n == 0 && anomaly.circle { (raw(draw(anomaly.steps.len()))) }
             ol {
                 "\n"
                 @for step in &anomaly.steps { li { code { (step.transaction.line()) } br; (step.part) } "\n" }

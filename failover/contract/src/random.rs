@@ -10,7 +10,7 @@ use rand_core::{Rng, SeedableRng};
 /// The three are packed into ChaCha's 64-bit stream number, with 16, 24 and 24 bits.
 pub fn stream(seed: u64, purpose: u16, owner: u32, incarnation: u32) -> ChaCha8Rng {
     let mut key = [0u8; 32];
-    for (i, word) in key.chunks_exact_mut(8).enumerate() {
+    for (i, word) in key.as_chunks_mut::<8>().0.iter_mut().enumerate() {
         // Spread the seed over the key: neighbouring seeds must not give related keys.
         word.copy_from_slice(&splitmix(seed.wrapping_add(i as u64 + 1)).to_le_bytes());
     }

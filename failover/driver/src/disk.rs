@@ -173,7 +173,7 @@ impl<S: System> Disk<S> {
 }
 
 fn encode<S: System>(record: &S::Record) -> Vec<u8> {
-    let body = postcard::to_allocvec(record).expect("a record type serialises into memory");
+    let body = postcard::to_vec(record).expect("a record type serialises into memory");
     let mut bytes = Vec::with_capacity(HEADER + body.len());
     write_record(&body, &mut bytes);
     bytes

@@ -339,7 +339,7 @@ fn what_a_sentinel_of_the_first_release_kept_is_read() {
         (2_u32, 5_000_u64, 60_000_u64, 1_u32, 0_u64, None::<String>, Some("/bin/notify".to_owned()));
     let group = ("mymaster", options, primary, 3_u64, 4_u64, [primary].to_vec(), [(id, primary)].to_vec());
     // The number of the record's kind, then what it holds.
-    let record = postcard::to_allocvec(&(1_u32, id, 7_u64, [group].to_vec())).expect("it can be written");
+    let record = postcard::to_vec(&(1_u32, id, 7_u64, [group].to_vec())).expect("it can be written");
     let mut file = Vec::new();
     write_record(&record, &mut file);
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("first-sentinel");

@@ -4,7 +4,8 @@ use crate::formats::html::document;
 use crate::formats::svg::{Drawing, Scale, round_ticks};
 use crate::result::Seed;
 use crate::text::{Style, count, ms, plural, printable, shell_word, with_changes};
-use maud::{PreEscaped, html};
+use firedrill_checkers::page::raw;
+use maud::html;
 use serde::Serialize;
 use std::fmt::Write as _;
 
@@ -268,7 +269,7 @@ impl Hunt {
             @if self.partial { p.unsure { "The hunt was interrupted: a worse run may exist." } "\n" }
             @for (at, band) in self.bands.iter().enumerate() {
                 figure {
-                    div.chart.insight tabindex="0" { (PreEscaped(self.drawing(at, band))) }
+                    div.chart.insight tabindex="0" { (raw(self.drawing(at, band))) }
                     figcaption {
                         "Each point is the median of the runs with this length, and the line is their range. "
                         "Red: as dangerous as the worst run" (with_changes(&band.changes)) "."

@@ -3,7 +3,7 @@
 use crate::formats::html::document;
 use crate::result::Seed;
 use crate::text::{Style, ms, printable, shell_word, with_changes};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use std::fmt::Write as _;
 
@@ -189,7 +189,7 @@ impl Shrink {
     }
 
     /// The faults of the failing run over time; what is needed of them stands out.
-    fn bars(&self) -> Markup {
+    fn bars(&self) -> Html {
         let end = self.faults.iter().map(|fault| fault.from_ms + fault.lasted_ms).fold(1.0, f64::max);
         let start = self.faults.iter().map(|fault| fault.from_ms).fold(end, f64::min);
         let percent = |ms: f64| 100.0 * ms / (end - start).max(1.0);

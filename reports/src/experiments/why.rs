@@ -8,8 +8,9 @@ use crate::result::Seed;
 use crate::run::timeline::votes;
 use crate::text::{Style, capitalised, ms, percent, printable};
 use firedrill_checkers::measure::{FailoverRequirement, Measurement};
+use firedrill_checkers::page::raw;
 use firedrill_checkers::record::Records;
-use maud::{PreEscaped, html};
+use maud::html;
 use serde::Serialize;
 use std::fmt::Write as _;
 
@@ -237,7 +238,7 @@ impl Why {
             h1 { (headline) } "\n"
             p { ((decided + &self.meaning()).replace('`', "")) } "\n"
             p.soft { (self.scenario) ", seed " (self.seed.0) "; " (self.runs) " runs." } "\n"
-            @if !self.curve.is_empty() { figure { div.chart.insight tabindex="0" { (PreEscaped(self.drawing())) } } "\n" }
+            @if !self.curve.is_empty() { figure { div.chart.insight tabindex="0" { (raw(self.drawing())) } } "\n" }
             @if self.partial && self.turning_point.is_some() {
                 p.unsure { "The search was interrupted: the moment may be less exact." } "\n"
             }

@@ -20,7 +20,6 @@ pub fn link() {
         macro_rules! weak {
             ($($function:ident)*) => {$({
                 #[unsafe(naked)]
-                #[allow(named_asm_labels, reason = "a naked function is never copied, but Rust 1.88 objects")]
                 extern "C" fn entry() {
                     std::arch::naked_asm!(
                         concat!(".weak ", stringify!($function)),

@@ -125,7 +125,9 @@ pub fn field(entry: &redis::Value, name: &str) -> Option<String> {
     let text = |value: &redis::Value| redis::from_redis_value::<String>(value.clone()).ok();
     match entry {
         redis::Value::Array(words) => words
-            .chunks_exact(2)
+            .as_chunks::<2>()
+            .0
+            .iter()
             .find(|pair| text(&pair[0]).as_deref() == Some(name))
             .and_then(|pair| text(&pair[1])),
         redis::Value::Map(pairs) => pairs

@@ -71,7 +71,7 @@ pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<Vec<u8>, Problem> {
         return Err(Problem::new(0, format!("not text but {what}; unpack it first")));
     }
     if let Some(to_unit) = utf16(&bytes) {
-        let units = bytes.chunks_exact(2).map(|pair| to_unit([pair[0], pair[1]]));
+        let units = bytes.as_chunks::<2>().0.iter().map(|pair| to_unit([pair[0], pair[1]]));
         let text = char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER));
         bytes = text.collect::<String>().into_bytes();
     }

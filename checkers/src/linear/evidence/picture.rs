@@ -6,9 +6,10 @@
 
 use super::report::{Ending, Evidence, Overall, Report};
 use crate::linear::levels::Levels;
+use crate::page::raw;
 use crate::page::{Document, escape};
 use firedrill_contract::terms::CompactSort;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use std::fmt::Write as _;
 
 /// Something that lasted, to be drawn above the clients: a fault, a role, an epoch.
@@ -62,14 +63,14 @@ pub fn html(report: &Report, title: &str, spans: &[Span], levels: Option<&Levels
                 @for part in &evidence.core { li { code { (part.operation.line()) } br; (part.part) } "\n" }
             }
             "\n"
-            div.scroll { (PreEscaped(svg(evidence, spans))) } "\n"
+            div.scroll { (raw(svg(evidence, spans))) } "\n"
         }
     };
     verdict_page(title, report.verdict, word, details)
 }
 
 /// Renders the page of a checker: the title, the verdict in the checker's own `word`, and the details.
-pub(crate) fn verdict_page(title: &str, verdict: Overall, word: &str, details: Markup) -> String {
+pub(crate) fn verdict_page(title: &str, verdict: Overall, word: &str, details: Html) -> String {
     let class = match verdict {
         Overall::Holds => "holds",
         Overall::Violated => "violated",

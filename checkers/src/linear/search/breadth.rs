@@ -138,10 +138,8 @@ impl Configuration {
         };
         add(self.placed as u64);
         add((self.placed >> 64) as u64);
-        for chunk in self.used.chunks_exact(8) {
-            let mut word = [0; 8];
-            word.copy_from_slice(chunk);
-            add(u64::from_le_bytes(word));
+        for word in self.used.as_chunks().0 {
+            add(u64::from_le_bytes(*word));
         }
         u128::from(high) << 64 | u128::from(low)
     }

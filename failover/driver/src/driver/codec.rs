@@ -87,7 +87,7 @@ where
     S::Message: Serialize + DeserializeOwned,
 {
     fn encode(&mut self, message: S::Message, out: &mut BytesMut) {
-        let mut body = postcard::to_allocvec(&message).expect("a message type serialises into memory");
+        let mut body = postcard::to_vec(&message).expect("a message type serialises into memory");
         assert!(body.len() <= FRAME_MAX, "a message of {} bytes exceeds the frame bound", body.len());
         let whole = S::wire_size(&message).min(FILLED_MAX).saturating_sub(4);
         body.resize(body.len().max(whole), 0);
@@ -131,7 +131,7 @@ where
     }
 
     fn encode_datagram(&self, message: &S::Message) -> Option<Vec<u8>> {
-        postcard::to_allocvec(message).ok()
+        postcard::to_vec(message).ok()
     }
 
     fn decode_datagram(&self, bytes: &[u8]) -> Option<S::Message> {

@@ -145,6 +145,7 @@ fn load(folder: &Path, clock: &Arc<Wall>) -> Result<Current, Unusable> {
         roots.add(authority).map_err(content)?;
     }
     let roots = Arc::new(roots);
+    #[expect(deprecated, reason = "the provider with post-quantum keys needs a long build of C code")]
     let provider = Arc::new(ring::default_provider());
     let asked = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())
         .build()

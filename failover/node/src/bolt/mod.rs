@@ -203,14 +203,14 @@ impl Server {
             return Err(BadInput("this is not Bolt"));
         }
         input.advance(20);
-        let newest = |offer: &[u8]| {
+        let newest = |offer: &[u8; 4]| {
             let (range, minor, major) = (offer[1], offer[2], offer[3]);
             let offered = |version: &[u8; 4]| {
                 major == version[3] && (minor.saturating_sub(range)..=minor).contains(&version[2])
             };
             VERSIONS.iter().copied().find(offered)
         };
-        let Some(version) = hello[4..].chunks_exact(4).find_map(newest) else {
+        let Some(version) = hello[4..].as_chunks::<4>().0.iter().find_map(newest) else {
             out.put_u32(0);
             return Err(BadInput("no common version of Bolt"));
         };

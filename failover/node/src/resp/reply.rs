@@ -340,8 +340,9 @@ fn keys(fields: &Fields<'_>, which: &str) -> u64 {
 
 fn hello(frame: &Frame) -> Option<Server> {
     let Frame::Array(words) = frame else { return None };
-    let value =
-        |name: &[u8]| words.chunks_exact(2).find(|pair| text_of(&pair[0]) == Some(name)).map(|pair| &pair[1]);
+    let value = |name: &[u8]| {
+        words.as_chunks::<2>().0.iter().find(|pair| text_of(&pair[0]) == Some(name)).map(|pair| &pair[1])
+    };
     let number = |name: &[u8]| match value(name) {
         Some(Frame::Integer(number)) => u64::try_from(*number).ok(),
         _ => None,
@@ -448,7 +449,7 @@ fn instances(frame: &Frame, kind: Instances) -> Option<Vec<InstanceReport>> {
 fn instance(words: &[Frame], kind: Instances) -> Option<InstanceReport> {
     let texts: Option<Vec<&str>> =
         words.iter().map(|word| std::str::from_utf8(text_of(word)?).ok()).collect();
-    let fields = Fields(texts?.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect());
+    let fields = Fields(texts?.as_chunks::<2>().0.iter().map(|pair| (pair[0], pair[1])).collect());
     let number = |name: &str| fields.get(name).unwrap_or(0);
     let detail = match kind {
         Instances::Primaries | Instances::OnePrimary => Detail::Primary {

@@ -287,6 +287,7 @@ fn no_certificate_no_tls_and_an_old_version_are_refused() {
         let pem = certificates.old.pem().as_bytes();
         use tokio_rustls::rustls::pki_types::{CertificateDer, pem::PemObject};
         roots.add(CertificateDer::from_pem_slice(pem).expect("just minted")).expect("an authority");
+        #[expect(deprecated, reason = "the provider with post-quantum keys needs a long build of C code")]
         let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
         let nameless = ClientConfig::builder_with_details(provider, Arc::new(SameClock))
             .with_safe_default_protocol_versions()

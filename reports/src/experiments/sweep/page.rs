@@ -6,7 +6,8 @@ use super::{Figures, Point, Sweep, layout};
 use crate::analysis::headline::Mood;
 use crate::formats::html::{document, drawing_file};
 use crate::text::capitalised;
-use maud::{Markup, PreEscaped, html};
+use firedrill_checkers::page::raw;
+use maud::{Html, html};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -22,7 +23,7 @@ pub fn page(sweep: &Sweep, about: &[String]) -> String {
         @if !sweep.tested.is_empty() { ul.small { @for one in &sweep.tested { li { (one.line()) } } } "\n" }
         figure {
             @for (class, width) in WIDTHS {
-                div class={ "chart " (class) } { (PreEscaped(picture(class, sweep, width))) } "\n"
+                div class={ "chart " (class) } { (raw(picture(class, sweep, width))) } "\n"
             }
             figcaption {
                 @if sweep.growth.is_some() { "Each dot is the worst run at a tested size. A time that never ended has no dot." }
@@ -106,7 +107,7 @@ const COLUMNS_MAX: usize = 5;
 /// A cell of the table: its class and its text.
 type Cell = (&'static str, String);
 
-fn table(sweep: &Sweep) -> Markup {
+fn table(sweep: &Sweep) -> Html {
     let target = sweep.shows_target().then_some("target");
     let labels: Vec<&str> =
         layout::names(sweep).into_iter().chain(target).chain(["runs", "result"]).collect();
@@ -141,14 +142,14 @@ fn table(sweep: &Sweep) -> Markup {
 }
 
 /// Renders a table. `corner` is the heading of its first column.
-fn framed(corner: &str, headings: Markup, rows: Markup) -> Markup {
+fn framed(corner: &str, headings: Html, rows: Html) -> Html {
     html! {
         table.cards { thead { tr { th scope="col" { (corner) } (headings) } } tbody { "\n" (rows) } } "\n"
     }
 }
 
 /// Renders the cells of a row. Each cell after the first comes with the heading of its column.
-fn row<'a>(first: &str, cells: impl Iterator<Item = (&'a str, &'a Cell)>) -> Markup {
+fn row<'a>(first: &str, cells: impl Iterator<Item = (&'a str, &'a Cell)>) -> Html {
     html! {
         td data-label="" class="w" { (first) }
         @for (label, (class, text)) in cells { td data-label=(label) class=(class) { (text) } }

@@ -5,11 +5,11 @@ use super::parts::{cell, collapsed, number_cell, table};
 use crate::result::{BackupSummary, Figure, ScenarioSummary};
 use crate::text::{bytes, count, ms, plural};
 use firedrill_checkers::record::Records;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Over all runs; empty where there are no backups.
-pub fn of_scenario(s: &ScenarioSummary) -> Markup {
-    let Some(backup) = &s.backup else { return Markup::default() };
+pub fn of_scenario(s: &ScenarioSummary) -> Html {
+    let Some(backup) = &s.backup else { return Html::default() };
     let row = |name: &str, meaning: &str, figure: &Option<Figure>, text: fn(f64) -> String| {
         figure.as_ref().map(|f| {
             let [p50, p99, max] = [f.p50, f.p99, f.max].map(|value| number_cell(text(value)));
@@ -73,8 +73,8 @@ impl BackupSummary {
 }
 
 /// The backups of one run, oldest first; empty where it has none.
-pub fn of_run(records: &Records) -> Markup {
-    let Some(evidence) = &records.backups else { return Markup::default() };
+pub fn of_run(records: &Records) -> Html {
+    let Some(evidence) = &records.backups else { return Html::default() };
     let rows = evidence.catalog.iter().map(|entry| {
         let id = entry.listed.id;
         let points = evidence.restores.iter().filter(|shown| shown.order == 0 && shown.restore.backup == id);
@@ -97,7 +97,7 @@ pub fn of_run(records: &Records) -> Markup {
     });
     let rows: Vec<_> = rows.collect();
     if rows.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let headings = ["#backup", "#rests on", "#term", "#positions", "#stored", "at the end"];
     collapsed("The backups of this run", table(&headings, rows))

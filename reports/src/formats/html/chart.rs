@@ -8,7 +8,8 @@ use super::overview::{class, sign};
 use super::parts::{Cell, cell, styled_cell, table};
 use crate::analysis::cover::objectives::{CONSISTENCY, Measured, Row};
 use crate::analysis::headline::Mood;
-use maud::{Markup, PreEscaped, html};
+use firedrill_checkers::page::raw;
+use maud::{Html, html};
 
 /// The longest bar takes this share of its column, which leaves room for the arrow of a bar without an end.
 const FULL_PERCENT: f64 = 92.0;
@@ -41,7 +42,7 @@ impl<'a> Column<'a> {
 }
 
 /// `link` returns the address to which a row leads.
-pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Markup {
+pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Html {
     let recovery = Column::of(rows, |row| &row.recovery);
     let loss = Column::of(rows, |row| &row.loss);
     let headings = [
@@ -56,7 +57,7 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
         let [consistency, anomalies] = row.consistency();
         let verdict = html! {
             span {
-                b { (sign(row.mood)) (PreEscaped("&nbsp;")) (row.verdict) }
+                b { (sign(row.mood)) (raw("&nbsp;")) (row.verdict) }
                 @if !row.reasons.is_empty() { br; small { (row.reasons) } }
             }
         };
@@ -105,7 +106,7 @@ fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {
                 @if let Some(at) = figure.bound_ms.map(percent) { line x1=(at) x2=(at) y1="0" y2="14" {} }
             }
             span {
-                @if figure.is_missed { b.bad { (sign(Mood::Bad)) (PreEscaped("&nbsp;")) (figure.value) } } @else { (figure.value) }
+                @if figure.is_missed { b.bad { (sign(Mood::Bad)) (raw("&nbsp;")) (figure.value) } } @else { (figure.value) }
                 @if figure.has_objective() && objective != Some(&figure.objective) { " " small.soft { "(objective: " (figure.objective) ")" } }
             }
         }

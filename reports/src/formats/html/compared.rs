@@ -7,13 +7,13 @@ use crate::analysis::headline::Mood;
 use crate::formats::svg::pairs::pairs;
 use crate::result::comparison::{Change, Comparison, ScenarioComparison};
 use crate::text::{count, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Strips drawn; the table holds every metric.
 const STRIPS_MAX: usize = 12;
 
 /// The section; its sentences name flipped seeds first.
-pub fn compared(comparison: &Comparison) -> Markup {
+pub fn compared(comparison: &Comparison) -> Html {
     let headings = [
         "name",
         "metric",
@@ -71,7 +71,7 @@ fn rows(scenario: &ScenarioComparison) -> Vec<[Cell; 9]> {
     scenario.shown().filter(|m| m.worse + m.better > 0).map(row).collect()
 }
 
-fn strips(comparison: &Comparison) -> Markup {
+fn strips(comparison: &Comparison) -> Html {
     let metrics = comparison.scenarios.iter().flat_map(|s| s.shown().map(move |m| (s, m)));
     let changed = metrics.filter(|(_, m)| m.verdict != Change::WithinNoise).take(STRIPS_MAX).enumerate();
     html! {

@@ -14,9 +14,9 @@ use crate::analysis::cover::sentences::{caveats, changed_files, changes, excepti
 use crate::analysis::cover::subject::{introduction, title};
 use crate::result::Campaign;
 use crate::text::{Piece, pieces};
-use maud::{Markup, html};
+use maud::{Html, html};
 
-pub(super) fn cover(campaign: &Campaign, found: &Findings<'_>, links: Links<'_>) -> Markup {
+pub(super) fn cover(campaign: &Campaign, found: &Findings<'_>, links: Links<'_>) -> Html {
     let account = Account::of(campaign);
     let grid = Grid::of(&account);
     let printed = Printed::of(campaign, &account, &grid, found);
@@ -66,7 +66,7 @@ pub(super) fn cover(campaign: &Campaign, found: &Findings<'_>, links: Links<'_>)
 }
 
 /// Renders the figures of each drill. On paper, the cells of the grid have them instead.
-fn results(account: &Account<'_>, links: Links<'_>) -> Markup {
+fn results(account: &Account<'_>, links: Links<'_>) -> Html {
     let (rows, others) = rows(account);
     let sentences = account.figures_in_words();
     html! {
@@ -90,7 +90,7 @@ fn results(account: &Account<'_>, links: Links<'_>) -> Markup {
 }
 
 /// Renders a list under its heading, or nothing if it is empty.
-pub(super) fn list(heading: &str, items: &[String]) -> Markup {
+pub(super) fn list(heading: &str, items: &[String]) -> Html {
     html! {
         @if !items.is_empty() {
             h2 { (heading) } "\n"
@@ -100,7 +100,7 @@ pub(super) fn list(heading: &str, items: &[String]) -> Markup {
 }
 
 /// Renders a sentence with its pieces of code.
-pub(crate) fn with_code(sentence: &str) -> Markup {
+pub(crate) fn with_code(sentence: &str) -> Html {
     html! {
         @for piece in pieces(sentence) {
             @match piece {
@@ -112,12 +112,12 @@ pub(crate) fn with_code(sentence: &str) -> Markup {
 }
 
 /// Every file that real programs loaded, and every change to their configuration, for the details.
-pub(super) fn programs(campaign: &Campaign) -> Markup {
+pub(super) fn programs(campaign: &Campaign) -> Html {
     use std::collections::BTreeSet;
     let all = || campaign.scenarios.iter().filter_map(|result| result.summary.programs.as_ref());
     let files = files(campaign);
     if files.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let cpus: BTreeSet<&String> = all().map(|programs| &programs.fingerprints.cpu).collect();
     let rows = files.into_iter().map(|(path, digest)| [cell(path), cell(digest)]);

@@ -3,7 +3,7 @@
 use crate::result::Campaign;
 use crate::run::lanes::{Lane, lanes, role_word};
 use firedrill_checkers::record::{NodeClass, Role};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Each group with the arrow that leads to it, and the most nodes that it names.
 const GROUPS: [(NodeClass, &str, &str, usize); 4] = [
@@ -17,14 +17,14 @@ const GROUPS: [(NodeClass, &str, &str, usize); 4] = [
 const OPERATOR: &str = "operator";
 
 /// It is empty if the scenarios test different deployments, or if no run was recorded.
-pub(super) fn picture(campaign: &Campaign) -> Markup {
+pub(super) fn picture(campaign: &Campaign) -> Html {
     let cover = &campaign.cover;
     let is_one = cover.topology.len() == 1 || cover.are_drills && cover.sources.len() == 1;
     if !is_one {
-        return Markup::default();
+        return Html::default();
     }
     let recorded = (0..campaign.scenarios.len()).find_map(|at| super::worst_run(campaign, at));
-    let Some(run) = recorded else { return Markup::default() };
+    let Some(run) = recorded else { return Html::default() };
     let drawn = lanes(&run.records);
     let first_fault = run.records.journal.faults.iter().map(|it| it.began.at).min().unwrap_or(drawn.end);
     let role = |lane: &Lane| {

@@ -7,10 +7,10 @@ use crate::run::lanes::failure_word;
 use crate::text::{applied_twice, count, ms, number, of_metric, percent};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::slo::{MONTH, Objective};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Quality of failovers and reads, and what clients were told: only what is not zero, for zero is what is wanted.
-pub fn quality(s: &ScenarioSummary) -> Markup {
+pub fn quality(s: &ScenarioSummary) -> Html {
     let f = &s.failovers;
     let r = &s.reads;
     let oldest = r.staleness_ms_max.map_or(String::new(), |age| format!(", the oldest by {}", ms(age)));
@@ -71,9 +71,9 @@ pub fn quality(s: &ScenarioSummary) -> Markup {
 }
 
 /// How often failovers can go wrong, judging by these runs: also where none did.
-fn rates(s: &ScenarioSummary) -> Markup {
+fn rates(s: &ScenarioSummary) -> Html {
     if s.faults.effective == 0 {
-        return Markup::default();
+        return Html::default();
     }
     let words = [
         ("false", "away from a primary that could serve"),
@@ -103,10 +103,10 @@ fn rounded(rate: f64) -> String {
     count(((rate / unit).round() * unit) as u64)
 }
 
-fn refusals(s: &ScenarioSummary) -> Markup {
+fn refusals(s: &ScenarioSummary) -> Html {
     let total: u64 = s.refusals.values().sum();
     if total == 0 {
-        return Markup::default();
+        return Html::default();
     }
     let rows = s.refusals.iter().map(|(failure, n)| {
         [cell(failure_word(*failure)), number_cell(count(*n)), number_cell(percent(*n as f64 / total as f64))]
@@ -116,8 +116,8 @@ fn refusals(s: &ScenarioSummary) -> Markup {
 }
 
 /// What the tail of the recovery time means for the usual promises of availability.
-pub fn budget(rto: &RtoSummary) -> Markup {
-    let Some(p99) = rto.p99.filter(|p99| *p99 > 0.0 && p99.is_finite()) else { return Markup::default() };
+pub fn budget(rto: &RtoSummary) -> Html {
+    let Some(p99) = rto.p99.filter(|p99| *p99 > 0.0 && p99.is_finite()) else { return Html::default() };
     let outage = SimTime((p99 * 1_000.0).round() as u64);
     let above = if rto.is_lower_bound("p99") { "at least " } else { "" };
     let rows = [999_000, 999_500, 999_900].map(|good_per_million| {
@@ -133,7 +133,7 @@ pub fn budget(rto: &RtoSummary) -> Markup {
 }
 
 /// Every measure of the registry that some run has, and the system's own.
-pub fn all(result: &ScenarioResult) -> Markup {
+pub fn all(result: &ScenarioResult) -> Html {
     let gathered = result.gathered();
     // `clients.lost_later` repeats `rpo.span`, and is too short in runs that an earlier release stored.
     let known = gathered.figures.iter().map(|(metric, figure)| (metric.0, figure));
@@ -143,7 +143,7 @@ pub fn all(result: &ScenarioResult) -> Markup {
     let own = result.summary.extra.iter().map(|(name, figure)| row(name, "a measure of this system", figure));
     let rows: Vec<_> = known.chain(own).collect();
     if rows.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let zero = zero.iter().map(|(metric, _)| metric.name).collect::<Vec<_>>().join(", ");
     let headings = ["metric", "#runs", "#min", "#p50", "#p99", "#max", "meaning"];

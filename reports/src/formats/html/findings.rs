@@ -13,7 +13,7 @@ use crate::analysis::cover::sentences::{self, no_advice};
 use crate::formats::svg::swimlanes;
 use crate::result::Campaign;
 use crate::text::plural;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Further findings are only counted, because each needs a page of the viewer.
 pub(super) const FINDINGS_MAX: usize = 64;
@@ -28,7 +28,7 @@ pub(super) fn findings(
     found: &Findings<'_>,
     printed: &Printed,
     links: Links<'_>,
-) -> Markup {
+) -> Html {
     let Findings { all, rest, other_changes } = found;
     let noun = campaign.noun();
     let further = |count: usize| plural(count as u64, "further finding");
@@ -56,7 +56,7 @@ pub(super) fn findings(
     }
 }
 
-fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed, links: Links<'_>) -> Markup {
+fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed, links: Links<'_>) -> Html {
     let row = &one.row;
     let is_short = at >= printed.in_full;
     let has_example = one.cause.example(campaign).is_some();
@@ -100,7 +100,7 @@ fn address_in_viewer(one: &Finding<'_>, links: Links<'_>) -> Option<String> {
 }
 
 /// Names the drill that explains a finding, and the others with the same cause.
-fn drills(campaign: &Campaign, one: &Finding<'_>, links: Links<'_>) -> Markup {
+fn drills(campaign: &Campaign, one: &Finding<'_>, links: Links<'_>) -> Html {
     let others = &one.cause.others;
     let (named, unnamed) = others.split_at(others.len().min(NAMED_MAX));
     html! {
@@ -117,8 +117,8 @@ fn drills(campaign: &Campaign, one: &Finding<'_>, links: Links<'_>) -> Markup {
     }
 }
 
-fn picture(campaign: &Campaign, index: usize, printed: &Printed) -> Markup {
-    let Some(run) = super::worst_run(campaign, index) else { return Markup::default() };
+fn picture(campaign: &Campaign, index: usize, printed: &Printed) -> Html {
+    let Some(run) = super::worst_run(campaign, index) else { return Html::default() };
     let svg = swimlanes::brief("finding", &campaign.scenarios[index].summary.name, &run);
     html! { div class={ "timeline" @if !printed.has_picture { " screen" } } { (figure("wide", &svg, "")) (legend(&svg)) } }
 }
@@ -129,20 +129,21 @@ pub(super) fn slowest(
     account: &Account<'_>,
     printed: &Printed,
     links: Links<'_>,
-) -> Markup {
+) -> Html {
     let is_slowest = |it: &_| account.slowest().is_some_and(|(result, _)| std::ptr::eq(result, it));
-    let Some(index) = campaign.scenarios.iter().position(is_slowest) else { return Markup::default() };
+    let Some(index) = campaign.scenarios.iter().position(is_slowest) else { return Html::default() };
     let picture = picture(campaign, index, printed);
     let row = account.row(index);
+    let picture = picture.into_string();
     html! {
-        @if !picture.0.is_empty() {
+        @if !picture.is_empty() {
             article.finding.plain.slowest {
                 header {
                     h3 { @if campaign.scenarios.len() > 1 { "The longest recovery: " } (row.heading()) } " "
                     (viewer(links.timeline(index, row.summary)))
                 }
                 p { (with_code(&row.summary.story)) }
-                (picture)
+                (firedrill_checkers::page::raw(picture))
             }
             "\n"
         }
@@ -150,7 +151,7 @@ pub(super) fn slowest(
 }
 
 /// Renders a change with its effect, diff, cost and rollout. Paper has it only together with its rollout.
-fn change(one: &Numbered<'_>, is_unprinted: bool) -> Markup {
+fn change(one: &Numbered<'_>, is_unprinted: bool) -> Html {
     let step = one.step;
     let class = |line: &str| match line.chars().next() {
         Some('-') => "bad",
@@ -172,7 +173,7 @@ fn change(one: &Numbered<'_>, is_unprinted: bool) -> Markup {
     }
 }
 
-fn effects(effects: &Effects) -> Markup {
+fn effects(effects: &Effects) -> Html {
     let heading = |(at, heading): (usize, &String)| format!("{}{heading}", if at > 0 { "#" } else { "" });
     let headings: Vec<String> = effects.headings.iter().enumerate().map(heading).collect();
     let figure = |(at, text): (usize, &String)| if at > 0 { number_cell(text) } else { cell(text) };
@@ -183,7 +184,7 @@ fn effects(effects: &Effects) -> Markup {
     }
 }
 
-pub(super) fn also_seen(account: &Account<'_>, links: Links<'_>) -> Markup {
+pub(super) fn also_seen(account: &Account<'_>, links: Links<'_>) -> Html {
     let (all, more) = sentences::also_seen(account);
     html! {
         @if !all.is_empty() {

@@ -7,13 +7,13 @@ use crate::result::StoredRun;
 use crate::text::ms;
 use firedrill_checkers::measure::{Measurement, Span};
 use firedrill_checkers::record::FaultKind;
-use maud::Markup;
+use maud::Html;
 
 /// The stages of the incident of a run; empty where there was no outage.
-pub fn of_run(run: &StoredRun) -> Markup {
+pub fn of_run(run: &StoredRun) -> Html {
     let m = &run.measurement;
     if !m.rto.outage {
-        return Markup::default();
+        return Html::default();
     }
     let stages = [alert(m), grade(m), diagnosis(m), plan(run), operator(run), recovery(m), replay(run)];
     let rows = stages

@@ -6,7 +6,7 @@ use crate::result::ScenarioResult;
 use crate::result::gathered::InjectionOutcomes;
 use crate::text::{count, ms, plural};
 use firedrill_checkers::injections::InjectionStage;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeMap;
 
 impl InjectionOutcomes {
@@ -31,7 +31,7 @@ impl InjectionOutcomes {
 }
 
 /// The table over these scenarios; empty where no run tells when its faults struck, or all are of one kind and moment.
-pub fn faults_by_stage<'a>(scenarios: impl Iterator<Item = &'a ScenarioResult>) -> Markup {
+pub fn faults_by_stage<'a>(scenarios: impl Iterator<Item = &'a ScenarioResult>) -> Html {
     let mut hits: BTreeMap<(String, InjectionStage), InjectionOutcomes> = BTreeMap::new();
     for gathered in scenarios.map(ScenarioResult::gathered) {
         for (met, hit) in &gathered.strikes {
@@ -39,7 +39,7 @@ pub fn faults_by_stage<'a>(scenarios: impl Iterator<Item = &'a ScenarioResult>) 
         }
     }
     if hits.len() < 2 {
-        return Markup::default();
+        return Html::default();
     }
     let mut kinds: Vec<&str> = hits.keys().map(|(kind, _)| kind.as_str()).collect();
     kinds.dedup();

@@ -4,7 +4,8 @@
 use super::{PATTERNS, drawing_file};
 use crate::formats::svg::{CHAR_WIDTH, swimlanes, unit};
 use crate::result::StoredRun;
-use maud::{Markup, PreEscaped, html};
+use firedrill_checkers::page::raw;
+use maud::{Html, html};
 
 /// The class of each sign, and its meaning.
 const SIGNS: [(&str, &str); 15] = [
@@ -43,11 +44,11 @@ fn used_in(drawing: &str) -> impl Iterator<Item = (&'static str, &'static str)> 
 }
 
 /// The legend of these drawings, for a page.
-pub(super) fn legend(drawings: &str) -> Markup {
+pub(super) fn legend(drawings: &str) -> Html {
     html! {
         div.legend {
             @for (class, meaning) in used_in(drawings) {
-                span { svg aria-hidden="true" { (PreEscaped(sample(class))) } (meaning) }
+                span { svg aria-hidden="true" { (raw(sample(class))) } (meaning) }
             }
         }
         "\n"

@@ -2,7 +2,7 @@
 
 use super::{Details, timeline_of};
 use crate::result::{Campaign, ScenarioSummary};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 #[derive(Clone, Copy)]
 pub(super) struct Links<'a> {
@@ -21,13 +21,13 @@ impl Links<'_> {
     }
 
     /// Renders the name of a scenario as a link to its details.
-    pub fn by_name(self, campaign: &Campaign, name: &str) -> Option<Markup> {
+    pub fn by_name(self, campaign: &Campaign, name: &str) -> Option<Html> {
         let index = campaign.scenarios.iter().position(|it| it.summary.name == name)?;
         Some(html! { a href=(self.details(index, &campaign.scenarios[index].summary)) { (name) } })
     }
 }
 
 /// Renders the button that opens a run in the viewer.
-pub(super) fn viewer(address: Option<String>) -> Markup {
+pub(super) fn viewer(address: Option<String>) -> Html {
     html! { @if let Some(address) = address { a.viewer.screen href=(address) { "Open in the viewer →" } } }
 }

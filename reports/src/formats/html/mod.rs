@@ -41,8 +41,9 @@ use crate::analysis::cover::findings::Findings;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::file_stem;
 use firedrill_checkers::page::Document;
+use firedrill_checkers::page::raw;
 use links::Links;
-use maud::{Markup, PreEscaped, html};
+use maud::html;
 use scenario::Heading;
 use std::collections::BTreeSet;
 use std::io;
@@ -240,14 +241,14 @@ fn page_of(
 
 /// Renders a page of the report. With a `folder`, the page links to the [`STYLE_SHEET`] there, but it still
 /// works without that file.
-fn report_page(title: &str, folder: Option<&str>, content: Markup) -> String {
+fn report_page(title: &str, folder: Option<&str>, content: maud::Html) -> String {
     let style_sheet = folder.map(|folder| format!("{folder}{}", STYLE_SHEET.0));
-    let body = html! { (PreEscaped(PATTERNS)) "\n" (content) };
+    let body = html! { (raw(PATTERNS)) "\n" (content) };
     Document { title, styles: &[STYLE, COVER_STYLE], style_sheet, body, scripts: None }.into_string()
 }
 
 /// Renders the page of a command such as `sweep` or `why`. `style` is added to the common CSS.
-pub(crate) fn document(title: &str, style: &str, content: Markup) -> String {
+pub(crate) fn document(title: &str, style: &str, content: maud::Html) -> String {
     const CARDS: &str = include_str!("cards.css");
     let body = html! { main { "\n" (content) } "\n" };
     Document { title, styles: &[STYLE, CARDS, style], body, ..Document::default() }.into_string()
@@ -280,7 +281,7 @@ fn unlinked(drawing: &str) -> String {
     out.replace("</a>", "</g>")
 }
 
-fn definitions() -> Markup {
+fn definitions() -> maud::Html {
     html! {
         footer { p {
             "Recovery time runs from the fault to the first acknowledged write of a client that is not partitioned, if that "

@@ -9,7 +9,7 @@ use crate::analysis::cover::grid::{Cell, Grid};
 use crate::analysis::headline;
 use crate::result::Campaign;
 use crate::text::{NOT_MEASURED, capitalised, count, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// With more drills, a screen shows only their titles, so that the first finding stays in sight.
 const ROOMY_MAX: usize = 10;
@@ -19,7 +19,7 @@ pub(super) const TITLED_MAX: usize = 64;
 /// A longer value gets smaller type, so that it stays on one line.
 const LARGE_MAX: usize = 16;
 
-pub(super) fn verdict(campaign: &Campaign, account: &Account<'_>) -> Markup {
+pub(super) fn verdict(campaign: &Campaign, account: &Account<'_>) -> Html {
     let answer = headline::verdict(campaign, account);
     html! {
         p class={ "result " (class(answer.mood)) } {
@@ -31,7 +31,7 @@ pub(super) fn verdict(campaign: &Campaign, account: &Account<'_>) -> Markup {
 }
 
 /// Renders a card for each of the four figures, a line for each figure of the transactions, and the limits of them all.
-pub(super) fn figures(campaign: &Campaign, account: &Account<'_>, links: Links<'_>) -> Markup {
+pub(super) fn figures(campaign: &Campaign, account: &Account<'_>, links: Links<'_>) -> Html {
     let all = key_figures(campaign, account);
     let (main, further) = all.split_at(all.len().min(MAIN_FIGURES));
     let limits = account.limits();
@@ -48,15 +48,15 @@ pub(super) fn figures(campaign: &Campaign, account: &Account<'_>, links: Links<'
     }
 }
 
-fn state(figure: &KeyFigure) -> Markup {
+fn state(figure: &KeyFigure) -> Html {
     html! { span.state { (figure.state.symbol()) " " (figure.state.word()) } }
 }
 
-fn objective(figure: &KeyFigure) -> Markup {
+fn objective(figure: &KeyFigure) -> Html {
     html! { (if figure.is_default { "No objective; " } else { "Objective: " }) b { (figure.objective) } }
 }
 
-fn card(campaign: &Campaign, figure: &KeyFigure, links: Links<'_>) -> Markup {
+fn card(campaign: &Campaign, figure: &KeyFigure, links: Links<'_>) -> Html {
     let worst = &figure.worst;
     let (value, rest) = split(&worst.value);
     let drill = worst.drill.as_ref().and_then(|name| links.by_name(campaign, name));
@@ -81,7 +81,7 @@ fn split(value: &str) -> (&str, &str) {
 }
 
 /// Renders a cell for each drill. The counts beside the heading are also the legend of the symbols.
-pub(super) fn grid(grid: &Grid<'_>, noun: &str, links: Links<'_>) -> Markup {
+pub(super) fn grid(grid: &Grid<'_>, noun: &str, links: Links<'_>) -> Html {
     let total = grid.cells().count();
     html! {
         div.tally {
@@ -102,7 +102,7 @@ pub(super) fn grid(grid: &Grid<'_>, noun: &str, links: Links<'_>) -> Markup {
     }
 }
 
-fn cell(cell: &Cell<'_>, has_title: bool, links: Links<'_>) -> Markup {
+fn cell(cell: &Cell<'_>, has_title: bool, links: Links<'_>) -> Html {
     let s = cell.row.summary;
     let [symbol, words] = cell.outcome.in_words();
     let figures = cell.figures();

@@ -10,11 +10,12 @@ use crate::formats::svg::ranges::{axis_end, range};
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, count, ms, percent, percentile, plural};
 use firedrill_checkers::expect::Verdict as Judgement;
+use firedrill_checkers::page::raw;
 use firedrill_contract::terms::CompactSort;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 /// Everything above the first scenario: the failures, then the figures. Figures of unlike systems are not added up.
-pub fn overview(campaign: &Campaign, details: Details) -> Markup {
+pub fn overview(campaign: &Campaign, details: Details) -> Html {
     let [_, rest @ ..] = answers(campaign);
     let alike = systems::names(campaign).len() < 2;
     html! {
@@ -39,7 +40,7 @@ pub fn overview(campaign: &Campaign, details: Details) -> Markup {
 const FAILURES_MAX: usize = 50;
 
 /// The scenarios that did not pass, the worst first: what was promised, what was measured, how to see it again.
-fn failures(campaign: &Campaign, details: Details) -> Markup {
+fn failures(campaign: &Campaign, details: Details) -> Html {
     let mut failed: Vec<(usize, &ScenarioSummary)> =
         campaign.scenarios.iter().map(|result| &result.summary).enumerate().collect();
     failed.retain(|(_, s)| s.verdict != Verdict::Ok);
@@ -53,7 +54,7 @@ fn failures(campaign: &Campaign, details: Details) -> Markup {
     }
 }
 
-fn failure(index: usize, s: &ScenarioSummary, details: Details) -> Markup {
+fn failure(index: usize, s: &ScenarioSummary, details: Details) -> Html {
     let unmet = s.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
     html! {
         div class={ "failure " (class(mood(s.verdict))) } {
@@ -66,11 +67,11 @@ fn failure(index: usize, s: &ScenarioSummary, details: Details) -> Markup {
 }
 
 /// A scenario's name, with a link to its details.
-fn linked(index: usize, s: &ScenarioSummary, details: Details) -> Markup {
+fn linked(index: usize, s: &ScenarioSummary, details: Details) -> Html {
     html! { a href=(details.link(index, s)) { (s.name) } }
 }
 
-fn card(answer: &Answer) -> Markup {
+fn card(answer: &Answer) -> Html {
     html! {
         div class={ "answer " (class(answer.mood)) } {
             h2 { (answer.question) }
@@ -102,13 +103,13 @@ pub fn sign(mood: Mood) -> &'static str {
 }
 
 /// A scenario's verdict as a badge.
-pub fn badge(s: &ScenarioSummary) -> Markup {
+pub fn badge(s: &ScenarioSummary) -> Html {
     let (outcome, mood) = s.outcome();
     html! { span class={ "badge " (class(mood)) } { (sign(mood)) " " (outcome) } }
 }
 
 /// Renders the table with a row for each scenario, and its legend. All recovery times are drawn on one axis.
-fn scenarios(campaign: &Campaign, details: Details) -> Markup {
+fn scenarios(campaign: &Campaign, details: Details) -> Html {
     let end = axis_end(campaign.scenarios.iter().map(|s| s.summary.recovery()));
     let headings = [
         campaign.noun(),
@@ -149,7 +150,7 @@ fn row(index: usize, result: &ScenarioResult, end: f64, details: Details) -> [Ce
         number_cell(format!("{few}{}", percentile(rto, "p99"))),
         number_cell(rto.target.map_or("–".to_owned(), ms)),
         number_cell(s.clients.no_answer_ms.as_ref().map_or("–".to_owned(), largest)),
-        styled_cell("range", PreEscaped(range(&format!("r{index}"), rto, end))),
+        styled_cell("range", raw(range(&format!("r{index}"), rto, end))),
         styled_cell("w", phase),
         cell(lost(s)),
         cell(split_brain(s)),

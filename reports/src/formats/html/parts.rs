@@ -1,25 +1,26 @@
 //! Provides the elements that the sections of the report share: tables, figures, notes and collapsed blocks.
 
-use maud::{Markup, PreEscaped, Render, html};
+use firedrill_checkers::page::raw;
+use maud::{Html, ToHtml, html};
 
 /// A table cell. [`table`] adds the heading of its column.
 pub(super) struct Cell {
     class: Option<&'static str>,
-    content: Markup,
+    content: Html,
 }
 
 /// Returns a cell without a class.
-pub(super) fn cell(content: impl Render) -> Cell {
-    Cell { class: None, content: content.render() }
+pub(super) fn cell(content: impl ToHtml) -> Cell {
+    Cell { class: None, content: content.to_html() }
 }
 
 /// Returns a cell with a CSS class.
-pub(super) fn styled_cell(class: &'static str, content: impl Render) -> Cell {
-    Cell { class: Some(class), content: content.render() }
+pub(super) fn styled_cell(class: &'static str, content: impl ToHtml) -> Cell {
+    Cell { class: Some(class), content: content.to_html() }
 }
 
 /// Returns a right-aligned cell.
-pub(super) fn number_cell(content: impl Render) -> Cell {
+pub(super) fn number_cell(content: impl ToHtml) -> Cell {
     styled_cell("n", content)
 }
 
@@ -35,7 +36,7 @@ pub(super) fn code_cell(text: &str) -> Cell {
 pub(super) fn table(
     headings: &[&str],
     rows: impl IntoIterator<Item = impl IntoIterator<Item = Cell>>,
-) -> Markup {
+) -> Html {
     let label = |column: usize| {
         let heading =
             headings.get(column).filter(|heading| column > 0 && !["", "meaning"].contains(heading))?;
@@ -64,11 +65,11 @@ pub(super) fn table(
 }
 
 /// Renders a drawing with its caption. `class` sets the width, and `svg` must be escaped already.
-pub(super) fn figure(class: &str, svg: &str, caption: &str) -> Markup {
+pub(super) fn figure(class: &str, svg: &str, caption: &str) -> Html {
     html! {
         figure {
             // The chart can take the focus, so that a keyboard can scroll it if it is wider than the window.
-            div class={ "chart " (class) } tabindex="0" { (PreEscaped(svg)) }
+            div class={ "chart " (class) } tabindex="0" { (raw(svg)) }
             @if !caption.is_empty() { figcaption { (caption) } }
         }
         "\n"
@@ -76,11 +77,11 @@ pub(super) fn figure(class: &str, svg: &str, caption: &str) -> Markup {
 }
 
 /// Renders a paragraph in small, grey print.
-pub(super) fn note(content: impl Render) -> Markup {
+pub(super) fn note(content: impl ToHtml) -> Html {
     html! { p.soft.small { (content) } "\n" }
 }
 
 /// Renders content that is hidden until the reader clicks on `summary`.
-pub(super) fn collapsed(summary: &str, content: Markup) -> Markup {
+pub(super) fn collapsed(summary: &str, content: Html) -> Html {
     html! { details { summary.small { (summary) } "\n" (content) } "\n" }
 }

@@ -6,15 +6,15 @@ use crate::result::StoredRun;
 use crate::run::lanes::outage_length;
 use crate::run::pod_steps::{self, PodStep};
 use crate::text::ms;
-use maud::Markup;
+use maud::Html;
 
 const WIDTH: f64 = 960.0;
 const MARGIN: f64 = 110.0;
 const ROW: f64 = 24.0;
 
 /// The figure is empty for a run without such steps.
-pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
-    let Some((pod, steps)) = pod_steps::of(run) else { return Markup::default() };
+pub(super) fn of_run(id: &str, run: &StoredRun) -> Html {
+    let Some((pod, steps)) = pod_steps::of(run) else { return Html::default() };
     let recovery = outage_length(&run.measurement).filter(|span| span.ms > 0.0).map(|span| {
         let (name, event) =
             if span.censored { ("no recovery", "the run ends") } else { ("recovery", "a write succeeds") };

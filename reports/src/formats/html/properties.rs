@@ -4,10 +4,10 @@ use super::cover::with_code;
 use super::parts::{cell, note, table};
 use crate::analysis::properties::{self, COMMAND_COLUMNS, PROPERTY_COLUMNS, command_row, property_row};
 use crate::result::Campaign;
-use maud::{Markup, html};
+use maud::{Html, html};
 
-pub(super) fn properties(campaign: &Campaign) -> Markup {
-    let Some(all) = campaign.properties() else { return Markup::default() };
+pub(super) fn properties(campaign: &Campaign) -> Html {
+    let Some(all) = campaign.properties() else { return Html::default() };
     html! {
         h2 { "Properties" } "\n"
         @if let Some(totals) = properties::totals(&all) {

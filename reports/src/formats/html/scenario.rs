@@ -20,7 +20,7 @@ use crate::text::{
 use firedrill_checkers::expect::{Operator, Verdict as Judgement};
 use firedrill_checkers::measure::Linearizability;
 use firedrill_checkers::stats::Rate;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Failing seeds listed with their replay commands.
 const FAILURES_SHOWN: usize = 50;
@@ -62,7 +62,7 @@ pub fn scenario(
     heading: Heading<'_>,
     drawn_max: usize,
     alone: bool,
-) -> Markup {
+) -> Html {
     let s = &result.summary;
     html! {
         section id=(anchor(index, &s.name)) {
@@ -93,7 +93,7 @@ pub fn scenario(
     }
 }
 
-fn about(s: &ScenarioSummary) -> Markup {
+fn about(s: &ScenarioSummary) -> Html {
     html! {
         @if !s.story.is_empty() { p { (s.story) } "\n" }
         @if !s.source.is_empty() { (note(format!("Source: {}", s.source))) }
@@ -109,7 +109,7 @@ fn about(s: &ScenarioSummary) -> Markup {
 
 /// Renders the table of expectations, or a note if there are none. A met expectation that requires damage is shown as
 /// plain instead of good.
-fn expectations(s: &ScenarioSummary) -> Markup {
+fn expectations(s: &ScenarioSummary) -> Html {
     if s.expectations.is_empty() {
         return html! { p.soft { "No expectation is stated." } "\n" };
     }
@@ -161,7 +161,7 @@ fn margin(e: &ExpectationResult) -> String {
 
 /// Renders the distribution and the phases of the recovery time, what clients noticed, and the slowest runs. If no run
 /// measured a recovery, it says only that. `index` makes the ids of the drawings unique in the page.
-fn recovery(index: usize, result: &ScenarioResult) -> Markup {
+fn recovery(index: usize, result: &ScenarioResult) -> Html {
     let s = &result.summary;
     let rto = s.recovery();
     let heading = html! { h3 { "How long the outage was" } "\n" };
@@ -204,7 +204,7 @@ fn recovery(index: usize, result: &ScenarioResult) -> Markup {
 }
 
 /// The recovery time beside what clients noticed.
-fn noticed(s: &ScenarioSummary) -> Markup {
+fn noticed(s: &ScenarioSummary) -> Html {
     let rto = s.recovery();
     let clients = &s.clients;
     let [median, max] = ["p50", "max"].map(|name| number_cell(percentile(rto, name)));
@@ -232,7 +232,7 @@ fn noticed(s: &ScenarioSummary) -> Markup {
 }
 
 /// Draws the phases of the recovery. A note replaces the drawing if no phase was measured.
-fn phase_bars(index: usize, s: &ScenarioSummary) -> Markup {
+fn phase_bars(index: usize, s: &ScenarioSummary) -> Html {
     if s.phases_ms.named().iter().all(|(_, _, phase)| phase.is_none()) {
         return html! { p.soft { "No phases were measured." } "\n" };
     }
@@ -252,9 +252,9 @@ fn phase_bars(index: usize, s: &ScenarioSummary) -> Markup {
 }
 
 /// The slowest runs with their phases.
-fn slowest(runs: &[RunLine]) -> Markup {
+fn slowest(runs: &[RunLine]) -> Html {
     if runs.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let rows = runs.iter().map(|line| {
         let rto = &line.measurement.rto;
@@ -279,7 +279,7 @@ fn slowest(runs: &[RunLine]) -> Markup {
 
 /// Renders the largest loss and the share of runs with loss, or a note if no run measured it. The causes are drawn only
 /// if the workload lost writes, and not for lost probes alone.
-fn loss(index: usize, s: &ScenarioSummary) -> Markup {
+fn loss(index: usize, s: &ScenarioSummary) -> Html {
     let heading = html! { h3 { "What was lost" } "\n" };
     let Some(writes) = s.rpo.writes_max else {
         return html! { (heading) p.soft { "The final state is not known: loss was not measured." } "\n" };
@@ -318,7 +318,7 @@ fn loss(index: usize, s: &ScenarioSummary) -> Markup {
 
 /// Renders the longest split-brain and the number of runs for each grade that occurred, or says that there never were
 /// two primaries.
-fn split_brain(s: &ScenarioSummary) -> Markup {
+fn split_brain(s: &ScenarioSummary) -> Html {
     let split = &s.split_brain;
     let shared = damage::longest_shared_address(s);
     let state = if shared.is_some() { "split-brain" } else { "two writable primaries" };
@@ -358,10 +358,10 @@ fn split_brain(s: &ScenarioSummary) -> Markup {
 
 /// Renders in how many runs the history was linearizable, and the first violation. A violation that the scenario
 /// expects is not shown as bad. Renders nothing if no run was checked.
-fn consistency(result: &ScenarioResult) -> Markup {
+fn consistency(result: &ScenarioResult) -> Html {
     let l = &result.summary.linearizable;
     if l.holds + l.violated + l.unknown == 0 {
-        return Markup::default();
+        return Html::default();
     }
     let expected = result
         .summary
@@ -405,9 +405,9 @@ fn consistency(result: &ScenarioResult) -> Markup {
 
 /// Renders the first [`FAILURES_SHOWN`] failing seeds with their replay commands, and counts the others. The list is
 /// collapsed if more than ten failed, and nothing is rendered if none did.
-fn failures(s: &ScenarioSummary) -> Markup {
+fn failures(s: &ScenarioSummary) -> Html {
     if s.failures.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let rows = s
         .failures
@@ -428,7 +428,7 @@ fn failures(s: &ScenarioSummary) -> Markup {
     }
 }
 
-fn drawn(index: usize, result: &ScenarioResult, drawn_max: usize) -> Markup {
+fn drawn(index: usize, result: &ScenarioResult, drawn_max: usize) -> Html {
     let more = result.stored.len().saturating_sub(drawn_max) as u64;
     html! {
         @for (i, run) in result.stored.iter().take(drawn_max).enumerate() {
@@ -440,7 +440,7 @@ fn drawn(index: usize, result: &ScenarioResult, drawn_max: usize) -> Markup {
 
 /// Renders one recorded run: its drawings, the stages of the incident, the replay command and the timeline. `id` makes
 /// the ids of the drawings unique in the page.
-fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
+fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Html {
     let pictures = html! {
         @for picture in swimlanes::swimlanes(id, scenario, run) { (figure("wide", &picture.svg, &picture.caption)) }
     };
@@ -448,7 +448,7 @@ fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
     html! {
         h3 { "Seed " (run.seed.0) ": " (run.why) } "\n"
         (pictures)
-        (super::legend::legend(&pictures.0))
+        (super::legend::legend(&pictures.clone().into_string()))
         @for (at, series) in Series::of(&run.records).into_iter().enumerate() {
             (figure("wide", &series.draw(&format!("{id}-e{at}"), scenario, &run.records), &series.words()))
         }
@@ -466,7 +466,7 @@ fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
 
 /// Renders the facts on which a scenario's results rest, such as its runs and effective faults. A cross-check and runs
 /// without faults are included if they were made, and empty values are left out.
-fn evidence(s: &ScenarioSummary) -> Markup {
+fn evidence(s: &ScenarioSummary) -> Html {
     let failovers = match (s.failovers.min, s.failovers.max) {
         (Some(min), Some(max)) if min == max => count(min),
         (min, max) => format!("{} to {}", count_or(min), count_or(max)),

@@ -5,7 +5,7 @@ use super::parts::{Cell, cell, number_cell, table};
 use crate::result::{Campaign, ScenarioSummary, Verdict};
 use crate::text::{count, ms, percentile};
 use firedrill_contract::terms::CompactSort;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeMap;
 
 /// The systems of a campaign, each once.
@@ -18,7 +18,7 @@ pub(super) fn names(campaign: &Campaign) -> Vec<&str> {
 }
 
 /// Renders a table with a row for each system, in alphabetical order.
-pub(super) fn systems(campaign: &Campaign) -> Markup {
+pub(super) fn systems(campaign: &Campaign) -> Html {
     let mut by_system: BTreeMap<&str, Vec<&ScenarioSummary>> = BTreeMap::new();
     for result in &campaign.scenarios {
         by_system.entry(&result.summary.system).or_default().push(&result.summary);

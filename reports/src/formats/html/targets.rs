@@ -4,12 +4,12 @@ use super::overview::{class, sign};
 use super::parts::{Cell, cell, styled_cell, table};
 use crate::analysis::headline::Mood;
 use crate::analysis::targets::{Row, TargetResult, verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The section; nothing if nothing was asked for.
-pub fn targets(rows: &[Row]) -> Markup {
+pub fn targets(rows: &[Row]) -> Html {
     if rows.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let line = |row: &Row| [cell(&row.scenario), judged(&row.recovery), judged(&row.loss), cell(&row.why)];
     let headings = ["name", "recovery", "largest loss", "why"];

@@ -8,7 +8,7 @@ use crate::formats::svg::anomaly;
 use crate::result::Campaign;
 use crate::result::transactions::{Example, Prevention, TransactionSummary};
 use crate::text::count;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The characters in a line of a picture. A picture cannot wrap its text, so a phone gets one of its own.
 const WIDE_COLUMNS: usize = 92;
@@ -17,7 +17,7 @@ const NARROW_COLUMNS: usize = 46;
 const LEGEND: &str = "Each key holds a list, which transactions read and append to. An arrow says that one transaction \
     must come before another, so no order explains a cycle. The anomaly rests on the statements in bold.";
 
-pub(super) fn section(campaign: &Campaign) -> Markup {
+pub(super) fn section(campaign: &Campaign) -> Html {
     let all = transactions::of_campaign(campaign);
     html! {
         @if !all.is_empty() {
@@ -32,7 +32,7 @@ pub(super) fn section(campaign: &Campaign) -> Markup {
     }
 }
 
-fn summary(campaign: &Campaign, group: usize, sum: &TransactionSummary) -> Markup {
+fn summary(campaign: &Campaign, group: usize, sum: &TransactionSummary) -> Html {
     html! {
         dl { @for (label, text) in words::facts(sum) { dt { (label) } dd { (with_code(&text)) } "\n" } } "\n"
         @for (prevention, anomalies) in words::preventions(campaign, sum) { (change(prevention, &anomalies)) }
@@ -44,7 +44,7 @@ fn summary(campaign: &Campaign, group: usize, sum: &TransactionSummary) -> Marku
     }
 }
 
-fn change(prevention: &Prevention, anomalies: &str) -> Markup {
+fn change(prevention: &Prevention, anomalies: &str) -> Html {
     let step = &prevention.change;
     html! {
         p {
@@ -56,7 +56,7 @@ fn change(prevention: &Prevention, anomalies: &str) -> Markup {
     }
 }
 
-fn picture(id: &str, one: &Example, is_first: bool) -> Markup {
+fn picture(id: &str, one: &Example, is_first: bool) -> Html {
     let it = &one.anomaly;
     html! {
         details open[is_first || it.breaks_promise] {

@@ -6,14 +6,14 @@ use super::parts::figure;
 use crate::formats::svg::swimlanes;
 use crate::result::{Campaign, StoredRun};
 use firedrill_contract::terms::CompactSort;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Runs that are drawn.
 const WORST: usize = 10;
 
 /// Draws the [`WORST`] recorded runs with the longest recoveries of the campaign. Runs that never recovered come first,
 /// and runs without an outage are left out.
-pub(super) fn worst(campaign: &Campaign) -> Markup {
+pub(super) fn worst(campaign: &Campaign) -> Html {
     let mut runs: Vec<(f64, usize, &StoredRun)> = Vec::new();
     for (index, result) in campaign.scenarios.iter().enumerate() {
         let time = |run: &StoredRun| {

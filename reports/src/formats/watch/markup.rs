@@ -6,7 +6,8 @@ use crate::formats::html::with_code;
 use crate::result::StoredRun;
 use crate::text::capitalised;
 use firedrill_checkers::page::Document;
-use maud::{Markup, PreEscaped, html};
+use firedrill_checkers::page::raw;
+use maud::{Html, html};
 
 const WORKSPACE: &str = include_str!("workspace.html");
 const KEYS: &str = include_str!("keys.html");
@@ -41,17 +42,17 @@ pub(super) fn page(title: &str, about: &str, run: &StoredRun, verdict: &Verdict)
     let body = html! {
         (header(&title, verdict)) "\n"
         noscript { p { "The lanes and the tables need JavaScript." } }
-        main { (PreEscaped(WORKSPACE)) (inspector(about, run)) } "\n"
-        (PreEscaped(KEYS))
+        main { (raw(WORKSPACE)) (inspector(about, run)) } "\n"
+        (raw(KEYS))
     };
     let scripts = html! {
-        script type="application/json" id="run" { (PreEscaped(data::json(run, verdict))) } "\n"
-        script { "\n" (PreEscaped(SCRIPT)) } "\n"
+        script type="application/json" id="run" { (raw(data::json(run, verdict))) } "\n"
+        script { "\n" (raw(SCRIPT)) } "\n"
     };
     Document { title: &title, styles: &STYLES, style_sheet: None, body, scripts: Some(scripts) }.into_string()
 }
 
-fn header(title: &str, verdict: &Verdict) -> Markup {
+fn header(title: &str, verdict: &Verdict) -> Html {
     let (class, word) = match verdict.standing {
         Standing::Failed => ("bad", "Failed"),
         Standing::Inconclusive => ("unsure", "Inconclusive"),
@@ -85,7 +86,7 @@ fn without_repetitions(clues: &[String]) -> String {
     sentences.join(" ")
 }
 
-fn inspector(about: &str, run: &StoredRun) -> Markup {
+fn inspector(about: &str, run: &StoredRun) -> Html {
     html! {
         aside {
             section #selected aria-live="polite" {}

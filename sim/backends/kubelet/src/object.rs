@@ -89,7 +89,7 @@ pub fn data_of(object: &Value) -> BTreeMap<String, Vec<u8>> {
 
 /// Formats a time since 1970. Leases need the microseconds, and other fields accept them.
 pub(crate) fn timestamp(time: Duration) -> String {
-    (chrono::DateTime::UNIX_EPOCH + time).to_rfc3339_opts(chrono::SecondsFormat::Micros, true)
+    format!("{:.6}", jiff::Timestamp::UNIX_EPOCH + time)
 }
 
 /// Reads a quantity such as `500m` or `2Gi`, in thousandths.

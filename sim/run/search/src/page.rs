@@ -13,7 +13,7 @@ use firedrill_reports::result::{Seed, StoredRun};
 use firedrill_reports::text::{count, plural, printable};
 use firedrill_reports::timeline::story_within;
 use firedrill_reports::watch;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeSet;
 
 const TIMELINE_MAX: usize = 30;
@@ -79,7 +79,7 @@ pub(crate) fn of(
     [frame::page(&format!("Firedrill: {}", scenario.name), content), watched]
 }
 
-fn crash(crash_site: &CrashSite) -> Markup {
+fn crash(crash_site: &CrashSite) -> Html {
     html! {
         h2 { "The moment of the crash" }
         p { "These were the last calls of " (crash_site.node) " to its disk. It crashed directly after the last one." }
@@ -89,16 +89,16 @@ fn crash(crash_site: &CrashSite) -> Markup {
     }
 }
 
-fn link(timeline: &str) -> Markup {
+fn link(timeline: &str) -> Html {
     html! { p { a href=(timeline) { "Open the trace viewer, with the servers' logs" } } }
 }
 
 /// Corrects the link on a page whose timeline has got another number.
 pub(crate) fn with_timeline(page: &str, old: &str, new: &str) -> String {
-    page.replace(&link(old).0, &link(new).0)
+    page.replace(&link(old).into_string(), &link(new).into_string())
 }
 
-fn command(replay: &str) -> Markup {
+fn command(replay: &str) -> Html {
     html! { pre #replay { (replay) } }
 }
 
@@ -107,10 +107,13 @@ pub(crate) fn with_replay(page: &str, replay: &str) -> String {
     let parts = page
         .split_once("<pre id=\"replay\">")
         .and_then(|(before, rest)| Some((before, rest.split_once("</pre>")?.1)));
-    parts.map_or_else(|| page.to_owned(), |(before, after)| [before, &command(replay).0, after].concat())
+    parts.map_or_else(
+        || page.to_owned(),
+        |(before, after)| [before, &command(replay).into_string(), after].concat(),
+    )
 }
 
-fn moments(lines: impl Iterator<Item = (SimTime, String)>) -> Markup {
+fn moments(lines: impl Iterator<Item = (SimTime, String)>) -> Html {
     html! {
         ol.moments {
             @for (at, text) in lines { li { b { (format!("{:.3} s", at.as_ms() / 1e3)) } " " span { (printable(&text)) } } }

@@ -88,7 +88,7 @@ pub(super) fn add(call: &Call, store: &mut Store, _: WallTime) -> Outcome {
     let (how, options) = Adding::of(call)?;
     // One bad score refuses the whole command.
     let mut pairs = Vec::new();
-    for pair in call.arguments[options..].chunks_exact(2) {
+    for pair in call.arguments[options..].as_chunks::<2>().0 {
         let score = parse_score(&pair[0]).ok_or_else(|| error("ERR the score is not a valid float"))?;
         pairs.push((&pair[1], score));
     }

@@ -5,8 +5,9 @@ use super::standing::Standing;
 use super::{SideMetric, Sides};
 use crate::formats::html::document;
 use crate::text::count;
+use firedrill_checkers::page::raw;
 use firedrill_contract::terms::CompactSort;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -34,7 +35,7 @@ pub fn page(sides: &Sides, about: &[String]) -> String {
                     figcaption {
                         strong class=(metric.verdict) { (metric.verdict) } " " (metric.label) ", " (metric.scenario)
                     }
-                    (PreEscaped(slopes(&format!("s{number}"), metric)))
+                    (raw(slopes(&format!("s{number}"), metric)))
                 }
                 "\n"
             }
@@ -53,7 +54,7 @@ pub fn page(sides: &Sides, about: &[String]) -> String {
     document(&format!("Firedrill: {title}"), STYLE, body)
 }
 
-fn table(changed: &[&SideMetric]) -> Markup {
+fn table(changed: &[&SideMetric]) -> Html {
     let headings = ["figure", "A", "B", "B less A (95 %)", "worse", "better", "equal", "verdict"];
     let cells = |metric: &SideMetric| {
         let (label, a, b) = metric.in_tables();

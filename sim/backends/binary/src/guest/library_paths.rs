@@ -26,7 +26,12 @@ pub fn library_paths_of(program: &Path) -> Option<Vec<String>> {
     let word = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("eight bytes"));
     let section = read(executable.dynamic?)?;
     let entries = || {
-        section.chunks_exact(16).map(|it| (word(&it[..8]), word(&it[8..]))).take_while(|(tag, _)| *tag != 0)
+        section
+            .as_chunks::<16>()
+            .0
+            .iter()
+            .map(|it| (word(&it[..8]), word(&it[8..])))
+            .take_while(|(tag, _)| *tag != 0)
     };
     let (_, strings) = entries().find(|(tag, _)| *tag == DT_STRTAB)?;
     let mut paths = Vec::new();

@@ -95,8 +95,8 @@ impl Memory {
         let mut words =
             self.read(start, (address - start + bytes.len() as u64).next_multiple_of(8) as usize)?;
         words[(address - start) as usize..][..bytes.len()].copy_from_slice(bytes);
-        for (word, at) in words.chunks_exact(8).zip((start..).step_by(8)) {
-            let word = i64::from_le_bytes(word.try_into().expect("eight bytes"));
+        for (word, at) in words.as_chunks::<8>().0.iter().zip((start..).step_by(8)) {
+            let word = i64::from_le_bytes(*word);
             ptrace::write(self.0, at as ptrace::AddressType, word).map_err(|_| Errno::FAULT)?;
         }
         Ok(())

@@ -41,7 +41,7 @@ impl Memory {
         let mut places = Vec::new();
         for page in ranges.flat_map(|range| touched_pages(map.as_ref(), range)) {
             let bytes = self.read(page, PAGE).unwrap_or_default();
-            let words = bytes.chunks_exact(4).zip((page..).step_by(4));
+            let words = bytes.as_chunks::<4>().0.iter().zip((page..).step_by(4));
             places
                 .extend(words.filter(|(word, _)| **word == number.to_le_bytes()).map(|(_, address)| address));
         }

@@ -85,12 +85,17 @@ impl Buffers {
             return Err(Errno::INVAL);
         }
         let word = |bytes: &[u8]| usize::from_le_bytes(bytes.try_into().expect("eight bytes"));
-        let part = |iovec: &[u8]| match word(&iovec[8..]) {
+        let part = |iovec: &[u8; 16]| match word(&iovec[8..]) {
             len if (len as isize) < 0 => Err(Errno::INVAL),
             len => Ok(Buffer { base: word(&iovec[..8]), len: len.min(i32::MAX as usize) }),
         };
-        let parts =
-            memory.read(address, 16 * count as usize)?.chunks_exact(16).map(part).collect::<Result<_>>()?;
+        let parts = memory
+            .read(address, 16 * count as usize)?
+            .as_chunks::<16>()
+            .0
+            .iter()
+            .map(part)
+            .collect::<Result<_>>()?;
         Ok(Buffers { memory, parts })
     }
 

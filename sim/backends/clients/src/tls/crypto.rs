@@ -95,7 +95,9 @@ pub fn provider() -> Arc<CryptoProvider> {
     static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
         let kx_groups =
             GROUPS.iter().map(|group| group as &dyn SupportedKxGroup).chain([&OnlyListed as _]).collect();
-        CryptoProvider { kx_groups, secure_random: &Ones, ..crypto::ring::default_provider() }.into()
+        #[expect(deprecated, reason = "the provider with post-quantum keys needs a long build of C code")]
+        let ring = crypto::ring::default_provider();
+        CryptoProvider { kx_groups, secure_random: &Ones, ..ring }.into()
     });
     PROVIDER.clone()
 }

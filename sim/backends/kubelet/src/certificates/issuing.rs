@@ -115,6 +115,7 @@ mod tests {
         };
         let mut roots = rustls::RootCertStore::empty();
         roots.add_parsable_certificates(read("ca.crt"));
+        #[expect(deprecated, reason = "the provider with post-quantum keys needs a long build of C code")]
         let provider = rustls::crypto::ring::default_provider().into();
         let verifier =
             rustls::client::WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();

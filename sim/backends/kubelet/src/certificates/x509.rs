@@ -141,7 +141,7 @@ fn usage_extensions(spec: &Value) -> Vec<Vec<u8>> {
 
 /// RFC 5280 wants two digits for the years before 2050.
 fn time(since_1970: Duration) -> Vec<u8> {
-    let text = (chrono::DateTime::UNIX_EPOCH + since_1970).format("%Y%m%d%H%M%SZ").to_string();
+    let text = (jiff::Timestamp::UNIX_EPOCH + since_1970).strftime("%Y%m%d%H%M%SZ").to_string();
     if &*text < "2050" { element(0x17, &text.as_bytes()[2..]) } else { element(0x18, text.as_bytes()) }
 }
 

@@ -30,8 +30,8 @@ impl Logs {
             return Err(Refusal::Invalid("the container has not been restarted".to_owned()));
         }
         let seconds = |count: u64| Duration::from_secs(count);
-        let time = request.values("sinceTime").flat_map(chrono::DateTime::parse_from_rfc3339).next();
-        let since = time.map(|time| seconds(time.timestamp().max(0) as u64).saturating_sub(runtime.date()));
+        let time = request.values("sinceTime").flat_map(str::parse::<jiff::Timestamp>).next();
+        let since = time.map(|time| seconds(time.as_second().max(0) as u64).saturating_sub(runtime.date()));
         let ago =
             request.number("sinceSeconds").map(|count| runtime.now().saturating_sub(seconds(count as u64)));
         output.extend(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n");

@@ -107,7 +107,7 @@ impl Layer {
                 io::Error::new(error.kind(), format!("entry {}: {error}", quoted(&entry.path_bytes())))
             })?;
         }
-        let index = postcard::to_allocvec(&layer.changes).map_err(|error| invalid(error.to_string()))?;
+        let index = postcard::to_vec(&layer.changes).map_err(|error| invalid(error.to_string()))?;
         fs::write(folder.join(INDEX), index)
     }
 

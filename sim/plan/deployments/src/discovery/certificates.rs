@@ -25,13 +25,13 @@ pub(crate) struct Certificates {
 }
 
 pub(crate) fn date_in_words(date: Duration) -> String {
-    (chrono::DateTime::UNIX_EPOCH + date).to_rfc3339_opts(chrono::SecondsFormat::Secs, true)
+    format!("{:.0}", jiff::Timestamp::UNIX_EPOCH + date)
 }
 
 /// Reads a day, or a time in the form of RFC 3339.
 pub(crate) fn read_date(text: &str) -> Result<Duration, String> {
-    let read = |text: &str| chrono::DateTime::parse_from_rfc3339(text).ok();
-    let seconds = read(text).or_else(|| read(&format!("{text}T00:00:00Z"))).map(|time| time.timestamp());
+    let read = |text: &str| text.parse::<jiff::Timestamp>().ok();
+    let seconds = read(text).or_else(|| read(&format!("{text}T00:00:00Z"))).map(|time| time.as_second());
     // The clocks count nanoseconds in 63 bits, which last until 2262.
     let seconds = seconds.filter(|it| (946_684_800..7_258_118_400).contains(it));
     let wrong = || {

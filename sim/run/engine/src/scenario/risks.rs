@@ -1,9 +1,9 @@
 //! Defines the risks that a user has accepted.
 
 use crate::scenario::Span;
-use chrono::NaiveDate;
 use firedrill_checkers::symptoms::Symptom;
 use firedrill_files::input::{Error, Ledger, Place, encoding, text, yaml};
+use jiff::civil::Date;
 use serde::de::{Error as _, IntoDeserializer};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -42,14 +42,14 @@ pub struct Risk {
 /// A day in UTC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct Day(NaiveDate);
+pub struct Day(Date);
 
 impl TryFrom<String> for Day {
     type Error = InvalidRisk;
 
     fn try_from(text: String) -> Result<Day, InvalidRisk> {
         // Without this comparison, `27-03-31` would be a day in the year 27.
-        let day = text.parse::<NaiveDate>().ok().filter(|day| day.to_string() == text);
+        let day = text.parse::<Date>().ok().filter(|day| day.to_string() == text);
         day.map(Day).ok_or(InvalidRisk::Until(text))
     }
 }

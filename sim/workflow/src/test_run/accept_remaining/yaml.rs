@@ -141,8 +141,8 @@ fn column(text: &str, at: usize) -> usize {
 impl Node {
     fn field(&self, name: &str) -> Option<(&Node, &Node)> {
         let Shape::Map(fields, _) = &self.shape else { return None };
-        let is_named = |pair: &&[Node]| matches!(&pair[0].shape, Shape::Scalar(key, _) if key == name);
-        fields.chunks_exact(2).rfind(is_named).map(|pair| (&pair[0], &pair[1]))
+        let is_named = |pair: &&[Node; 2]| matches!(&pair[0].shape, Shape::Scalar(key, _) if key == name);
+        fields.as_chunks::<2>().0.iter().rfind(is_named).map(|pair| (&pair[0], &pair[1]))
     }
 
     /// Whether this node or one below it has such a shape.

@@ -55,7 +55,12 @@ impl Refusal {
 /// Names, in lower case, with their values.
 pub fn pairs(words: &[Word]) -> Vec<(String, String)> {
     let text = |word: &Word| String::from_utf8_lossy(word).into_owned();
-    words.chunks_exact(2).map(|pair| (text(&pair[0]).to_ascii_lowercase(), text(&pair[1]))).collect()
+    words
+        .as_chunks::<2>()
+        .0
+        .iter()
+        .map(|pair| (text(&pair[0]).to_ascii_lowercase(), text(&pair[1])))
+        .collect()
 }
 
 /// Sets these options in turn, and says why the first one is refused. What follows a password is not named: it may be the rest of it.

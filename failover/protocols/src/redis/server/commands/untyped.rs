@@ -169,7 +169,7 @@ pub(crate) fn as_data(words: &[Word]) -> Option<Vec<Data>> {
     let (name, rest) = words.split_first()?;
     match (&*name.to_ascii_uppercase(), rest) {
         (b"MSET", [_, _, ..]) if rest.len() % 2 == 0 => {
-            Some(rest.chunks_exact(2).map(|pair| set(&pair[0], &pair[1], None)).collect())
+            Some(rest.as_chunks::<2>().0.iter().map(|pair| set(&pair[0], &pair[1], None)).collect())
         }
         (b"SETNX", [key, value]) => Some(vec![set(key, value, Some(Test::Absent))]),
         _ => None,

@@ -26,7 +26,8 @@ const KERNEL_PROTOCOLS: [u8; 4] = [1, 2, 6, 17];
 
 /// The checksum of an IP header (RFC 1071).
 fn checksum(header: &[u8]) -> u16 {
-    let sum: u32 = header.chunks_exact(2).map(|pair| u32::from(u16::from_be_bytes([pair[0], pair[1]]))).sum();
+    let sum: u32 =
+        header.as_chunks::<2>().0.iter().map(|pair| u32::from(u16::from_be_bytes([pair[0], pair[1]]))).sum();
     let folded = (sum >> 16) + (sum & 0xffff);
     !((folded + (folded >> 16)) as u16)
 }

@@ -356,7 +356,7 @@ impl Linux {
                     return Err(Errno::INVAL);
                 }
                 (SOL_SOCKET, SCM_RIGHTS) => {
-                    for number in data.chunks_exact(4) {
+                    for number in data.as_chunks::<4>().0 {
                         control
                             .files
                             .push(self.file_or_path(call, i32::from_le_bytes(bytes_at(number, 0)?))?);

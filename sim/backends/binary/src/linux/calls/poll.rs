@@ -81,7 +81,7 @@ impl Linux {
         let mut entries = call.memory.read(address, count as usize * size_of::<pollfd>())?;
         let mut ready = 0;
         let mut channels = Vec::new();
-        for entry in entries.chunks_exact_mut(size_of::<pollfd>()) {
+        for entry in entries.as_chunks_mut::<{ size_of::<pollfd>() }>().0 {
             let descriptor = decode!(entry, pollfd, fd) as i32;
             let wanted = decode!(entry, pollfd, events) as u32;
             let events = match self.file(call, descriptor) {

@@ -217,7 +217,7 @@ fn add_fields(
     // Merged keys that give way cost time without making an entry.
     parent.ledger().charge_text(32 * (all.len() + 1), &place)?;
     let mut bases = Vec::new();
-    for pair in all.chunks_exact(2) {
+    for pair in all.as_chunks::<2>().0 {
         let place = place.at(pair[0].line);
         let Shape::Scalar(key, style) = &pair[0].shape else {
             let help = "if this is a template of a chart, give the output of `helm template` instead";

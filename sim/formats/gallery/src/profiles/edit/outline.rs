@@ -153,7 +153,7 @@ impl Node {
     /// Returns the keys and values that the mapping has itself, without those of `<<`.
     pub fn own_entries(&self) -> impl Iterator<Item = (&Node, &Node)> {
         let all = if let Shape::Map(all) = &*self.shape { &all[..] } else { &[] };
-        all.chunks_exact(2).map(|pair| (&pair[0], &pair[1]))
+        all.as_chunks::<2>().0.iter().map(|pair| (&pair[0], &pair[1]))
     }
 
     pub fn own(&self, key: &str) -> Option<&Node> {

@@ -117,7 +117,7 @@ pub(super) const DEFAULT_SAVE: &str = "3600 1 300 100 60 10000";
 /// When the first rule of `save` is met, at the drills' hundred writes a second.
 pub(super) fn snapshot_due(rules: &str) -> Option<u64> {
     let numbers: Vec<u64> = rules.split_whitespace().filter_map(|number| number.parse().ok()).collect();
-    numbers.chunks_exact(2).map(|rule| rule[0].max(rule[1] / WRITES_PER_S)).min()
+    numbers.as_chunks::<2>().0.iter().map(|rule| rule[0].max(rule[1] / WRITES_PER_S)).min()
 }
 
 /// A value of a configuration file as scenarios write it.

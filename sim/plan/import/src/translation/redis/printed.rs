@@ -56,7 +56,7 @@ impl Peers {
         };
         new.replicas.extend(text.lines().filter_map(of_info));
         let items = items(text).filter(|_| !is_info(text)).unwrap_or_default();
-        let pairs: Vec<&[Item]> = items.chunks_exact(2).collect();
+        let (pairs, _) = items.as_chunks::<2>();
         for instance in pairs.chunk_by(|_, next| next[0].0 != "name") {
             let value =
                 |name: &str| instance.iter().find(|pair| pair[0].0 == name).map_or("", |pair| &*pair[1].0);
@@ -183,7 +183,7 @@ impl Reader<'_> {
     /// Reads the primaries, replicas or other sentinels that a sentinel lists.
     fn instances(&self, items: &[Item]) -> Result<Vec<Line>, Error> {
         let pairs: Vec<(&str, &str, usize)> =
-            items.chunks_exact(2).map(|pair| (&*pair[0].0, &*pair[1].0, pair[0].1)).collect();
+            items.as_chunks::<2>().0.iter().map(|pair| (&*pair[0].0, &*pair[1].0, pair[0].1)).collect();
         let (mut lines, mut priorities) = (Vec::new(), Vec::new());
         for instance in pairs.chunk_by(|_, next| next.0 != "name") {
             let is_group = instance.iter().any(|(name, ..)| *name == "num-other-sentinels");

@@ -228,7 +228,7 @@ impl<'a> Pods<'a> {
                 of(primaries, Some(if primaries.len() > 1 { "primaries" } else { "primary" }))
             }
             () if has_word(&words, &OF_REPLICAS) => {
-                of(replicas, Some("replicas").filter(|_| primaries.len() == 1))
+                of(replicas, (primaries.len() == 1).then_some("replicas"))
             }
             () if has_word(&words, &OF_ARBITERS) && has_own_pods => of(&self.arbiters, None),
             () if has_word(&words, &[&OF_SERVERS[..], &OF_ARBITERS].concat()) => of(&self.data, Some("data")),
